@@ -12,7 +12,7 @@ constexpr int kActivityTries = 20;
 
 std::string activity_key(const std::string& target) { return std::string(kActivityPrefix) + target; }
 
-api::ActivityRecord activity_of(const std::optional<Loaded>& loaded) {
+api::ActivityRecord activity_of(const std::optional<store::Loaded>& loaded) {
   return loaded ? api::decode_activity(loaded->bytes).value_or(api::ActivityRecord{}) : api::ActivityRecord{};
 }
 
@@ -26,7 +26,7 @@ std::unexpected<Error> activity_unavailable(const char* why) {
 
 }  // namespace
 
-ActivityLog::ActivityLog(Store& store, Duration poll, OnChange on_change)
+ActivityLog::ActivityLog(store::Store& store, Duration poll, OnChange on_change)
     : store_(store), poll_(poll), on_change_(std::move(on_change)) {
   loaded_ = refresh().has_value();
   thread_ = std::thread([this] { run(); });
@@ -55,7 +55,7 @@ void ActivityLog::report(const std::string& target, activity::Report report, Sto
 api::ActivityPage ActivityLog::list(const std::string& after, std::size_t limit, const Filter& wanted) const {
   const std::lock_guard lock(mutex_);
   api::ActivityPage page;
-  page.now = system_now() + store_ahead_;
+  page.now = store::system_now() + store_ahead_;
   for (auto at = records_.upper_bound(after); at != records_.end() && !page.more; ++at) {
     if (!wanted(at->first)) continue;
     api::ActivityRecord record = api::activity_at(at->second, page.now);
@@ -94,17 +94,17 @@ Result<Instant> ActivityLog::read_clock() {
   auto now = store_.now();
   if (now) {
     const std::lock_guard lock(mutex_);
-    store_ahead_ = *now - system_now();
+    store_ahead_ = *now - store::system_now();
   }
   return now;
 }
 
 Result<void> ActivityLog::refresh() {
-  std::map<std::string, Version> stored;
+  std::map<std::string, store::Version> stored;
   for (std::string after;;) {
     const auto page = store_.scan(kActivityPrefix, after, kActivityScanPage);
     if (!page) return std::unexpected(page.error());
-    for (const Listed& listed : *page) stored.emplace(listed.key.substr(kActivityPrefix.size()), listed.version);
+    for (const store::Listed& listed : *page) stored.emplace(listed.key.substr(kActivityPrefix.size()), listed.version);
     if (page->size() < kActivityScanPage) break;
     after = page->back().key;
   }
@@ -126,7 +126,7 @@ Result<void> ActivityLog::refresh() {
 
 Result<void> ActivityLog::write(const std::string& target, const Reports& reports) {
   for (int i = 0; i < kActivityTries; ++i) {
-    Change change;
+    store::Change change;
     change.key = activity_key(target);
     change.hint = false;
     const auto loaded = store_.load(change.key);
@@ -140,7 +140,7 @@ Result<void> ActivityLog::write(const std::string& target, const Reports& report
     change.bytes = api::encode_activity(record);
     const auto done = store_.commit({&change, 1});
     if (!done) return std::unexpected(done.error());
-    if (done->front().outcome != CommitOutcome::kCommitted) continue;  // a report may be applied twice
+    if (done->front().outcome != store::CommitOutcome::kCommitted) continue;  // a report may be applied twice
     versions_[target] = done->front().version;
     publish(target, std::move(record));
     return {};

@@ -25,7 +25,7 @@ class ActivityLog final : public api::ActivityKeeper {
   // Called with each record that was loaded or written, one call at a time. It must not block.
   using OnChange = std::function<void(const std::string& target, const api::ActivityRecord& record)>;
   // Loads the records before it returns. If the store is unavailable, it retries every `poll`.
-  ActivityLog(Store& store, Duration poll, OnChange on_change);
+  ActivityLog(store::Store& store, Duration poll, OnChange on_change);
   ~ActivityLog() override { stop(); }
 
   void report(const std::string& target, activity::Report report, Stored done) override;
@@ -42,11 +42,11 @@ class ActivityLog final : public api::ActivityKeeper {
   Result<void> write(const std::string& target, const Reports& reports);
   void publish(const std::string& target, api::ActivityRecord record);
 
-  Store& store_;
+  store::Store& store_;
   const Duration poll_;
   const OnChange on_change_;
-  std::map<std::string, Version> versions_;  // by target; used only by the thread
-  bool loaded_ = false;                      // the same
+  std::map<std::string, store::Version> versions_;  // by target; used only by the thread
+  bool loaded_ = false;                             // the same
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;

@@ -21,7 +21,7 @@ std::unexpected<Error> not_recorded(Error why) {
 
 }  // namespace
 
-AuditLog::AuditLog(Store& store) : store_(store), thread_([this] { run(); }) {}
+AuditLog::AuditLog(store::Store& store) : store_(store), thread_([this] { run(); }) {}
 
 void AuditLog::stop() {
   {
@@ -75,7 +75,7 @@ void AuditLog::write(std::vector<Asked> batch) {
   }
 }
 
-Result<AuditLog::Head> AuditLog::head_of(const std::optional<Loaded>& loaded) {
+Result<AuditLog::Head> AuditLog::head_of(const std::optional<store::Loaded>& loaded) {
   if (!loaded) return Head{};
   Reader in(loaded->bytes);
   const bool known = in.number() == kAuditVersion;
@@ -91,7 +91,7 @@ Result<void> AuditLog::scan_break_glass(const Head& head) {
     const auto rows = store_.history(kAuditKey, scanned_to_, kAuditPage);
     if (!rows) return std::unexpected(rows.error());
     if (rows->empty()) break;
-    for (const HistoryRow& row : *rows) {
+    for (const store::HistoryRow& row : *rows) {
       scanned_to_ = row.revision;
       const auto found = access::decode_audit_entry(row.bytes);
       if (found && found->what == kGlass) glass_.insert(found->detail);
@@ -114,7 +114,7 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     const auto now = store_.now();
     if (!now) return std::unexpected(now.error());
     Head next = *head;
-    Change change;
+    store::Change change;
     change.key = kAuditKey;
     change.expected = head->version;
     change.hint = false;
@@ -141,8 +141,8 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     if (next.last > access::kAuditEntriesKept) change.history_floor = next.last - access::kAuditEntriesKept + 1;
     const auto done = store_.commit({&change, 1});
     if (!done) return std::unexpected(done.error());
-    if (done->front().outcome == CommitOutcome::kCommitted) return sequences;
-    if (done->front().outcome == CommitOutcome::kConflict) continue;
+    if (done->front().outcome == store::CommitOutcome::kCommitted) return sequences;
+    if (done->front().outcome == store::CommitOutcome::kConflict) continue;
     // The outcome is unknown: the commit succeeded if the log contains our last entry.
     const auto rows = store_.history(kAuditKey, next.last - 1, 1);
     if (!rows) return std::unexpected(rows.error());
@@ -159,7 +159,7 @@ Result<api::Auditor::Page> AuditLog::read(std::uint64_t after, std::size_t limit
   Page page{{}, head->last, head->hash};
   const auto rows = store_.history(kAuditKey, after, limit);
   if (!rows) return std::unexpected(rows.error());
-  for (const HistoryRow& row : *rows) {
+  for (const store::HistoryRow& row : *rows) {
     if (row.revision > head->last) break;  // appended after the head was read
     auto entry = access::decode_audit_entry(row.bytes);
     if (!entry || entry->sequence != row.revision) {  // verification of the chain will fail here

@@ -21,7 +21,7 @@ namespace syzygy::daemon {
 
 class AuditLog final : public api::Auditor {
  public:
-  explicit AuditLog(Store& store);
+  explicit AuditLog(store::Store& store);
   ~AuditLog() override { stop(); }
 
   void record(access::AuditEntry entry, Recorded done) override;
@@ -31,17 +31,17 @@ class AuditLog final : public api::Auditor {
  private:
   using Asked = std::pair<access::AuditEntry, Recorded>;
   struct Head {
-    std::optional<Version> version;  // nullopt: there is no log yet
+    std::optional<store::Version> version;  // nullopt: there is no log yet
     std::uint64_t last = 0;
     std::string hash;
   };
-  static Result<Head> head_of(const std::optional<Loaded>& loaded);
+  static Result<Head> head_of(const std::optional<store::Loaded>& loaded);
   void run();
   void write(std::vector<Asked> batch);
   Result<std::vector<std::uint64_t>> append(std::vector<Asked>& batch);
   Result<void> scan_break_glass(const Head& head);
 
-  Store& store_;
+  store::Store& store_;
   std::set<std::string> glass_;  // break-glass runs already in the log, up to looked_to_
   std::uint64_t scanned_to_ = 0;
   std::mutex mutex_;

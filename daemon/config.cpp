@@ -138,7 +138,7 @@ std::vector<Setting> settings() {
        },
        true},
       {"store", "KIND:WHERE",
-       "where the state is stored: " + kinds_of_store() +
+       "where the state is stored: " + store::kinds_of_store() +
            " [sqlite:/var/lib/syzygy, or under $XDG_STATE_HOME if that is not writable]",
        state, text(&Config::store)},
       {"replay-dir", "DIR",
@@ -410,7 +410,7 @@ Result<void> check_rules(const Config& config) {
     return bad(fmt::format("--lease ({} ms) is longer than --lease-max ({} ms). Lower --lease or raise --lease-max.",
                            config.rounds.lease.count(), config.rounds.lease_max.count()));
   }
-  return check_store(config.store);
+  return store::check_store(config.store);
 }
 
 // `syzygyd store ...`, beside the flags of the daemon itself.
@@ -451,7 +451,7 @@ StoreFlags add_store_commands(CLI::App& app, StoreCommand& command) {
   };
   const std::string url = "KIND:WHERE";
   flags.check = store->add_subcommand("check", "Connect to a store and check its configuration");
-  flags.check->add_option("--store", command.store, kinds_of_store() + " [the daemon's own]")->type_name(url);
+  flags.check->add_option("--store", command.store, store::kinds_of_store() + " [the daemon's own]")->type_name(url);
   output(flags.check);
   flags.check->footer(
       R"(Checks privileges, settings, version, clock and latency by writing a test record. If the store does not exist
@@ -461,7 +461,9 @@ Exit codes: 0 passed, possibly with warnings; 1 a check failed; 2 usage; 65 dama
 69 unreachable or access denied; 75 locked by a daemon (sqlite only; check that daemon's /readyz).)");
   flags.migrate = store->add_subcommand("migrate", "Copy all state to an empty store, and verify the copy");
   flags.migrate->add_option("--from", command.from, "the current store")->type_name(url)->required();
-  flags.migrate->add_option("--to", command.to, "an empty store: " + kinds_of_store())->type_name(url)->required();
+  flags.migrate->add_option("--to", command.to, "an empty store: " + store::kinds_of_store())
+      ->type_name(url)
+      ->required();
   output(flags.migrate);
   flags.migrate->footer(
       R"(First stop every daemon that uses either store; the command refuses to run otherwise. If it is interrupted, rerun it
@@ -632,7 +634,7 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
   store.kind = store_flags.chosen();
   if (store.kind == StoreCommand::Kind::kMigrate) {
     for (const auto& [flag, url] : {std::pair{"--from", &store.from}, std::pair{"--to", &store.to}}) {
-      if (auto ok = check_store(*url); !ok) return usage(fmt::format("{}: {}", flag, ok.error().message));
+      if (auto ok = store::check_store(*url); !ok) return usage(fmt::format("{}: {}", flag, ok.error().message));
     }
     return {std::nullopt, {}, 0, {}, std::move(store)};
   }
@@ -694,11 +696,11 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
   }
   if (store.kind != StoreCommand::Kind::kNone) {
     if (store.store.empty()) store.store = config.store;
-    if (auto ok = check_store(store.store); !ok) return usage(ok.error().message);
+    if (auto ok = store::check_store(store.store); !ok) return usage(ok.error().message);
     return {std::nullopt, {}, 0, {}, std::move(store)};
   }
   if (config.replay_directory.empty()) {
-    std::string directory = directory_of_store(config.store);
+    std::string directory = store::directory_of_store(config.store);
     // Best effort: a daemon whose store is elsewhere may run where there is no directory to write to.
     if (directory.empty()) directory = default_directory(environment).value_or("");
     if (!directory.empty()) config.replay_directory = directory + "/replay";

@@ -117,7 +117,7 @@ class Daemon {
     warn_about_tokens();
     const rlim_t descriptors = raise_descriptors();
     connections_ = std::make_shared<transport::Connections>();
-    auto store = open_store(config_.store);
+    auto store = store::open_store(config_.store);
     if (!store) return std::unexpected(std::move(store.error()));
     store_ = *std::move(store);
     if (auto here = refuse_if_moved(*store_); !here) return here;
@@ -355,7 +355,7 @@ class Daemon {
 
   Config config_;
   std::shared_ptr<transport::Connections> connections_;
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<store::Store> store_;
   std::unique_ptr<engine::Engine> engine_;
   std::unique_ptr<AuditLog> audit_;
   std::unique_ptr<api::Service> service_;

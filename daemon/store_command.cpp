@@ -29,7 +29,7 @@ namespace syzygy::daemon {
 namespace {
 
 using Steady = std::chrono::steady_clock;
-using Verdict = StoreFinding::Verdict;
+using Verdict = store::StoreFinding::Verdict;
 
 // Keys private to this file; targets and barriers have other prefixes.
 constexpr std::string_view kOwnPrefix = "store/";
@@ -72,7 +72,7 @@ std::optional<Mark> mark_of(const std::string& bytes) {
   return Mark{bytes.substr(0, first), bytes.substr(first + 1, second - first - 1), bytes.substr(second + 1)};
 }
 
-Result<std::optional<Mark>> mark_at(Store& store, const char* key) {
+Result<std::optional<Mark>> mark_at(store::Store& store, const char* key) {
   const auto loaded = store.load(key);
   if (!loaded) return std::unexpected(loaded.error());
   if (!*loaded) return std::nullopt;
@@ -80,20 +80,20 @@ Result<std::optional<Mark>> mark_at(Store& store, const char* key) {
 }
 
 // Overwrites the record. Only this file writes these keys.
-Result<void> put(Store& store, const std::string& key, const std::string& bytes, bool hint = false) {
+Result<void> put(store::Store& store, const std::string& key, const std::string& bytes, bool hint = false) {
   constexpr int kTries = 5;
   for (int i = 0; i < kTries; ++i) {
     const auto loaded = store.load(key);
     if (!loaded) return std::unexpected(loaded.error());
     if (*loaded && (*loaded)->bytes == bytes) return {};
-    std::vector<Change> changes(1);
+    std::vector<store::Change> changes(1);
     changes[0].key = key;
     if (*loaded) changes[0].expected = (*loaded)->version;
     changes[0].bytes = bytes;
     changes[0].hint = hint;
     const auto done = store.commit(changes);
     if (!done) return std::unexpected(done.error());
-    if (done->front().outcome == CommitOutcome::kCommitted) return {};
+    if (done->front().outcome == store::CommitOutcome::kCommitted) return {};
   }
   return failure(
       ErrorCode::kUnavailable, "STORE_BUSY",
@@ -101,7 +101,7 @@ Result<void> put(Store& store, const std::string& key, const std::string& bytes,
                   store.describe()));
 }
 
-Result<void> put_mark(Store& store, const char* key, const Mark& mark) {
+Result<void> put_mark(store::Store& store, const char* key, const Mark& mark) {
   return put(store, key, fmt::format("{} {} {}", mark.state, mark.epoch, mark.place));
 }
 
@@ -111,71 +111,73 @@ std::string milliseconds(Steady::duration took) {
   return fmt::format("{:.1f} ms", std::chrono::duration<double, std::milli>(took).count());
 }
 
-Result<StoreFinding> check_clock(Store& store) {
-  const Instant before = system_now();
+Result<store::StoreFinding> check_clock(store::Store& store) {
+  const Instant before = store::system_now();
   const auto store_time = store.now();
-  const Instant after = system_now();
+  const Instant after = store::system_now();
   if (!store_time) return std::unexpected(store_time.error());
   const Duration half = (after - before) / 2;
   const Duration ahead = *store_time - (before + half);
   const Duration far = ahead < Duration{0} ? -ahead : ahead;
-  if (far <= half + Duration{2}) return StoreFinding{Verdict::kGood, "clock", "agrees with this machine's"};
+  if (far <= half + Duration{2}) return store::StoreFinding{Verdict::kGood, "clock", "agrees with this machine's"};
   const std::string text =
       fmt::format("{} ms {} this machine's", far.count(), ahead < Duration{0} ? "behind" : "ahead of");
-  if (far < kClockFar) return StoreFinding{Verdict::kGood, "clock", text};
-  return StoreFinding{
+  if (far < kClockFar) return store::StoreFinding{Verdict::kGood, "clock", text};
+  return store::StoreFinding{
       Verdict::kWarning, "clock",
       text + ". Leases use the store's clock and are unaffected; synchronise both with NTP so that log times match"};
 }
 
 // Writes a test record and reads it back.
-Result<StoreFinding> check_round_trip(Store& store) {
+Result<store::StoreFinding> check_round_trip(store::Store& store) {
   std::vector<Steady::duration> commits;
   std::vector<Steady::duration> loads;
   for (int i = 0; i < kProbes; ++i) {
     const auto began = Steady::now();
-    const std::string bytes = mint_commit();
+    const std::string bytes = store::mint_commit();
     const auto loaded = store.load(kProbeKey);
     if (!loaded) return std::unexpected(loaded.error());
     const auto read = Steady::now();
-    std::vector<Change> changes(1);
+    std::vector<store::Change> changes(1);
     changes[0].key = kProbeKey;
     if (*loaded) changes[0].expected = (*loaded)->version;
     changes[0].bytes = bytes;
     const auto done = store.commit(changes);
     if (!done) return std::unexpected(done.error());
     const auto written = Steady::now();
-    if (done->front().outcome == CommitOutcome::kConflict) continue;  // another check runs
+    if (done->front().outcome == store::CommitOutcome::kConflict) continue;  // another check runs
     const auto again = store.load(kProbeKey);
     if (!again) return std::unexpected(again.error());
     const bool kept = *again && (*again)->bytes == bytes && (*again)->version == done->front().version;
-    if (done->front().outcome == CommitOutcome::kCommitted && !kept && i + 1 == kProbes) {
-      return StoreFinding{Verdict::kBad, "round trip",
-                          "a read did not return the committed value. A proxy or replica may be serving stale data, or "
-                          "another check is running; try again"};
+    if (done->front().outcome == store::CommitOutcome::kCommitted && !kept && i + 1 == kProbes) {
+      return store::StoreFinding{
+          Verdict::kBad, "round trip",
+          "a read did not return the committed value. A proxy or replica may be serving stale data, or "
+          "another check is running; try again"};
     }
     loads.push_back(read - began);
     commits.push_back(written - read);
   }
   if (commits.empty())
-    return StoreFinding{Verdict::kWarning, "round trip", "another check is writing the same test record; try again"};
+    return store::StoreFinding{Verdict::kWarning, "round trip",
+                               "another check is writing the same test record; try again"};
   std::ranges::sort(commits);
   std::ranges::sort(loads);
-  return StoreFinding{
+  return store::StoreFinding{
       Verdict::kGood, "round trip",
       fmt::format("commit {}, load {} (median of {}; slowest commit {})", milliseconds(commits[commits.size() / 2]),
                   milliseconds(loads[loads.size() / 2]), commits.size(), milliseconds(commits.back()))};
 }
 
 // Measures whether, and how quickly, another connection is notified of a commit.
-Result<std::optional<StoreFinding>> check_hints(Store& store, const std::string& url) {
+Result<std::optional<store::StoreFinding>> check_hints(store::Store& store, const std::string& url) {
   if (!store.shared()) return std::nullopt;
-  auto second = open_store(url);
+  auto second = store::open_store(url);
   if (!second) return std::unexpected(second.error());
   std::mutex mutex;
   std::condition_variable notified;
   std::optional<Steady::time_point> notified_at;
-  (*second)->watch([&](const std::string& key, const Version&) {
+  (*second)->watch([&](const std::string& key, const store::Version&) {
     const std::lock_guard lock(mutex);
     if (key == kProbeKey && !notified_at) notified_at = Steady::now();
     notified.notify_all();
@@ -187,25 +189,26 @@ Result<std::optional<StoreFinding>> check_hints(Store& store, const std::string&
     notified_at.reset();
   }
   const auto sent = Steady::now();
-  if (auto ok = put(store, kProbeKey, mint_commit(), true); !ok) return std::unexpected(ok.error());
+  if (auto ok = put(store, kProbeKey, store::mint_commit(), true); !ok) return std::unexpected(ok.error());
   std::unique_lock lock(mutex);
   notified.wait_for(lock, kHintMax, [&] { return notified_at.has_value(); });
-  std::optional<StoreFinding> found;
+  std::optional<store::StoreFinding> found;
   if (notified_at) {
-    found = StoreFinding{
+    found = store::StoreFinding{
         Verdict::kGood, "hints",
         fmt::format("other daemons are notified {} after a commit starts", milliseconds(*notified_at - sent))};
   } else {
-    found = StoreFinding{Verdict::kWarning, "hints",
-                         "no change notification within 3 s, so daemons fall back to polling (--poll, default 2 s). "
-                         "Check for a connection pooler or a missing privilege to subscribe"};
+    found =
+        store::StoreFinding{Verdict::kWarning, "hints",
+                            "no change notification within 3 s, so daemons fall back to polling (--poll, default 2 s). "
+                            "Check for a connection pooler or a missing privilege to subscribe"};
   }
   lock.unlock();
   (*second)->watch({});
   return found;
 }
 
-Result<std::vector<StoreFinding>> findings_of(Store& store, const std::string& url) {
+Result<std::vector<store::StoreFinding>> findings_of(store::Store& store, const std::string& url) {
   auto others = store.others();
   if (!others) return std::unexpected(others.error());
   auto found = store.examine();
@@ -217,8 +220,9 @@ Result<std::vector<StoreFinding>> findings_of(Store& store, const std::string& u
   auto hints = check_hints(store, url);
   if (!hints) return std::unexpected(hints.error());
   if (*hints) {
-    std::erase_if(*found, [](const StoreFinding& f) { return f.about == "hints" && f.verdict == Verdict::kGood; });
-    if (std::ranges::none_of(*found, [](const StoreFinding& f) { return f.about == "hints"; }))
+    std::erase_if(*found,
+                  [](const store::StoreFinding& f) { return f.about == "hints" && f.verdict == Verdict::kGood; });
+    if (std::ranges::none_of(*found, [](const store::StoreFinding& f) { return f.about == "hints"; }))
       found->push_back(**hints);
   }
   std::string names;
@@ -246,7 +250,7 @@ int check(const StoreCommand& command) {
     if (!command.json) fmt::print(stderr, "syzygyd: {}\n", error.message);
     return done(exit_code_for(error));
   };
-  auto store = open_store(command.store);
+  auto store = store::open_store(command.store);
   if (!store) return broken(store.error());
   answer["store"] = (*store)->describe();
   answer["epoch"] = (*store)->epoch();
@@ -256,7 +260,7 @@ int check(const StoreCommand& command) {
 
   Verdict worst = Verdict::kGood;
   boost::json::array listed;
-  for (const StoreFinding& finding : *found) {
+  for (const store::StoreFinding& finding : *found) {
     worst = std::max(worst, finding.verdict);
     listed.push_back({{"verdict", word_of(finding.verdict)}, {"about", finding.about}, {"text", finding.text}});
     if (!command.json) fmt::print("{:8} {:13} {}\n", word_of(finding.verdict), finding.about, finding.text);
@@ -269,7 +273,7 @@ int check(const StoreCommand& command) {
 // ---- store migrate ----
 
 // Retries briefly, because the store's server may still list a daemon that has just stopped.
-Result<void> require_unused(Store& store) {
+Result<void> require_unused(store::Store& store) {
   const Steady::time_point until = Steady::now() + kGoneMax;
   Result<std::vector<std::string>> others = store.others();
   while (others && !others->empty() && Steady::now() < until) {
@@ -288,13 +292,13 @@ Result<void> require_unused(Store& store) {
 
 // Calls `each` for every record of `store` except the marks.
 template <class Each>
-Result<std::size_t> for_each(Store& store, Each each) {
+Result<std::size_t> for_each(store::Store& store, Each each) {
   std::size_t count = 0;
   std::string after;
   for (;;) {
     const auto page = store.scan("", after, kPage);
     if (!page) return std::unexpected(page.error());
-    for (const Listed& listed : *page) {
+    for (const store::Listed& listed : *page) {
       after = listed.key;
       if (listed.key.starts_with(kOwnPrefix)) continue;
       ++count;
@@ -307,9 +311,9 @@ Result<std::size_t> for_each(Store& store, Each each) {
 // The history of one record, row by row.
 class Rows {
  public:
-  Rows(Store& store, const std::string& key) : store_(store), key_(key) {}
+  Rows(store::Store& store, const std::string& key) : store_(store), key_(key) {}
   // Returns nullptr at the end. The row is valid until the next call.
-  Result<const HistoryRow*> next() {
+  Result<const store::HistoryRow*> next() {
     if (at_ == page_.size()) {
       if (ended_) return nullptr;
       auto page = store_.history(key_, after_, kPage);
@@ -324,9 +328,9 @@ class Rows {
   }
 
  private:
-  Store& store_;
+  store::Store& store_;
   const std::string& key_;
-  std::vector<HistoryRow> page_;
+  std::vector<store::HistoryRow> page_;
   std::size_t at_ = 0;
   std::uint64_t after_ = 0;
   bool ended_ = false;
@@ -340,7 +344,7 @@ struct Copied {
 // Copies one record with its history. Rows from an interrupted run are compared and kept.
 class RecordCopy {
  public:
-  RecordCopy(Store& from, Store& to, const std::string& key, Copied& copied)
+  RecordCopy(store::Store& from, store::Store& to, const std::string& key, Copied& copied)
       : to_(to), key_(key), theirs_(from, key), ours_(to, key), from_(from), copied_(copied) {}
 
   Result<void> run() {
@@ -387,7 +391,7 @@ class RecordCopy {
   }
 
   // Returns the destination's row for `revision`, skipping rows that the source has since dropped.
-  Result<const HistoryRow*> find(std::uint64_t revision) {
+  Result<const store::HistoryRow*> find(std::uint64_t revision) {
     for (;;) {
       if (ours_done_) return nullptr;
       if (held_ == nullptr) {
@@ -398,7 +402,7 @@ class RecordCopy {
         continue;
       }
       if (held_->revision > revision) return std::unexpected(differs().error());
-      const HistoryRow* found = std::exchange(held_, nullptr);
+      const store::HistoryRow* found = std::exchange(held_, nullptr);
       if (found->revision == revision) return found;
     }
   }
@@ -409,7 +413,7 @@ class RecordCopy {
     change_.hint = false;
     const auto done = to_.commit({&change_, 1});
     if (!done) return std::unexpected(done.error());
-    if (done->front().outcome != CommitOutcome::kCommitted) {
+    if (done->front().outcome != store::CommitOutcome::kCommitted) {
       return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                      fmt::format("{} did not confirm that '{}' is stored. Rerun the command to resume.", to_.describe(),
                                  printable(key_)));
@@ -420,20 +424,20 @@ class RecordCopy {
     return {};
   }
 
-  Store& to_;
+  store::Store& to_;
   const std::string& key_;
   Rows theirs_;
   Rows ours_;
-  Store& from_;
+  store::Store& from_;
   Copied& copied_;
-  Change change_;
-  std::optional<Version> expected_;
+  store::Change change_;
+  std::optional<store::Version> expected_;
   std::size_t bytes_ = 0;
-  const HistoryRow* held_ = nullptr;
+  const store::HistoryRow* held_ = nullptr;
   bool ours_done_ = false;
 };
 
-std::unexpected<Error> not_verified(const Store& from, const Store& to, std::string_view key) {
+std::unexpected<Error> not_verified(const store::Store& from, const store::Store& to, std::string_view key) {
   return failure(ErrorCode::kUnavailable, "STORE_DIFFERS",
                  fmt::format("Verification failed: '{}' differs between {} and {}, so one of them was used during the "
                              "copy. Stop every syzygyd and rerun the command.",
@@ -441,7 +445,7 @@ std::unexpected<Error> not_verified(const Store& from, const Store& to, std::str
 }
 
 // Rereads and compares both stores.
-Result<void> verify(Store& from, Store& to) {
+Result<void> verify(store::Store& from, store::Store& to) {
   const auto mine = for_each(from, [&](const std::string& key) -> Result<void> {
     const auto left = from.load(key);
     if (!left) return std::unexpected(left.error());
@@ -471,8 +475,8 @@ Result<void> verify(Store& from, Store& to) {
 }
 
 // Two URLs may lead to one store.
-Result<bool> are_the_same(Store& from, Store& to) {
-  const std::string token = mint_commit();
+Result<bool> are_the_same(store::Store& from, store::Store& to) {
+  const std::string token = store::mint_commit();
   if (auto ok = put(to, kProbeKey, token); !ok) return std::unexpected(ok.error());
   const auto seen = from.load(kProbeKey);
   if (!seen) return std::unexpected(seen.error());
@@ -480,7 +484,7 @@ Result<bool> are_the_same(Store& from, Store& to) {
 }
 
 // Whether `to` may be filled from `from`: it is empty, or an earlier run began to fill it.
-Result<void> may_be_filled(Store& from, Store& to) {
+Result<void> may_be_filled(store::Store& from, store::Store& to) {
   const auto origin = mark_at(to, kOriginKey);
   if (!origin) return std::unexpected(origin.error());
   if (*origin && (*origin)->state == "filling" && (*origin)->epoch == from.epoch()) return {};
@@ -505,14 +509,14 @@ struct Moved {
   Copied copied;
 };
 
-Result<Moved> move(Store& from, Store& to) {
+Result<Moved> move(store::Store& from, store::Store& to) {
   const auto same = are_the_same(from, to);
   if (!same) return std::unexpected(same.error());
   if (*same) {
     return failure(ErrorCode::kInvalidArgument, "STORE_ADDRESS_INVALID",
                    fmt::format("--from and --to are the same store, {}. Set --to to the new store.", from.describe()));
   }
-  for (Store* store : {&from, &to}) {
+  for (store::Store* store : {&from, &to}) {
     if (auto free = require_unused(*store); !free) return std::unexpected(free.error());
   }
   const auto successor = mark_at(from, kSuccessorKey);
@@ -537,7 +541,7 @@ Result<Moved> move(Store& from, Store& to) {
   if (!format) return std::unexpected(format.error());
   if (auto ok = engine::raise_format(to, *format); !ok) return std::unexpected(ok.error());
   if (auto ok = verify(from, to); !ok) return std::unexpected(ok.error());
-  for (Store* store : {&from, &to}) {
+  for (store::Store* store : {&from, &to}) {
     if (auto free = require_unused(*store); !free) return std::unexpected(free.error());
   }
   if (auto ok = put_mark(from, kSuccessorKey, {"moved", epoch, to.describe()}); !ok) return std::unexpected(ok.error());
@@ -553,9 +557,9 @@ int migrate(const StoreCommand& command) {
                "store, such as sqlite:/DIR.\n");
     return kExitUsage;
   }
-  auto from = open_store(command.from);
+  auto from = store::open_store(command.from);
   if (!from) return failed(from.error());
-  auto to = open_store(command.to);
+  auto to = store::open_store(command.to);
   if (!to) return failed(to.error());
   const auto moved = move(**from, **to);
   if (!moved) return failed(moved.error());
@@ -588,7 +592,7 @@ int migrate(const StoreCommand& command) {
 // ---- store reopen ----
 
 int reopen(const StoreCommand& command) {
-  auto store = open_store(command.store);
+  auto store = store::open_store(command.store);
   if (!store) return failed(store.error());
   const auto successor = mark_at(**store, kSuccessorKey);
   if (!successor) return failed(successor.error());
@@ -598,7 +602,7 @@ int reopen(const StoreCommand& command) {
   }
   if (auto free = require_unused(**store); !free) return failed(free.error());
   // Start a new epoch, so that a client that has seen the other store does not confuse the two.
-  if (auto ok = (*store)->live_as(mint_epoch()); !ok) return failed(ok.error());
+  if (auto ok = (*store)->live_as(store::mint_epoch()); !ok) return failed(ok.error());
   if (auto ok = put(**store, kSuccessorKey, ""); !ok) return failed(ok.error());
   fmt::print("Reopened {}. Do not start any syzygyd with {}.\n", (*store)->describe(), (*successor)->place);
   return 0;
@@ -607,7 +611,7 @@ int reopen(const StoreCommand& command) {
 // ---- store upgrade ----
 
 int upgrade(const StoreCommand& command) {
-  auto store = open_store(command.store);
+  auto store = store::open_store(command.store);
   if (!store) return failed(store.error());
   const auto before = engine::settle_format(**store);
   if (!before) return failed(before.error());
@@ -623,7 +627,7 @@ int upgrade(const StoreCommand& command) {
 
 }  // namespace
 
-Result<void> refuse_if_moved(Store& store) {
+Result<void> refuse_if_moved(store::Store& store) {
   const auto successor = mark_at(store, kSuccessorKey);
   if (!successor) return std::unexpected(successor.error());
   if (*successor) {

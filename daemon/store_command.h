@@ -27,6 +27,6 @@ struct StoreCommand {
 int run_store_command(const StoreCommand& command);
 
 // Call before serving. Errors: kFailedPrecondition STORE_MOVED (names the new store) or STORE_INCOMPLETE.
-Result<void> refuse_if_moved(Store& store);
+Result<void> refuse_if_moved(store::Store& store);
 
 }  // namespace syzygy::daemon

@@ -39,7 +39,7 @@ int out_of_memory() {
 
 // The parser would exit with 1, which means that a check has findings.
 extern "C" void on_exit_in_parser() {
-  if (syzygy::is_in_postgres_parser()) ::_exit(out_of_memory());
+  if (syzygy::migration::is_in_postgres_parser()) ::_exit(out_of_memory());
 }
 
 extern "C" void on_signal(int signal) {

@@ -21,7 +21,7 @@ const Caller kFriend{"127.0.0.1:1", true};
 const Caller kStranger{"127.0.0.1:2", false};
 
 struct World {
-  MemoryStore store;
+  store::MemoryStore store;
   std::unique_ptr<engine::Engine> machine = engine::make_engine(store, engine::quick_options());
   Service service;
 
@@ -390,7 +390,7 @@ TEST(Service, ListsAreLimitedToAPageAndTheOneThatTellsOfAnother) {
   for (int i = 0; i < 1'002; ++i) {
     round::Record record;
     record.target = TargetName{"t" + std::to_string(i)};
-    const Change change{.key = "t/" + record.target.value, .bytes = round::encode(record)};
+    const store::Change change{.key = "t/" + record.target.value, .bytes = round::encode(record)};
     ASSERT_TRUE(w.store.commit({&change, 1}).has_value());
   }
   EXPECT_EQ(w.service.list(kFriend, "", "", 0)->size(), kPageSize);

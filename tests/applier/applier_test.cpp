@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <deque>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 using testing::ElementsAre;
@@ -32,8 +32,8 @@ class FakeTarget : public StepTarget {
   std::vector<ApplyOptions> calls;
   Duration settle_max{0};
 
-  ApplyResult apply_step(const RunInfo&, const PlannedStep& step, const ApplyOptions& options, const OnProgress&,
-                         std::stop_token) override {
+  ApplyResult apply_step(const history::RunInfo&, const migration::PlannedStep& step, const ApplyOptions& options,
+                         const OnProgress&, std::stop_token) override {
     calls.push_back(options);
     if (options.predecessor && !has(*options.predecessor)) return Changed{"the previous step is missing"};
     fault_ = faults.empty() ? Fault::kNone : faults.front();
@@ -48,7 +48,7 @@ class FakeTarget : public StepTarget {
     return Lost{unreachable()};
   }
 
-  SettleResult settle(const RunInfo&, const Step& step, Duration wait_max, const OnProgress&,
+  SettleResult settle(const history::RunInfo&, const Step& step, Duration wait_max, const OnProgress&,
                       std::stop_token stop) override {
     settle_max = wait_max;
     if (stop.stop_requested()) return SettleCancelled{};
@@ -89,7 +89,7 @@ class ApplierLoop : public testing::Test {
   }
 
   std::vector<Step> plan_;
-  std::vector<PlannedStep> pending_;
+  std::vector<migration::PlannedStep> pending_;
   RunRequest request_;
   RunObserver observer_;
   FakeTarget target_;
@@ -123,7 +123,9 @@ TEST_F(ApplierLoop, RepeatsAStepWhoseCommitWasLost) {
 
 TEST_F(ApplierLoop, DoesNotRepeatAStepWhoseReplyWasLost) {
   std::vector<bool> timed;
-  observer_.on_applied = [&](const PlannedStep&, std::optional<Duration> took) { timed.push_back(took.has_value()); };
+  observer_.on_applied = [&](const migration::PlannedStep&, std::optional<Duration> took) {
+    timed.push_back(took.has_value());
+  };
   const RunSummary summary = run({Fault::kReplyLost, Fault::kNone, Fault::kReplyLost});
   EXPECT_TRUE(std::get<Completed>(summary.ending).outcome_written);
   EXPECT_THAT(target_.commits, ElementsAre("1", "2", "3"));
@@ -177,4 +179,4 @@ TEST_F(ApplierLoop, DoesNotRunAStepWithOtherContentThanAgreed) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

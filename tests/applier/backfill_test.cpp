@@ -11,17 +11,17 @@
 #include "migration/plan/plan.h"
 #include "migration/source/markers.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-constexpr Dialect kPg = Dialect::kPostgres;
+constexpr migration::Dialect kPg = migration::Dialect::kPostgres;
 
-std::string in_batch(std::string_view statement, Dialect dialect = kPg) {
-  const auto batched = read_batched(dialect, statement);
+std::string in_batch(std::string_view statement, migration::Dialect dialect = kPg) {
+  const auto batched = migration::read_batched(dialect, statement);
   return batched ? batched->within("R") : "refused: " + batched.error();
 }
 
@@ -33,12 +33,12 @@ TEST(BatchedStatement, KeepsItsConditionApartFromTheRange) {
 }
 
 TEST(BatchedStatement, NamesItsTableAndColumns) {
-  const auto batched = read_batched(
+  const auto batched = migration::read_batched(
       kPg,
       R"(UPDATE ONLY Shop."Orders" o SET (a, "B") = (1, id), c[i] = ARRAY[1, id], d = e IS DISTINCT FROM f, g = 1)");
   ASSERT_TRUE(batched.has_value());
   EXPECT_TRUE(batched->only);
-  EXPECT_EQ(batched->table, (ObjectName{ObjectKind::kTable, "shop", "Orders"}));
+  EXPECT_EQ(batched->table, (migration::ObjectName{migration::ObjectKind::kTable, "shop", "Orders"}));
   EXPECT_EQ(batched->qualifier, "o");
   EXPECT_THAT(batched->assigned, ElementsAre("B", "a", "c", "d", "g"));
   EXPECT_THAT(batched->references.read, IsEmpty());
@@ -67,7 +67,8 @@ TEST(BatchedStatement, RefusesWhatBatchesWouldChange) {
   for (const auto& [statement, why] : cases) {
     EXPECT_THAT(in_batch(statement), testing::AllOf(testing::StartsWith("refused"), HasSubstr(why))) << statement;
   }
-  EXPECT_THAT(in_batch("UPDATE t SET a = unixepoch()", Dialect::kSqlite), HasSubstr("refused: it uses unixepoch()"));
+  EXPECT_THAT(in_batch("UPDATE t SET a = unixepoch()", migration::Dialect::kSqlite),
+              HasSubstr("refused: it uses unixepoch()"));
 }
 
 TEST(BatchedStatement, AcceptsWhatOnlyLooksSimilar) {
@@ -81,32 +82,33 @@ TEST(BatchedStatement, AcceptsWhatOnlyLooksSimilar) {
 }
 
 TEST(KeyRange, BoundsTheIndexScanOfACompositeKey) {
-  EXPECT_EQ(key_range({"a"}, {}, {"9"}), "a <= 9");
-  EXPECT_EQ(key_range({"a", "b"}, {"1", "5"}, {"1", "9"}), "a = 1 AND b > 5 AND b <= 9");
-  EXPECT_EQ(key_range({"a", "b", "c"}, {"1", "5", "7"}, {"1", "6", "2"}),
+  EXPECT_EQ(migration::key_range({"a"}, {}, {"9"}), "a <= 9");
+  EXPECT_EQ(migration::key_range({"a", "b"}, {"1", "5"}, {"1", "9"}), "a = 1 AND b > 5 AND b <= 9");
+  EXPECT_EQ(migration::key_range({"a", "b", "c"}, {"1", "5", "7"}, {"1", "6", "2"}),
             "a = 1 AND (b, c) > (5, 7) AND b >= 5 AND (b, c) <= (6, 2) AND b <= 6");
 }
 
 TEST(KeyRange, ValuesSurviveBeingStored) {
-  const KeyValues values{"'a, ''b'", R"(E'\\')", "-1.5e+300", "(cast(x'6100' as text) || '')", "''"};
-  EXPECT_EQ(split_key(kPg, join_key(values)), values);
-  EXPECT_THAT(split_key(kPg, ""), IsEmpty());
+  const migration::KeyValues values{"'a, ''b'", R"(E'\\')", "-1.5e+300", "(cast(x'6100' as text) || '')", "''"};
+  EXPECT_EQ(migration::split_key(kPg, migration::join_key(values)), values);
+  EXPECT_THAT(migration::split_key(kPg, ""), IsEmpty());
 }
 
 TEST(BackfillMarkers, HaveTwoOptions) {
-  EXPECT_EQ(read_backfill_marker(kPg, R"(by=Tenant, "Id" background)").value(),
-            (BackfillMarker{true, {"tenant", "Id"}}));
+  EXPECT_EQ(migration::read_backfill_marker(kPg, R"(by=Tenant, "Id" background)").value(),
+            (migration::BackfillMarker{true, {"tenant", "Id"}}));
   for (const char* wrong : {"later", "background background", "by", "by=", "by=a,"}) {
-    EXPECT_FALSE(read_backfill_marker(kPg, wrong).has_value()) << wrong;
+    EXPECT_FALSE(migration::read_backfill_marker(kPg, wrong).has_value()) << wrong;
   }
-  EXPECT_THAT(read_markers(kPg, "-- syzygy:backfil\n", "f").error().message, HasSubstr("write -- syzygy:backfill"));
+  EXPECT_THAT(migration::read_markers(kPg, "-- syzygy:backfil\n", "f").error().message,
+              HasSubstr("write -- syzygy:backfill"));
 }
 
 TEST(KeyChoice, TakesTheFirstKeyThatNothingSets) {
   const auto choose = [](const char* statement, const char* trigger) {
-    const TableFacts table{.keys = {{"id"}, {"a", "b"}}, .triggers = {{"tr", trigger}}};
-    const auto key = choose_key(kPg, read_batched(kPg, statement).value(), table, {});
-    return key ? join_key(*key) : key.error();
+    const db::TableFacts table{.keys = {{"id"}, {"a", "b"}}, .triggers = {{"tr", trigger}}};
+    const auto key = choose_key(kPg, migration::read_batched(kPg, statement).value(), table, {});
+    return key ? migration::join_key(*key) : key.error();
   };
   EXPECT_EQ(choose("UPDATE t SET n = id", "BEGIN IF NEW.id = 1 THEN NEW.n := 2; END IF; END"), "id");
   EXPECT_EQ(choose("UPDATE t SET id = 1", ""), "a, b");
@@ -189,7 +191,7 @@ TEST(Pace, ABurstOfWalIsPaidForByAPause) {
 TEST(Pace, TheEstimateFollowsTheRecentRate) {
   RateMeter meter;
   for (int i = 0; i < 1'000; ++i) meter.add(i < 500 ? 9'000 : 100, std::chrono::seconds{1});
-  BackfillRecord record;
+  history::BackfillRecord record;
   record.rate = meter.per_second();
   record.done = 250;
   record.total = 1'000;
@@ -213,26 +215,26 @@ class QueuedBackfill : public testing::Test {
         "CREATE PROCEDURE raise_rates() LANGUAGE plpgsql AS 'BEGIN UPDATE rates SET rate = 2; END';");
     const std::string statement = "UPDATE orders SET cents = price * rate FROM rates WHERE cents IS NULL";
     add("-- syzygy:backfill background\n" + statement);
-    for (const Migration& one : directory_) applied_.push_back({one.id, one.up.content, Stage::kPostDeploy});
+    for (const migration::Migration& one : directory_) applied_.push_back({one.id, one.up.content, Stage::kPostDeploy});
     const Step step{directory_[1].id, Direction::kUp, Stage::kPostDeploy, directory_[1].up.content, false};
     request_.target = TargetName{"t"};
     request_.backfills.emplace().push_back({step, statement, {"id"}, true, true});
   }
   void add(const std::string& text) {
-    Marked marked = read_markers(kPg, text, "file.sql").value();
-    Migration& one = directory_.emplace_back();
+    migration::Marked marked = migration::read_markers(kPg, text, "file.sql").value();
+    migration::Migration& one = directory_.emplace_back();
     one.id = StepId{"000" + std::to_string(directory_.size())};
     one.up = std::move(marked.up);
     one.depends = std::move(marked.depends);
   }
   // "0004 | 0003": the steps, and those that wait. Or the reason of the error.
   [[nodiscard]] std::string planned() const {
-    const auto plan = make_plan(directory_, applied_, request_);
+    const auto plan = migration::make_plan(directory_, applied_, request_);
     if (!plan) return plan.error().reason;
     std::string text;
     for (const Step& step : plan->plan.steps) text += step.id.value + " ";
     text += "|";
-    for (const WaitingStep& waiting : plan->waiting) text += " " + waiting.id.value;
+    for (const migration::WaitingStep& waiting : plan->waiting) text += " " + waiting.id.value;
     return text;
   }
   std::string planned_with(const std::string& text) {
@@ -242,9 +244,9 @@ class QueuedBackfill : public testing::Test {
     return result;
   }
 
-  std::vector<Migration> directory_;
-  std::vector<AppliedStep> applied_;
-  PlanRequest request_;
+  std::vector<migration::Migration> directory_;
+  std::vector<migration::AppliedStep> applied_;
+  migration::PlanRequest request_;
 };
 
 TEST_F(QueuedBackfill, HoldsTheMigrationsThatDependOnIt) {
@@ -289,7 +291,7 @@ TEST_F(QueuedBackfill, AHeldMigrationHoldsItsOwnDependentsAndMayBeOvertaken) {
   add("DROP TABLE other");
   EXPECT_EQ(planned(), "0005 | 0003 0004");
 
-  const AppliedStep overtaking{directory_[4].id, directory_[4].up.content, Stage::kPostDeploy};
+  const migration::AppliedStep overtaking{directory_[4].id, directory_[4].up.content, Stage::kPostDeploy};
   applied_.insert(applied_.begin() + 1, overtaking);
   request_.backfills->clear();
   EXPECT_EQ(planned(), "0003 0004 |");
@@ -305,4 +307,4 @@ TEST_F(QueuedBackfill, IsRevertedOnlyAfterItIsCancelled) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,19 +11,19 @@
 #include "db/table_locks.h"
 #include "tests/paths.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 TEST(LockVectors, AllDecisionsAgree) {
   std::ifstream file(test::source_path("client/python/tests/lock_vectors.txt"));
-  Approach approach(Duration{1});
+  db::Approach approach(Duration{1});
   int decisions = 0;
   for (std::string line; std::getline(file, line);) {
     std::istringstream text(line);
     const std::vector<std::string> words(std::istream_iterator<std::string>{text}, {});
     if (words.empty() || words[0] == "#") continue;
     if (words[0] == "timeout") {
-      approach = Approach(Duration{std::stoi(words.at(1))});
+      approach = db::Approach(Duration{std::stoi(words.at(1))});
     } else if (words[0] == "refused") {
       approach.refused();
     } else {
@@ -38,4 +38,4 @@ TEST(LockVectors, AllDecisionsAgree) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -4,11 +4,11 @@
 
 #include <string>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 std::string outcome_of(const std::string& command, const address::Pairs& variables = {}) {
-  const auto password = run_password_command(command, variables, {});
+  const auto password = db::run_password_command(command, variables, {});
   return password ? "password " + *password : password.error();
 }
 
@@ -42,12 +42,13 @@ TEST(PasswordCommand, HasNoTerminalOnWhichAPromptCouldSuspendIt) {
 }
 
 TEST(PasswordCommand, EndsAtItsTimeLimitOrOnRequest) {
-  const auto late = run_password_command("sleep 600", {}, {}, Duration{20});
+  const auto late = db::run_password_command("sleep 600", {}, {}, Duration{20});
   EXPECT_EQ(late, std::unexpected(std::string("did not finish within 1 s")));
   std::stop_source quit;
   quit.request_stop();
-  EXPECT_EQ(run_password_command("sleep 600", {}, quit.get_token()), std::unexpected(std::string("was interrupted")));
+  EXPECT_EQ(db::run_password_command("sleep 600", {}, quit.get_token()),
+            std::unexpected(std::string("was interrupted")));
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -33,14 +33,14 @@ double seconds_since(Clock::time_point began) { return std::chrono::duration<dou
 
 struct Daemon {
   std::filesystem::path directory;
-  std::unique_ptr<SqliteStore> store;
+  std::unique_ptr<store::SqliteStore> store;
   std::unique_ptr<Engine> engine;
 
   explicit Daemon(Options options = {}) {
     std::string name = (std::filesystem::temp_directory_path() / "syzygy-bench-XXXXXX").native();
     if (::mkdtemp(name.data()) == nullptr) std::abort();
     directory = name;
-    auto opened = SqliteStore::open(directory);
+    auto opened = store::SqliteStore::open(directory);
     if (!opened) {
       std::fprintf(stderr, "%s\n", opened.error().message.c_str());
       std::abort();

@@ -54,7 +54,7 @@ T must(Result<T> result) {
 // The targets of one store, each with its version, changed in turn.
 class Targets {
  public:
-  explicit Targets(Store& store) : store_(store) {
+  explicit Targets(store::Store& store) : store_(store) {
     for (std::size_t i = 0; i < kCount; ++i)
       targets_.push_back({.key = "target/" + std::to_string(i), .bytes = std::string(2000, 'x')});
     const auto results = must(store_.commit(targets_));
@@ -63,7 +63,7 @@ class Targets {
   }
 
   void commit(std::size_t count) {
-    std::vector<Change> changes;
+    std::vector<store::Change> changes;
     changes.reserve(count);
     for (std::size_t i = 0; i < count; ++i) {
       const std::size_t at = (next_ + i) % kCount;
@@ -82,13 +82,13 @@ class Targets {
  private:
   static constexpr std::size_t kCount = 1000;
 
-  Store& store_;
-  std::vector<Change> targets_;
+  store::Store& store_;
+  std::vector<store::Change> targets_;
   std::vector<std::uint64_t> revisions_;
   std::size_t next_ = 0;
 };
 
-void commits(benchmark::State& state, Store& store) {
+void commits(benchmark::State& state, store::Store& store) {
   Targets targets(store);
   const auto count = static_cast<std::size_t>(state.range(0));
   for ([[maybe_unused]] const auto turn : state) targets.commit(count);
@@ -99,13 +99,13 @@ void commits(benchmark::State& state, Store& store) {
 
 void sqlite_commit(benchmark::State& state) {
   const Directory directory;
-  const auto store = must(SqliteStore::open(directory.path()));
+  const auto store = must(store::SqliteStore::open(directory.path()));
   commits(state, *store);
 }
 BENCHMARK(sqlite_commit)->Arg(1)->Arg(64)->Arg(512)->UseRealTime()->Unit(benchmark::kMicrosecond);
 
 void memory_commit(benchmark::State& state) {
-  MemoryStore store;
+  store::MemoryStore store;
   commits(state, store);
 }
 BENCHMARK(memory_commit)->Arg(1)->Arg(512)->UseRealTime()->Unit(benchmark::kMicrosecond);
@@ -113,7 +113,7 @@ BENCHMARK(memory_commit)->Arg(1)->Arg(512)->UseRealTime()->Unit(benchmark::kMicr
 // A load while another thread commits without a pause.
 void sqlite_load_beside_commits(benchmark::State& state) {
   const Directory directory;
-  const auto store = must(SqliteStore::open(directory.path()));
+  const auto store = must(store::SqliteStore::open(directory.path()));
   Targets targets(*store);
   const std::string key = targets.any_key();
   std::atomic<bool> done = false;
@@ -131,11 +131,11 @@ BENCHMARK(sqlite_load_beside_commits)->UseRealTime()->Unit(benchmark::kMicroseco
 void sqlite_open(benchmark::State& state) {
   const Directory directory;
   {
-    const auto store = must(SqliteStore::open(directory.path()));
+    const auto store = must(store::SqliteStore::open(directory.path()));
     Targets targets(*store);
     for (int i = 0; i < 100; ++i) targets.commit(1000);
   }
-  for ([[maybe_unused]] const auto turn : state) must(SqliteStore::open(directory.path())).reset();
+  for ([[maybe_unused]] const auto turn : state) must(store::SqliteStore::open(directory.path())).reset();
 }
 BENCHMARK(sqlite_open)->UseRealTime()->Unit(benchmark::kMillisecond);
 

@@ -185,7 +185,7 @@ TEST_F(CommandLine, GroupsOfMigrationsComeFromTheFile) {
       "[stages.group.\"a b\"]\nfiles = [\"x\"]\noverride = \"post_deploy\"\n");
   const Settings s = settings({"migrate"});
   ASSERT_EQ(s.stages.groups.size(), 2U);
-  const StageGroup& river = s.stages.groups.back();
+  const migration::StageGroup& river = s.stages.groups.back();
   EXPECT_EQ(river.name, "river");
   EXPECT_EQ(river.files, (std::vector<std::string>{"*_river_*.sql", "vendor/*"}));
   EXPECT_EQ(river.fallback_all, Stage::kPreDeploy);

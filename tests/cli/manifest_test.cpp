@@ -12,8 +12,8 @@ namespace {
 
 std::string checksum_of(char digit) { return std::string(64, digit); }
 
-Migration shipped_file(const std::string& id, char digit, const std::string& sql = "") {
-  Migration file;
+migration::Migration shipped_file(const std::string& id, char digit, const std::string& sql = "") {
+  migration::Migration file;
   file.id = StepId{id};
   file.up.path = id + ".sql";
   file.up.text = sql;
@@ -22,27 +22,28 @@ Migration shipped_file(const std::string& id, char digit, const std::string& sql
 }
 
 // The first `files` of: create a table, add a column, drop a column.
-std::vector<Migration> shipped_files(std::size_t files) {
-  std::vector<Migration> all{shipped_file("0001", 'a', "CREATE TABLE users (id int, fax text);"),
-                             shipped_file("0002", 'b', "ALTER TABLE users ADD COLUMN phone text;"),
-                             shipped_file("0003", 'c', "ALTER TABLE users DROP COLUMN fax;")};
+std::vector<migration::Migration> shipped_files(std::size_t files) {
+  std::vector<migration::Migration> all{shipped_file("0001", 'a', "CREATE TABLE users (id int, fax text);"),
+                                        shipped_file("0002", 'b', "ALTER TABLE users ADD COLUMN phone text;"),
+                                        shipped_file("0003", 'c', "ALTER TABLE users DROP COLUMN fax;")};
   all.resize(files);
   return all;
 }
 
-std::vector<AppliedStep> history_rows(std::size_t rows) {
-  std::vector<AppliedStep> all{{StepId{"0001"}, checksum_of('a'), Stage::kPreDeploy},
-                               {StepId{"0002"}, checksum_of('b'), Stage::kPreDeploy},
-                               {StepId{"0003"}, checksum_of('c'), Stage::kPostDeploy}};
+std::vector<migration::AppliedStep> history_rows(std::size_t rows) {
+  std::vector<migration::AppliedStep> all{{StepId{"0001"}, checksum_of('a'), Stage::kPreDeploy},
+                                          {StepId{"0002"}, checksum_of('b'), Stage::kPreDeploy},
+                                          {StepId{"0003"}, checksum_of('c'), Stage::kPostDeploy}};
   all.resize(rows);
   return all;
 }
 
-StageHints hints_for(const std::vector<Migration>& files, const std::vector<AppliedStep>& rows, PlanStage stage) {
-  PlanRequest asked;
+StageHints hints_for(const std::vector<migration::Migration>& files, const std::vector<migration::AppliedStep>& rows,
+                     PlanStage stage) {
+  migration::PlanRequest asked;
   asked.target = TargetName{"orders"};
   asked.stage = stage;
-  const auto plan = make_plan(files, rows, asked);
+  const auto plan = migration::make_plan(files, rows, asked);
   return plan ? stage_hints(*plan) : StageHints{};
 }
 
@@ -53,7 +54,8 @@ std::vector<std::string> ids_and_checksums(const List& list) {
   return lines;
 }
 
-v1::Compatibility judge_locally(const std::vector<Migration>& files, const std::vector<AppliedStep>& rows) {
+v1::Compatibility judge_locally(const std::vector<migration::Migration>& files,
+                                const std::vector<migration::AppliedStep>& rows) {
   return compatibility_of(manifest_of(files, hints_for(files, rows, PlanStage::kPreDeploy)).value(),
                           applied_list_of(rows).value(), "v1");
 }
@@ -77,8 +79,8 @@ TEST(ReleaseManifest, HasTheSameSetAndHintsInEitherStage) {
 }
 
 TEST(ReleaseManifest, TheLastBaselineIsTheFloorAndIsNotListed) {
-  std::vector<Migration> files{shipped_file("1", 'a'), shipped_file("1-baseline", 'b'), shipped_file("3-baseline", 'c'),
-                               shipped_file("4", 'd')};
+  std::vector<migration::Migration> files{shipped_file("1", 'a'), shipped_file("1-baseline", 'b'),
+                                          shipped_file("3-baseline", 'c'), shipped_file("4", 'd')};
   files[1].baseline = true;
   files[2].baseline = true;
   const v1::Manifest manifest = manifest_of(files).value();
@@ -87,7 +89,7 @@ TEST(ReleaseManifest, TheLastBaselineIsTheFloorAndIsNotListed) {
 }
 
 TEST(ReleaseManifest, ARepeatableMigrationIsNeverTheFloor) {
-  std::vector<Migration> files{shipped_file("R__views@5d41402abc4b", 'a')};
+  std::vector<migration::Migration> files{shipped_file("R__views@5d41402abc4b", 'a')};
   files[0].repeatable = true;
   const v1::Manifest manifest = manifest_of(files).value();
   EXPECT_EQ(manifest.floor(), "");
@@ -102,19 +104,21 @@ TEST(ReleaseManifest, AFileThatCannotRunOrHasNoChecksumMatchesAny) {
 }
 
 TEST(ReleaseManifest, IsLeftOutIfTheDaemonWouldRefuseIt) {
-  std::vector<Migration> files(kPlanStepsMax, shipped_file("1", 'a'));
+  std::vector<migration::Migration> files(kPlanStepsMax, shipped_file("1", 'a'));
   EXPECT_TRUE(manifest_of(files).has_value());
   files.push_back(shipped_file("2", 'b'));
   EXPECT_FALSE(manifest_of(files).has_value());
   EXPECT_FALSE(manifest_of({shipped_file(std::string(201, '1'), 'a')}).has_value());
-  EXPECT_FALSE(applied_list_of(std::vector<AppliedStep>(kPlanStepsMax + 1, history_rows(1).front())).has_value());
+  EXPECT_FALSE(
+      applied_list_of(std::vector<migration::AppliedStep>(kPlanStepsMax + 1, history_rows(1).front())).has_value());
 }
 
 TEST(AppliedList, AdoptedAndRepeatableStepsArePreDeploy) {
-  const std::vector<AppliedStep> rows{{StepId{"1"}, "not a checksum at all", std::nullopt},
-                                      {StepId{"2"}, checksum_of('b'), Stage::kPostDeploy},
-                                      {StepId{"3"}, checksum_of('c'), Stage::kUnknown},
-                                      {StepId{"R__views@5d41402abc4b"}, checksum_of('d'), Stage::kPostDeploy}};
+  const std::vector<migration::AppliedStep> rows{
+      {StepId{"1"}, "not a checksum at all", std::nullopt},
+      {StepId{"2"}, checksum_of('b'), Stage::kPostDeploy},
+      {StepId{"3"}, checksum_of('c'), Stage::kUnknown},
+      {StepId{"R__views@5d41402abc4b"}, checksum_of('d'), Stage::kPostDeploy}};
   const v1::AppliedSteps list = applied_list_of(rows).value();
   EXPECT_EQ(list.steps(0).checksum(), "");
   EXPECT_EQ(list.steps(1).checksum(), "bbbbbbbbbbbbbbbb");
@@ -147,7 +151,7 @@ TEST(LocalCompatibility, FollowsAReleaseThroughItsStages) {
 }
 
 TEST(LocalCompatibility, AChecksumDifferenceComesFirstAndIdsCompareByValue) {
-  const std::vector<Migration> files{shipped_file("1", 'a'), shipped_file("2", 'f')};
+  const std::vector<migration::Migration> files{shipped_file("1", 'a'), shipped_file("2", 'f')};
   const v1::Compatibility answer = judge_locally(files, history_rows(3));
   EXPECT_EQ(answer.kind(), v1::Compatibility::KIND_CHECKSUM_DIFFERS);
   EXPECT_EQ(answer.step(), "0002");

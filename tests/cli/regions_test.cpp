@@ -21,8 +21,8 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-Migration migration(const std::string& id, const std::string& sql) {
-  Migration one;
+migration::Migration migration(const std::string& id, const std::string& sql) {
+  migration::Migration one;
   one.id = StepId{id};
   one.up.path = id + ".sql";
   one.up.text = sql;
@@ -30,14 +30,14 @@ Migration migration(const std::string& id, const std::string& sql) {
   return one;
 }
 
-std::vector<Migration> directory() {
+std::vector<migration::Migration> directory() {
   return {migration("0001", "CREATE TABLE users (id int, email text);"),
           migration("0002", "ALTER TABLE users ADD COLUMN phone text;"),
           migration("0003", "ALTER TABLE users DROP COLUMN email;")};
 }
 
-PlanRequest request(PlanStage stage) {
-  PlanRequest request;
+migration::PlanRequest request(PlanStage stage) {
+  migration::PlanRequest request;
   request.target = TargetName{"orders"};
   request.stage = stage;
   return request;

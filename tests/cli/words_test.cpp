@@ -120,13 +120,14 @@ TEST(Suggestion, HasTheFlagsThatItsCommandNeeds) {
   settings.database = "sqlite:///o.db";
   settings.dir = "m";
   settings.daemon = "db:7411";
-  const CommandFlags flags = command_flags(settings);
-  EXPECT_EQ(suggest(suggested::kHistoryAdopt, flags, {"--at", "a b"}),
+  const migration::CommandFlags flags = command_flags(settings);
+  EXPECT_EQ(migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", "a b"}),
             "syzygy history adopt --at 'a b' --target orders --database sqlite:///o.db --dir m");
-  EXPECT_EQ(suggest(suggested::kHistoryRepair, flags, {"1"}),
+  EXPECT_EQ(migration::suggest(migration::suggested::kHistoryRepair, flags, {"1"}),
             "syzygy history repair 1 --database sqlite:///o.db --reason \"...\"");
-  EXPECT_EQ(suggest(suggested::kStatus, flags, {"--target", "other"}), "syzygy status --target other --daemon db:7411");
-  EXPECT_EQ(suggest(suggested::kResolve, CommandFlags{}), "syzygy resolve");
+  EXPECT_EQ(migration::suggest(migration::suggested::kStatus, flags, {"--target", "other"}),
+            "syzygy status --target other --daemon db:7411");
+  EXPECT_EQ(migration::suggest(migration::suggested::kResolve, migration::CommandFlags{}), "syzygy resolve");
 }
 
 TEST(Words, ACommandThatIsAdvisedIsWhole) {

@@ -152,7 +152,7 @@ std::size_t backfills_in(const ActivityLog& log) {
 }
 
 TEST(ActivityLog, TwoDaemonsLoseNoReport) {
-  MemoryStore store;
+  store::MemoryStore store;
   ActivityLog a(store, 1h, {});
   ActivityLog b(store, 1h, {});
   const auto send = [](ActivityLog& log, const std::string& prefix) {
@@ -168,7 +168,7 @@ TEST(ActivityLog, TwoDaemonsLoseNoReport) {
 
 TEST(ActivityLog, EntriesExpireByTheStoresClock) {
   std::atomic<std::int64_t> now = kStart.ms;
-  MemoryStore store([&] { return Instant{now.load()}; });
+  store::MemoryStore store([&] { return Instant{now.load()}; });
   ActivityLog log(store, 1h, {});
   ASSERT_TRUE(store_report(log, of_backfill(State::kDone)));
   EXPECT_EQ(backfills_in(log), 1U);
@@ -177,8 +177,8 @@ TEST(ActivityLog, EntriesExpireByTheStoresClock) {
 }
 
 TEST(ActivityLog, ADamagedRecordIsReplaced) {
-  MemoryStore store;
-  const Change damaged{.key = "activity/orders", .bytes = "damaged"};
+  store::MemoryStore store;
+  const store::Change damaged{.key = "activity/orders", .bytes = "damaged"};
   ASSERT_TRUE(store.commit({&damaged, 1}));
   ActivityLog log(store, 1h, {});
   EXPECT_EQ(backfills_in(log), 0U);

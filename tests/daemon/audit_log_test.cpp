@@ -38,7 +38,7 @@ std::string checked(AuditLog& log) {
 }
 
 TEST(AuditLog, TwoDaemonsWriteOneChain) {
-  MemoryStore store;
+  store::MemoryStore store;
   AuditLog a(store);
   AuditLog b(store);
   EXPECT_EQ(checked(a), "");
@@ -59,7 +59,7 @@ TEST(AuditLog, TwoDaemonsWriteOneChain) {
 }
 
 TEST(AuditLog, ABrokenGlassIsWrittenDownOnce) {
-  MemoryStore store;
+  store::MemoryStore store;
   {
     AuditLog log(store);
     EXPECT_EQ(record(log, asked("break-glass", "break-glass-1")), 1U);
@@ -72,18 +72,18 @@ TEST(AuditLog, ABrokenGlassIsWrittenDownOnce) {
 
 // Rewrites the log's record in the store, or its history, as somebody would who wants to hide something.
 TEST(AuditLog, AChangeAndAMissingEndShow) {
-  const auto filled = [](MemoryStore& store) {
+  const auto filled = [](store::MemoryStore& store) {
     AuditLog log(store);
     for (const char* what : {"sever", "done", "resolve", "done"}) record(log, asked(what));
   };
-  const auto copy_of = [](Store& from, std::uint64_t up_to, std::uint64_t changed, std::uint64_t left_out) {
-    auto to = std::make_unique<MemoryStore>();
+  const auto copy_of = [](store::Store& from, std::uint64_t up_to, std::uint64_t changed, std::uint64_t left_out) {
+    auto to = std::make_unique<store::MemoryStore>();
     const auto rows = from.history("audit", 0, 100);
     const auto loaded = from.load("audit");
-    Change change;
+    store::Change change;
     change.key = "audit";
     change.bytes = (*loaded)->bytes;
-    for (const HistoryRow& row : *rows) {
+    for (const store::HistoryRow& row : *rows) {
       if (row.revision > up_to || row.revision == left_out) continue;
       change.history.push_back(row);
       if (row.revision != changed) continue;
@@ -94,7 +94,7 @@ TEST(AuditLog, AChangeAndAMissingEndShow) {
     EXPECT_TRUE(to->commit({&change, 1}));
     return to;
   };
-  MemoryStore store;
+  store::MemoryStore store;
   filled(store);
   const auto found = [&](std::uint64_t up_to, std::uint64_t changed, std::uint64_t left_out) {
     const auto other = copy_of(store, up_to, changed, left_out);
@@ -110,7 +110,7 @@ TEST(AuditLog, AChangeAndAMissingEndShow) {
 }
 
 TEST(AuditLog, AfterItsEndNothingIsTaken) {
-  MemoryStore store;
+  store::MemoryStore store;
   AuditLog log(store);
   log.stop();
   EXPECT_EQ(record(log, asked("sever")), 999U);

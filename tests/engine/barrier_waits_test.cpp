@@ -12,8 +12,8 @@ namespace {
 
 struct BarrierWorld {
   MovableClock clock;
-  MemoryStore memory{clock.function()};
-  FaultyStore store{memory};
+  store::MemoryStore memory{clock.function()};
+  store::FaultyStore store{memory};
   std::unique_ptr<Engine> engine;
 
   explicit BarrierWorld(Options options = quick_options()) {
@@ -34,40 +34,41 @@ TEST(EngineBarrier, WhoWaitsIsReleasedByTheLastToCome) {
 }
 
 // One of several users of a store, which counts what it asks.
-class CountedStore final : public Store {
+class CountedStore final : public store::Store {
  public:
-  explicit CountedStore(const MemoryStore& shared) : below_(shared.another_handle()) {}
+  explicit CountedStore(const store::MemoryStore& shared) : below_(shared.another_handle()) {}
   std::atomic<int> loads = 0;
   std::atomic<int> commits = 0;
 
-  Result<std::optional<Loaded>> load(const std::string& key) override {
+  Result<std::optional<store::Loaded>> load(const std::string& key) override {
     ++loads;
     return below_->load(key);
   }
-  Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
+  Result<std::vector<store::Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
     return below_->scan(prefix, after, limit);
   }
-  Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override {
+  Result<std::vector<store::HistoryRow>> history(const std::string& key, std::uint64_t after,
+                                                 std::size_t limit) override {
     return below_->history(key, after, limit);
   }
-  Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override {
+  Result<std::vector<store::CommitResult>> commit(std::span<const store::Change> changes) override {
     ++commits;
     return below_->commit(changes);
   }
-  void watch(Hint hint) override { below_->watch(std::move(hint)); }
+  void watch(store::Hint hint) override { below_->watch(std::move(hint)); }
   Result<Instant> now() override { return below_->now(); }
   [[nodiscard]] std::string epoch() const override { return below_->epoch(); }
   [[nodiscard]] std::string describe() const override { return "counted:"; }
 
  private:
-  const std::unique_ptr<MemoryStore> below_;
+  const std::unique_ptr<store::MemoryStore> below_;
 };
 
 struct Replica {
   CountedStore store;
   std::unique_ptr<Engine> engine;
 
-  explicit Replica(const MemoryStore& shared) : store(shared) {
+  explicit Replica(const store::MemoryStore& shared) : store(shared) {
     Options options = quick_options();
     options.poll = 1h;  // what one hears of the other is by hints
     engine = make_engine(store, options);
@@ -76,7 +77,7 @@ struct Replica {
 };
 
 TEST(EngineBarrier, AConflictTellsWhatWasThereSoThatNobodyLoadsIt) {
-  const MemoryStore shared;
+  const store::MemoryStore shared;
   Replica one(shared);
   Replica other(shared);
   EXPECT_EQ(told(enter(*one.engine, "b", "eu", "e1", 9)), "1 waiting 1/9");
@@ -90,7 +91,7 @@ TEST(EngineBarrier, AConflictTellsWhatWasThereSoThatNobodyLoadsIt) {
 }
 
 TEST(EngineBarrier, TheLastToComeFindsItsDaemonPrepared) {
-  const MemoryStore shared;
+  const store::MemoryStore shared;
   Replica one(shared);
   Replica other(shared);
   Replica last(shared);
@@ -127,7 +128,7 @@ TEST(EngineBarrier, AWaitEndsAtItsLimitWithTheStateAsItIs) {
 
 TEST(EngineBarrier, AWaitEndsWhileItsLeaseStillLasts) {
   // The store's clock stands still, so that a slow machine cannot end the lease.
-  MemoryStore store([] { return Instant{1'000'000}; });
+  store::MemoryStore store([] { return Instant{1'000'000}; });
   auto engine = make_engine(store, quick_options());
   ASSERT_TRUE(engine->start().has_value());
   const auto eu = begin_enter(*engine, "b", "eu", "e1", 2, 3600s, 300ms);
@@ -203,7 +204,7 @@ TEST(EngineBarrier, WhatWasAcceptedBeforeTheStopIsAnswered) {
 
 TEST(EngineBarrier, ARestartGivesGraceOnceAndForgetsNothing) {
   MovableClock clock;
-  MemoryStore store(clock.function());
+  store::MemoryStore store(clock.function());
   Options options = quick_options();
   {
     auto engine = make_engine(store, options);
@@ -246,8 +247,8 @@ TEST(EngineBarrier, AnUnreachableStoreRefusesAtOnceAndKeepsWaitsOpen) {
 }
 
 TEST(EngineBarrier, AStartWithoutAStoreFailsAndSaysWhy) {
-  MemoryStore memory;
-  FaultyStore store(memory);
+  store::MemoryStore memory;
+  store::FaultyStore store(memory);
   store.set_down(true);
   auto engine = make_engine(store, quick_options());
   const auto started = engine->start();
@@ -257,7 +258,7 @@ TEST(EngineBarrier, AStartWithoutAStoreFailsAndSaysWhy) {
 
 struct BarrierFault {
   std::string name;
-  CommitFault fault;
+  store::CommitFault fault;
 };
 void PrintTo(const BarrierFault& c, std::ostream* out) { *out << c.name; }
 class EngineBarrierFault : public ::testing::TestWithParam<BarrierFault> {};
@@ -275,23 +276,23 @@ TEST_P(EngineBarrierFault, TheCommandHasItsEffectOnce) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Faults, EngineBarrierFault,
-                         ::testing::Values(BarrierFault{"conflict", CommitFault::kConflict},
-                                           BarrierFault{"applied", CommitFault::kUnknownApplied},
-                                           BarrierFault{"lost", CommitFault::kUnknownLost},
-                                           BarrierFault{"late", CommitFault::kUnknownLate}),
+                         ::testing::Values(BarrierFault{"conflict", store::CommitFault::kConflict},
+                                           BarrierFault{"applied", store::CommitFault::kUnknownApplied},
+                                           BarrierFault{"lost", store::CommitFault::kUnknownLost},
+                                           BarrierFault{"late", store::CommitFault::kUnknownLate}),
                          [](const auto& of) { return of.param.name; });
 
 TEST(EngineBarrier, ABrokenInvariantFreezesThatBarrierOnlyAndLeavesAReplay) {
   const store_tests::TemporaryDirectory directory;
-  MemoryStore store;
+  store::MemoryStore store;
   barrier::Record record;
   record.name = "bad";
   record.generation = Generation{1};
   record.revision = Revision{1};
   record.state = barrier::State::kOpen;  // open, and nobody is there: step() never makes such a one
   record.quorum = 3;
-  Change change{.key = "b/bad", .bytes = barrier::encode(record)};
-  ASSERT_EQ(store.commit({&change, 1})->front().outcome, CommitOutcome::kCommitted);
+  store::Change change{.key = "b/bad", .bytes = barrier::encode(record)};
+  ASSERT_EQ(store.commit({&change, 1})->front().outcome, store::CommitOutcome::kCommitted);
 
   Options options = quick_options();
   options.replay_directory = (directory / "replay").string();
@@ -320,8 +321,8 @@ TEST(EngineBarrier, ABrokenInvariantFreezesThatBarrierOnlyAndLeavesAReplay) {
 }
 
 TEST(EngineBarrier, ADamagedRecordFreezesItselfANewerOneStopsTheStart) {
-  MemoryStore store;
-  Change damaged{.key = "b/bad", .bytes = "\x01nonsense"};
+  store::MemoryStore store;
+  store::Change damaged{.key = "b/bad", .bytes = "\x01nonsense"};
   ASSERT_TRUE(store.commit({&damaged, 1}).has_value());
   {
     auto engine = make_engine(store, quick_options());
@@ -329,7 +330,7 @@ TEST(EngineBarrier, ADamagedRecordFreezesItselfANewerOneStopsTheStart) {
     EXPECT_EQ(told(enter(*engine, "bad", "eu", "e1", 1)), "TARGET_FROZEN");
     EXPECT_EQ(told(enter(*engine, "good", "eu", "e1", 1)), "1 open 1/1*");
   }
-  Change newer{.key = "b/newer", .bytes = "\x63"};
+  store::Change newer{.key = "b/newer", .bytes = "\x63"};
   ASSERT_TRUE(store.commit({&newer, 1}).has_value());
   auto engine = make_engine(store, quick_options());
   const auto started = engine->start();
@@ -366,7 +367,7 @@ TEST(EngineBarrier, SeveralLanes) {
 }
 
 TEST(EngineBarrier, TwoDaemonsOnOneStoreReleaseEachOthersWaiters) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto other_handle = memory.another_handle();
   auto one = make_engine(memory, quick_options());
   auto two = make_engine(*other_handle, quick_options());
@@ -380,11 +381,11 @@ TEST(EngineBarrier, TwoDaemonsOnOneStoreReleaseEachOthersWaiters) {
 }
 
 TEST(EngineBarrier, ALostHintDelaysAWaiterByOnePoll) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto handle = memory.another_handle();
-  FaultPlan plan;
+  store::FaultPlan plan;
   plan.hint_lost = 1'000;
-  FaultyStore deaf(*handle, plan);
+  store::FaultyStore deaf(*handle, plan);
   auto one = make_engine(memory, quick_options());
   auto two = make_engine(deaf, quick_options());
   ASSERT_TRUE(one->start().has_value());

@@ -75,7 +75,7 @@ TEST(Heartbeat, PartiesThatWaitShareTurnsAndCommits) {
   constexpr int kTargets = 30;
   constexpr int kParties = 300;
   OwnedTime time;
-  MemoryStore store{[&] { return kStart + time.gone; }};
+  store::MemoryStore store{[&] { return kStart + time.gone; }};
   Options options;
   options.boot = "boot-1";
   const auto engine = make_stepped_engine(store, options, time);

@@ -8,8 +8,8 @@ namespace {
 
 struct Outages : testing::Test {
   HandClock clock;
-  MemoryStore records{clock.of_store()};
-  FaultyStore store{records};
+  store::MemoryStore records{clock.of_store()};
+  store::FaultyStore store{records};
   std::unique_ptr<SteppedEngine> engine;
 
   void SetUp() override {

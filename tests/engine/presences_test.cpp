@@ -8,7 +8,7 @@ namespace {
 
 struct Presences : testing::Test {
   HandClock clock;
-  MemoryStore store{clock.of_store()};
+  store::MemoryStore store{clock.of_store()};
   std::unique_ptr<SteppedEngine> engine = make();
 
   std::unique_ptr<SteppedEngine> make() {

@@ -12,9 +12,9 @@ using round::State;
 using round::Verdict;
 
 // A store whose contents can be exchanged at any moment for others; its epoch stays, as that of a copy does, or not.
-class TimeMachine final : public Store {
+class TimeMachine final : public store::Store {
  public:
-  TimeMachine() : now_(std::make_shared<MemoryStore>()), epoch_(now_->epoch()) {}
+  TimeMachine() : now_(std::make_shared<store::MemoryStore>()), epoch_(now_->epoch()) {}
 
   struct Copy {
     std::string key;
@@ -24,23 +24,23 @@ class TimeMachine final : public Store {
     std::vector<Copy> copies;
     const auto store = current();
     const auto all = store->scan("", "", 100);  // by a name: g++ 12 does not keep what a range is taken from
-    for (const Listed& listed : *all) {
+    for (const store::Listed& listed : *all) {
       copies.push_back({listed.key, (*store->load(listed.key))->bytes});
     }
     return copies;
   }
   void restore(const std::vector<Copy>& copies) {
-    auto old = std::make_shared<MemoryStore>();
+    auto old = std::make_shared<store::MemoryStore>();
     for (const Copy& copy : copies) {
-      const auto done = old->commit(std::vector<Change>{Change{.key = copy.key, .bytes = copy.bytes}});
-      ASSERT_EQ(done->front().outcome, CommitOutcome::kCommitted);
+      const auto done = old->commit(std::vector<store::Change>{store::Change{.key = copy.key, .bytes = copy.bytes}});
+      ASSERT_EQ(done->front().outcome, store::CommitOutcome::kCommitted);
     }
     const std::lock_guard lock(mutex_);
     now_ = old;
   }
   void flush() {
     const std::lock_guard lock(mutex_);
-    now_ = std::make_shared<MemoryStore>();
+    now_ = std::make_shared<store::MemoryStore>();
     epoch_ = now_->epoch();
   }
   void fail_over() {
@@ -48,17 +48,18 @@ class TimeMachine final : public Store {
     lineage_ = "another server";
   }
 
-  Result<std::optional<Loaded>> load(const std::string& key) override { return current()->load(key); }
-  Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
+  Result<std::optional<store::Loaded>> load(const std::string& key) override { return current()->load(key); }
+  Result<std::vector<store::Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
     return current()->scan(prefix, after, limit);
   }
-  Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override {
+  Result<std::vector<store::HistoryRow>> history(const std::string& key, std::uint64_t after,
+                                                 std::size_t limit) override {
     return current()->history(key, after, limit);
   }
-  Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override {
+  Result<std::vector<store::CommitResult>> commit(std::span<const store::Change> changes) override {
     return current()->commit(changes);
   }
-  void watch(Hint) override {}  // hints may be lost: the poll backs them up
+  void watch(store::Hint) override {}  // hints may be lost: the poll backs them up
   Result<Instant> now() override { return current()->now(); }
   [[nodiscard]] std::string epoch() const override {
     const std::lock_guard lock(mutex_);
@@ -71,13 +72,13 @@ class TimeMachine final : public Store {
   [[nodiscard]] std::string describe() const override { return "a time machine"; }
 
  private:
-  std::shared_ptr<MemoryStore> current() const {
+  std::shared_ptr<store::MemoryStore> current() const {
     const std::lock_guard lock(mutex_);
     return now_;
   }
 
   mutable std::mutex mutex_;
-  std::shared_ptr<MemoryStore> now_;
+  std::shared_ptr<store::MemoryStore> now_;
   std::string epoch_;
   std::string lineage_ = "a server";
 };

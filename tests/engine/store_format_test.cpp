@@ -12,10 +12,10 @@ namespace {
 
 struct StoreFormat : testing::Test {
   HandClock clock;
-  MemoryStore store{clock.of_store()};
+  store::MemoryStore store{clock.of_store()};
 
   void write(const std::string& target, std::string bytes) {
-    const Change change{
+    const store::Change change{
         .key = std::string(kTargetPrefix) + target, .expected = std::nullopt, .bytes = std::move(bytes)};
     ASSERT_TRUE(store.commit({&change, 1}));
   }

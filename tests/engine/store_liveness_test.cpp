@@ -16,29 +16,30 @@ struct Server {
   bool away = false;
   bool full = false;
 };
-class Line final : public Store {
+class Line final : public store::Store {
  public:
-  Line(std::unique_ptr<MemoryStore> below, const Server& server) : below_(std::move(below)), server_(server) {}
+  Line(std::unique_ptr<store::MemoryStore> below, const Server& server) : below_(std::move(below)), server_(server) {}
   std::size_t calls = 0;
 
-  Result<std::optional<Loaded>> load(const std::string& key) override {
+  Result<std::optional<store::Loaded>> load(const std::string& key) override {
     if (auto there = arrive(); !there) return std::unexpected(there.error());
     return below_->load(key);
   }
-  Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
+  Result<std::vector<store::Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
     if (auto there = arrive(); !there) return std::unexpected(there.error());
     return below_->scan(prefix, after, limit);
   }
-  Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override {
+  Result<std::vector<store::HistoryRow>> history(const std::string& key, std::uint64_t after,
+                                                 std::size_t limit) override {
     if (auto there = arrive(); !there) return std::unexpected(there.error());
     return below_->history(key, after, limit);
   }
-  Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override {
+  Result<std::vector<store::CommitResult>> commit(std::span<const store::Change> changes) override {
     if (auto there = arrive(); !there) return std::unexpected(there.error());
     if (server_.full) return failure(ErrorCode::kResourceExhausted, "STORE_FULL", "no room left");
     return below_->commit(changes);
   }
-  void watch(Hint hint) override { below_->watch(std::move(hint)); }
+  void watch(store::Hint hint) override { below_->watch(std::move(hint)); }
   Result<Instant> now() override { return below_->now(); }
   [[nodiscard]] std::string epoch() const override { return below_->epoch(); }
   [[nodiscard]] std::string describe() const override { return "line:"; }
@@ -49,7 +50,7 @@ class Line final : public Store {
     if (server_.away) return failure(ErrorCode::kUnavailable, "STORE_UNAVAILABLE", "away");
     return {};
   }
-  const std::unique_ptr<MemoryStore> below_;
+  const std::unique_ptr<store::MemoryStore> below_;
   const Server& server_;
 };
 
@@ -118,7 +119,7 @@ struct Fleet {
 
   const Duration lease;
   HandClock clock;
-  MemoryStore memory{clock.of_store()};
+  store::MemoryStore memory{clock.of_store()};
   Server server;
   std::vector<std::unique_ptr<Line>> lines;
   std::vector<std::unique_ptr<SteppedEngine>> engines;

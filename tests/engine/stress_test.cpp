@@ -20,8 +20,8 @@ constexpr int kThreads = 6;
 constexpr int kTargets = 5;
 constexpr int kProcessesPerThread = 25;
 
-FaultPlan faults(std::uint64_t seed) {
-  FaultPlan plan;
+store::FaultPlan faults(std::uint64_t seed) {
+  store::FaultPlan plan;
   plan.seed = seed;
   plan.unavailable = 5;
   plan.conflict = 60;
@@ -191,10 +191,10 @@ void check_updates(const std::vector<Update>& updates) {
 TEST(EngineStress, EachAcceptedCommandHasItsEffectOnce) {
   const std::uint64_t seed = std::random_device{}();
   SCOPED_TRACE("seed " + std::to_string(seed));
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto handle = memory.another_handle();
-  FaultyStore store_one(memory, FaultPlan{});
-  FaultyStore store_two(*handle, FaultPlan{});
+  store::FaultyStore store_one(memory, store::FaultPlan{});
+  store::FaultyStore store_two(*handle, store::FaultPlan{});
   Options options = quick_options();
   options.lanes = 2;
   options.cache_bytes_max = 8'000;  // records come and go
@@ -281,8 +281,8 @@ TEST(EngineStress, EachAcceptedCommandHasItsEffectOnce) {
     check_updates(updates[i]->now());
   }
   // It met what it is about.
-  FaultCounts met = store_one.counts();
-  const FaultCounts other = store_two.counts();
+  store::FaultCounts met = store_one.counts();
+  const store::FaultCounts other = store_two.counts();
   EXPECT_GT(met.conflicts + other.conflicts, 0u);
   EXPECT_GT(met.unknown_applied + met.unknown_late + other.unknown_applied + other.unknown_late, 0u);
   EXPECT_GT(met.unavailable + other.unavailable, 0u);

@@ -14,8 +14,8 @@ using round::Verdict;
 
 struct World {
   MovableClock clock;
-  MemoryStore memory{clock.function()};
-  FaultyStore store{memory};
+  store::MemoryStore memory{clock.function()};
+  store::FaultyStore store{memory};
   std::unique_ptr<Engine> engine;
 
   explicit World(Options options = quick_options()) {
@@ -158,7 +158,7 @@ TEST(EngineTarget, AWatcherResumesWhereItWas) {
 }
 
 TEST(EngineTarget, AWatcherResumesFromTheHistoryAfterARestart) {
-  MemoryStore store;
+  store::MemoryStore store;
   std::uint64_t end = 0;
   {
     auto engine = make_engine(store, quick_options());
@@ -212,11 +212,11 @@ TEST(EngineTarget, WhoStoppedWatchingIsForgotten) {
 }
 
 TEST(EngineTarget, WhereHistoryIsMissingAWatcherIsToldSo) {
-  MemoryStore store;
+  store::MemoryStore store;
   round::Record record;
   record.target = TargetName{"orders"};
   record.revision = Revision{5};
-  const Change change{.key = "t/orders", .bytes = round::encode(record)};
+  const store::Change change{.key = "t/orders", .bytes = round::encode(record)};
   ASSERT_TRUE(store.commit({&change, 1}).has_value());
   auto engine = make_engine(store, quick_options());
   ASSERT_TRUE(engine->start().has_value());
@@ -263,7 +263,7 @@ TEST(EngineTarget, ABlockingQueryAnswersWhenTheTargetMoves) {
 }
 
 TEST(EngineTarget, ABlockingQueryHearsOfWhatAnotherDaemonDid) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto handle = memory.another_handle();
   auto one = make_engine(memory, quick_options());
   auto two = make_engine(*handle, quick_options());
@@ -357,7 +357,7 @@ TEST(EngineTarget, ALostApplierIsNoticedWithoutAnybodyAsking) {
 }
 
 TEST(EngineTarget, AFrozenTargetIsRefusedAndShown) {
-  MemoryStore store;
+  store::MemoryStore store;
   round::Record bad;
   bad.target = TargetName{"orders"};
   bad.revision = Revision{5};
@@ -370,7 +370,7 @@ TEST(EngineTarget, AFrozenTargetIsRefusedAndShown) {
     round.hash = plan_hash(round.plan);
     bad.rounds.push_back(round);
   }
-  Change change{.key = "t/orders", .bytes = round::encode(bad)};
+  store::Change change{.key = "t/orders", .bytes = round::encode(bad)};
   ASSERT_TRUE(store.commit({&change, 1}).has_value());
   auto engine = make_engine(store, quick_options());
   ASSERT_TRUE(engine->start().has_value());
@@ -387,7 +387,7 @@ TEST(EngineTarget, AFrozenTargetIsRefusedAndShown) {
 
 struct FaultCase {
   std::string name;
-  CommitFault fault;
+  store::CommitFault fault;
 };
 void PrintTo(const FaultCase& c, std::ostream* out) { *out << c.name; }
 class EngineTargetFault : public ::testing::TestWithParam<FaultCase> {};
@@ -429,11 +429,11 @@ TEST_P(EngineTargetFault, EachCommandOfARoundHasItsEffectOnceAndWatchersMissNoth
 }
 
 INSTANTIATE_TEST_SUITE_P(Faults, EngineTargetFault,
-                         ::testing::Values(FaultCase{"none", CommitFault::kNone},
-                                           FaultCase{"conflict", CommitFault::kConflict},
-                                           FaultCase{"applied", CommitFault::kUnknownApplied},
-                                           FaultCase{"lost", CommitFault::kUnknownLost},
-                                           FaultCase{"late", CommitFault::kUnknownLate}),
+                         ::testing::Values(FaultCase{"none", store::CommitFault::kNone},
+                                           FaultCase{"conflict", store::CommitFault::kConflict},
+                                           FaultCase{"applied", store::CommitFault::kUnknownApplied},
+                                           FaultCase{"lost", store::CommitFault::kUnknownLost},
+                                           FaultCase{"late", store::CommitFault::kUnknownLate}),
                          [](const auto& of) { return of.param.name; });
 
 TEST(EngineTarget, AnOutageEndsWithGraceForThoseWhoCouldNotRenew) {
@@ -452,7 +452,7 @@ TEST(EngineTarget, AnOutageEndsWithGraceForThoseWhoCouldNotRenew) {
 }
 
 TEST(EngineTarget, HistoryKeepsItsNewestEventsAndAWatchFromBeforeIsToldOfTheGap) {
-  MemoryStore store;
+  store::MemoryStore store;
   Options options = quick_options();
   options.history_max = 100;
   const auto engine = make_engine(store, options);
@@ -490,11 +490,11 @@ TEST(EngineTarget, HistoryKeepsItsNewestEventsAndAWatchFromBeforeIsToldOfTheGap)
 // Found by the simulation: this daemon knew the target as unknown, and told the watch all of it again, with no word of
 // a gap.
 TEST(EngineTarget, AWatchThatSawMoreAtAnotherDaemonIsToldNothingTwice) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto handle = memory.another_handle();
-  FaultPlan deaf;
+  store::FaultPlan deaf;
   deaf.hint_lost = 1'000;
-  FaultyStore store{*handle, deaf};
+  store::FaultyStore store{*handle, deaf};
   const auto one = make_engine(memory, quick_options());
   Options options = quick_options();
   options.poll = 3600s;
@@ -546,13 +546,13 @@ TEST(EngineTarget, TheDurableStoreRemembersAcrossARestart) {
   const store_tests::TemporaryDirectory directory;
   std::uint64_t end = 0;
   {
-    auto store = SqliteStore::open(directory.path());
+    auto store = store::SqliteStore::open(directory.path());
     ASSERT_TRUE(store.has_value());
     auto engine = make_engine(**store, quick_options());
     ASSERT_TRUE(engine->start().has_value());
     end = whole_round(*engine, "orders").state->record.revision.value;
   }
-  auto store = SqliteStore::open(directory.path());
+  auto store = store::SqliteStore::open(directory.path());
   ASSERT_TRUE(store.has_value());
   auto engine = make_engine(**store, quick_options());
   ASSERT_TRUE(engine->start().has_value());

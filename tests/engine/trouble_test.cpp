@@ -15,31 +15,32 @@ using round::Standing;
 using round::Verdict;
 
 // Forwards everything; a test may answer a commit, or hold it.
-class ScriptedStore final : public Store {
+class ScriptedStore final : public store::Store {
  public:
-  std::function<std::optional<Error>(std::span<const Change>)> before_commit = [](auto) { return std::nullopt; };
+  std::function<std::optional<Error>(std::span<const store::Change>)> before_commit = [](auto) { return std::nullopt; };
   MovableClock clock;
 
   std::atomic<int> loads = 0;
 
-  Result<std::optional<Loaded>> load(const std::string& key) override {
+  Result<std::optional<store::Loaded>> load(const std::string& key) override {
     ++loads;
     return below_.load(key);
   }
-  Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
+  Result<std::vector<store::Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
     return below_.scan(prefix, after, limit);
   }
-  Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override {
+  Result<std::vector<store::HistoryRow>> history(const std::string& key, std::uint64_t after,
+                                                 std::size_t limit) override {
     return below_.history(key, after, limit);
   }
-  Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override {
+  Result<std::vector<store::CommitResult>> commit(std::span<const store::Change> changes) override {
     auto error = before_commit(changes);
     auto results =
-        error ? Result<std::vector<CommitResult>>(std::unexpected(*std::move(error))) : below_.commit(changes);
+        error ? Result<std::vector<store::CommitResult>>(std::unexpected(*std::move(error))) : below_.commit(changes);
     refusal_.note(results);
     return results;
   }
-  void watch(Hint hint) override { below_.watch(std::move(hint)); }
+  void watch(store::Hint hint) override { below_.watch(std::move(hint)); }
   [[nodiscard]] bool shared() const override { return false; }
   Result<Instant> now() override { return below_.now(); }
   [[nodiscard]] std::string epoch() const override { return below_.epoch(); }
@@ -48,32 +49,35 @@ class ScriptedStore final : public Store {
   [[nodiscard]] std::string refuses_writes() const override { return read_only.empty() ? refusal_.why() : read_only; }
 
  private:
-  Refusal refusal_;
-  MemoryStore below_{clock.function()};
+  store::Refusal refusal_;
+  store::MemoryStore below_{clock.function()};
 };
 
 // A handle on a shared store to which every hint is lost; a test may act just before a poll looks.
-class DeafStore final : public Store {
+class DeafStore final : public store::Store {
  public:
-  explicit DeafStore(Store& below) : below_(below) {}
+  explicit DeafStore(store::Store& below) : below_(below) {}
   std::function<void()> before_poll = [] {};
 
-  Result<std::optional<Loaded>> load(const std::string& key) override { return below_.load(key); }
-  Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
+  Result<std::optional<store::Loaded>> load(const std::string& key) override { return below_.load(key); }
+  Result<std::vector<store::Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
     if (prefix.empty()) before_poll();
     return below_.scan(prefix, after, limit);
   }
-  Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override {
+  Result<std::vector<store::HistoryRow>> history(const std::string& key, std::uint64_t after,
+                                                 std::size_t limit) override {
     return below_.history(key, after, limit);
   }
-  Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override { return below_.commit(changes); }
-  void watch(Hint /*hint*/) override {}
+  Result<std::vector<store::CommitResult>> commit(std::span<const store::Change> changes) override {
+    return below_.commit(changes);
+  }
+  void watch(store::Hint /*hint*/) override {}
   Result<Instant> now() override { return below_.now(); }
   [[nodiscard]] std::string epoch() const override { return below_.epoch(); }
   [[nodiscard]] std::string describe() const override { return "deaf:"; }
 
  private:
-  Store& below_;
+  store::Store& below_;
 };
 
 // Closed until opened; whoever waits at it can be seen.
@@ -220,9 +224,9 @@ TEST(EngineTrouble, AChangeThatTheStoreDislikesDoesNotTakeOthersDown) {
   ScriptedStore store;
   Gate gate;
   std::atomic<bool> held = true;
-  store.before_commit = [&](std::span<const Change> changes) -> std::optional<Error> {
+  store.before_commit = [&](std::span<const store::Change> changes) -> std::optional<Error> {
     if (held.exchange(false)) gate.pass();
-    for (const Change& change : changes) {
+    for (const store::Change& change : changes) {
       if (change.key == "t/bad") return Error{ErrorCode::kInvalidArgument, "ODD", "no", {}, std::nullopt};
     }
     return std::nullopt;
@@ -244,13 +248,13 @@ TEST(EngineTrouble, AChangeThatTheStoreDislikesDoesNotTakeOthersDown) {
 }
 
 TEST(EngineTrouble, WatchesAndWaitsThatBeganInAnOutageAreServedAfterIt) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   {
     auto engine = make_engine(memory, quick_options());
     ASSERT_TRUE(engine->start().has_value());
     ASSERT_TRUE(ask(*engine, "orders", join_of("orders", "eu", "e1", 2)).has_value());
   }
-  FaultyStore store(memory);
+  store::FaultyStore store(memory);
   Options options = quick_options();
   options.cache_bytes_max = 0;  // nothing is cached that nobody waits for
   auto engine = make_engine(store, options);
@@ -305,8 +309,8 @@ TEST(EngineTrouble, ASlowCommitDoesNotCostALeaseThatWasRenewedInTime) {
 
 // The store was away for longer than a lease, and its clock did not step.
 TEST(EngineTrouble, AnOutageLongerThanALeaseDoesNotCostIt) {
-  MemoryStore memory;
-  FaultyStore store(memory);
+  store::MemoryStore memory;
+  store::FaultyStore store(memory);
   auto engine = make_engine(store, quick_options());
   ASSERT_TRUE(engine->start().has_value());
   round::Join join = join_of("orders", "eu", "e1", 2);
@@ -328,7 +332,7 @@ TEST(EngineTrouble, AnOutageLongerThanALeaseDoesNotCostIt) {
 TEST(EngineTrouble, ARecordThatIsLoadedAfterAStepHasItsGraceToo) {
   HandClock clock;
   Duration stepped{0};
-  MemoryStore memory([&] { return clock.of_store()() + stepped; });
+  store::MemoryStore memory([&] { return clock.of_store()() + stepped; });
   const auto handle = memory.another_handle();
   DeafStore deaf(*handle);
   Options options = quick_options();
@@ -355,7 +359,7 @@ TEST(EngineTrouble, ARecordThatIsLoadedAfterAStepHasItsGraceToo) {
 // could not be heard meanwhile lost his place at once.
 TEST(EngineTrouble, AMachineThatSleptGivesGraceOnce) {
   HandClock clock;
-  MemoryStore memory(clock.of_store());
+  store::MemoryStore memory(clock.of_store());
   auto engine = make_stepped_engine(memory, quick_options(), clock);
   ASSERT_TRUE(engine->start().has_value());
   round::Join join = join_of("orders", "eu", "e1", 2);
@@ -390,8 +394,8 @@ TEST(EngineTrouble, AMachineThatSleptGivesGraceOnce) {
 
 // A refusal changes nothing, so no commit holds it against the store.
 TEST(EngineTrouble, AnOutageIsWaitedThroughNotSpunThrough) {
-  MemoryStore memory;
-  FaultyStore store(memory);
+  store::MemoryStore memory;
+  store::FaultyStore store(memory);
   auto engine = make_engine(store, quick_options());
   ASSERT_TRUE(engine->start().has_value());
   ASSERT_TRUE(ask(*engine, "orders", join_of("orders", "eu", "e1", 2)).has_value());
@@ -405,9 +409,9 @@ TEST(EngineTrouble, AnOutageIsWaitedThroughNotSpunThrough) {
 
 // Two records moved by way of another daemon, and the store is lost as the first of them is looked at.
 TEST(EngineTrouble, NothingThatMovedIsForgottenOverAnOutage) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto handle = memory.another_handle();
-  FaultyStore store(*handle);
+  store::FaultyStore store(*handle);
   Options options = quick_options();
   options.poll = 3'600s;
   auto other = make_engine(memory, options);
@@ -449,7 +453,7 @@ TEST(EngineTrouble, NothingThatMovedIsForgottenOverAnOutage) {
 // lost. That poll took what it found for known, so nobody here heard of the move until the next one.
 TEST(EngineTrouble, WhatMovesBetweenTheStartAndTheFirstPollIsSeen) {
   HandClock clock;
-  MemoryStore memory(clock.of_store());
+  store::MemoryStore memory(clock.of_store());
   const auto handle = memory.another_handle();
   DeafStore deaf(*handle);
   auto other = make_stepped_engine(memory, quick_options(), clock);
@@ -478,9 +482,9 @@ TEST(EngineTrouble, WhatMovesBetweenTheStartAndTheFirstPollIsSeen) {
 
 // A record moved by way of another daemon, and for a while it cannot be read here: the store is there, but says no.
 TEST(EngineTrouble, WhatCannotBeReadForAWhileIsLookedAtAgain) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto handle = memory.another_handle();
-  FaultyStore store(*handle);
+  store::FaultyStore store(*handle);
   Options options = quick_options();
   options.poll = 3'600s;
   options.cache_bytes_max = 1;
@@ -520,11 +524,11 @@ TEST(EngineTrouble, WhatCannotBeReadForAWhileIsLookedAtAgain) {
 }
 
 TEST(EngineTrouble, NobodyIsRefusedFromACacheThatAnotherDaemonHasOvertaken) {
-  MemoryStore memory;
+  store::MemoryStore memory;
   const auto handle = memory.another_handle();
-  FaultPlan plan;
+  store::FaultPlan plan;
   plan.hint_lost = 1'000;
-  FaultyStore deaf(*handle, plan);
+  store::FaultyStore deaf(*handle, plan);
   Options options = quick_options();
   options.poll = 3'600s;
   auto one = make_engine(memory, options);
@@ -542,7 +546,7 @@ TEST(EngineTrouble, NobodyIsRefusedFromACacheThatAnotherDaemonHasOvertaken) {
 
 TEST(EngineTrouble, AClockThatGoesBackEndsNothingEarlyAndNothingNever) {
   MovableClock clock;
-  MemoryStore store(clock.function());
+  store::MemoryStore store(clock.function());
   auto engine = make_engine(store, quick_options());
   ASSERT_TRUE(engine->start().has_value());
   round::Join join = join_of("orders", "eu", "e1", 2);

@@ -34,7 +34,7 @@ struct HandClock final : Clock {
   Duration asleep{0};
   [[nodiscard]] Steady steady() const override { return Steady{awake}; }
   [[nodiscard]] Duration boot() const override { return awake + asleep; }
-  MemoryStore::Clock of_store() {
+  store::MemoryStore::Clock of_store() {
     return [this] { return Instant{1'700'000'000'000} + boot(); };
   }
 };
@@ -92,8 +92,8 @@ inline bool eventually(const std::function<bool()>& holds) {
 struct MovableClock {
   std::shared_ptr<std::atomic<std::int64_t>> added = std::make_shared<std::atomic<std::int64_t>>(0);
   void move(Duration by) const { *added += by.count(); }
-  MemoryStore::Clock function() const {
-    return [added = added] { return system_now() + Duration{added->load()}; };
+  store::MemoryStore::Clock function() const {
+    return [added = added] { return store::system_now() + Duration{added->load()}; };
   }
 };
 

@@ -12,22 +12,22 @@ namespace syzygy::fuzz {
 namespace {
 
 SYZYGY_FUZZ_TARGET(generated_sql) {
-  if (const auto captures = match_sql(input, "{left} = {right}")) {
+  if (const auto captures = migration::match_sql(input, "{left} = {right}")) {
     for (const auto& [name, text] : *captures)
       require(!text.empty() && input.contains(text), "a capture is input text");
   }
-  if (const auto backfill = read_backfill(input)) {
+  if (const auto backfill = migration::read_backfill(input)) {
     require(backfill->pages > 0, "a backfill makes progress");
     require(input.contains(backfill->set) && input.contains(backfill->where), "a backfill runs the file's own SQL");
   }
-  if (const auto validation = read_validation(input)) {
+  if (const auto validation = migration::read_validation(input)) {
     require(input.contains(validation->check), "a validation checks the file's own condition");
   }
-  if (const auto statements = split_statements(Dialect::kPostgres, input, "")) {
-    const auto swap = read_legacy_swap(*statements, 0);
+  if (const auto statements = migration::split_statements(migration::Dialect::kPostgres, input, "")) {
+    const auto swap = migration::read_legacy_swap(*statements, 0);
     require(!swap || (input.contains(swap->original) && input.contains(swap->copy)), "a swap names the file's columns");
   }
-  const Conversion conversion = analyze_conversion(Schema(), {}, input, "text");
+  const migration::Conversion conversion = migration::analyze_conversion(migration::Schema(), {}, input, "text");
   require(!(conversion.varies || conversion.has_subquery) || !conversion.problem.empty(),
           "a conversion that depends on more than the row is refused");
 }

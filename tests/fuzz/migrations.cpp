@@ -28,7 +28,9 @@ namespace {
 
 constexpr std::string_view kFile = "migrations/0001_fuzz.sql";
 
-Dialect dialect_of(std::uint8_t choice) { return (choice & 1U) == 0 ? Dialect::kPostgres : Dialect::kSqlite; }
+migration::Dialect dialect_of(std::uint8_t choice) {
+  return (choice & 1U) == 0 ? migration::Dialect::kPostgres : migration::Dialect::kSqlite;
+}
 
 std::size_t line_of(std::string_view text, std::size_t offset) {
   return 1 + static_cast<std::size_t>(std::ranges::count(text.substr(0, offset), '\n'));
@@ -45,16 +47,17 @@ void require_placed(const Error& error, std::string_view file, std::string_view 
   require(number <= line_of(text, text.size()), "an error names a line that the file has", error.message);
 }
 
-void only_comments(Dialect dialect, std::string_view gap) {
-  Lexer lexer(dialect, gap);
+void only_comments(migration::Dialect dialect, std::string_view gap) {
+  migration::Lexer lexer(dialect, gap);
   while (const auto token = lexer.next_visible()) {
-    require(token->kind == LexemeKind::kSemicolon, "nothing but comments is left out between statements", gap);
+    require(token->kind == migration::LexemeKind::kSemicolon, "nothing but comments is left out between statements",
+            gap);
   }
 }
 
 // A directory's files, as one text: "=== NAME" begins each.
-Listing listing_of(std::string_view text, bool deep) {
-  Listing listing;
+migration::Listing listing_of(std::string_view text, bool deep) {
+  migration::Listing listing;
   listing.path = "migrations";
   while (!text.empty()) {
     const auto line_end = std::min(text.find('\n'), text.size());
@@ -67,38 +70,38 @@ Listing listing_of(std::string_view text, bool deep) {
     const std::string name(line.substr(4));
     // What the real lister refuses before any reader sees it.
     if (!check_name("migration file", name) || name.starts_with('/') ||
-        (name.contains('/') && !deep && name != kDrizzleJournal))
+        (name.contains('/') && !deep && name != migration::kDrizzleJournal))
       continue;
     if (!name.ends_with(".sql")) {
-      listing.others.emplace(name, wanted_beside(name) ? std::string(content) : std::string());
+      listing.others.emplace(name, migration::wanted_beside(name) ? std::string(content) : std::string());
       continue;
     }
-    auto clean = clean_text(std::string(content), name);
+    auto clean = migration::clean_text(std::string(content), name);
     if (!clean) {
       require_placed(clean.error(), name, content);
       continue;
     }
-    if (std::ranges::find(listing.files, name, &SourceFile::name) != listing.files.end()) continue;
-    SourceFile file{name, listing.path / name, std::move(*clean), {}};
+    if (std::ranges::find(listing.files, name, &migration::SourceFile::name) != listing.files.end()) continue;
+    migration::SourceFile file{name, listing.path / name, std::move(*clean), {}};
     if (file.text != content) file.bytes = content;
     listing.files.push_back(std::move(file));
   }
-  std::ranges::sort(listing.files, {}, &SourceFile::name);
+  std::ranges::sort(listing.files, {}, &migration::SourceFile::name);
   return listing;
 }
 
 // A directory out of an input, whatever comes of it: three bytes of choices, then its files.
 struct Directory {
-  SourceOptions options;
-  Listing listing;
+  migration::SourceOptions options;
+  migration::Listing listing;
   std::uint8_t choice = 0;
 };
 Directory directory_of(std::string_view input) {
   Choices choices(input);
   Directory directory;
   directory.options.dialect = dialect_of(choices.byte());
-  const std::size_t chosen = choices.byte() % (formats().size() + 1);  // 0: it is to be recognised
-  const Format* format = chosen == 0 ? nullptr : formats()[chosen - 1];
+  const std::size_t chosen = choices.byte() % (migration::formats().size() + 1);  // 0: it is to be recognised
+  const migration::Format* format = chosen == 0 ? nullptr : migration::formats()[chosen - 1];
   if (format != nullptr) directory.options.format = format->name;
   directory.choice = choices.byte();
   const bool deep = format == nullptr ? (directory.choice & 8U) != 0 : format->folders;
@@ -107,8 +110,8 @@ Directory directory_of(std::string_view input) {
 }
 
 // A migration's, or that of a file beside one, such as Flyway's .sql.conf.
-const std::string* text_of(const Listing& listing, const std::string& path) {
-  for (const SourceFile& file : listing.files) {
+const std::string* text_of(const migration::Listing& listing, const std::string& path) {
+  for (const migration::SourceFile& file : listing.files) {
     if (file.path.string() == path) return &file.text;
   }
   for (const auto& [name, text] : listing.others) {
@@ -117,16 +120,16 @@ const std::string* text_of(const Listing& listing, const std::string& path) {
   return nullptr;
 }
 
-void require_one_of(const Script& script, const Listing& listing) {
+void require_one_of(const migration::Script& script, const migration::Listing& listing) {
   if (script.cannot_run) {
     require(script.text.empty() && script.content.empty(), "what cannot run has no text", script.text);
     return require_well_said(*script.cannot_run);
   }
-  const auto file =
-      std::ranges::find_if(listing.files, [&](const SourceFile& f) { return f.path.string() == script.path; });
+  const auto file = std::ranges::find_if(
+      listing.files, [&](const migration::SourceFile& f) { return f.path.string() == script.path; });
   require(file != listing.files.end(), "a script comes from a file", script.path);
   if (script.content != sha256_hex(script.text)) {
-    require(file->text.contains('$') || file->text.contains(kDrizzleBreakpoint),
+    require(file->text.contains('$') || file->text.contains(migration::kDrizzleBreakpoint),
             "a script's checksum is that of its text, unless something was filled in");
     return;
   }
@@ -137,36 +140,36 @@ void require_one_of(const Script& script, const Listing& listing) {
 }  // namespace
 
 SYZYGY_FUZZ_TARGET(migration_text) {
-  const auto text = clean_text(std::string(input), kFile);
+  const auto text = migration::clean_text(std::string(input), kFile);
   if (!text) return require_placed(text.error(), kFile, input);
   require(is_utf8(*text) && text->find_first_of(std::string_view("\0\r", 2)) == std::string::npos,
           "clean text is UTF-8 without NUL and CR", *text);
-  const auto again = clean_text(*text, kFile);
+  const auto again = migration::clean_text(*text, kFile);
   // A second BOM is a character of the text, and would be taken for the first one.
   require(text->starts_with("\xEF\xBB\xBF") || (again && *again == *text), "clean text is left as it is", *text);
 }
 
 SYZYGY_FUZZ_TARGET(statements) {
   Choices choices(input);
-  const Dialect dialect = dialect_of(choices.byte());
+  const migration::Dialect dialect = dialect_of(choices.byte());
   const std::string_view text = choices.rest();
-  const auto statements = split_statements(dialect, text, kFile);
+  const auto statements = migration::split_statements(dialect, text, kFile);
   // Files are UTF-8 by then (clean_text); other bytes must do no harm, and are not shown to anybody.
   if (!statements && is_utf8(text)) require_placed(statements.error(), kFile, text);
   if (!statements) return;
   std::size_t end = 0;
   bool after_copy = false;  // its rows follow it
-  for (const Statement& statement : *statements) {
+  for (const migration::Statement& statement : *statements) {
     require(!statement.text.empty() && statement.offset >= end, "statements follow each other", statement.text);
     require(text.substr(statement.offset).starts_with(statement.text), "a statement stands where it says");
     require(statement.place.line == line_of(text, statement.offset), "a statement's line is right", statement.text);
     if (!after_copy) only_comments(dialect, text.substr(end, statement.offset - end));
     after_copy = !statement.runs_as.empty();
     end = statement.offset + statement.text.size();
-    const auto alone = split_statements(dialect, statement.sql(), kFile);
+    const auto alone = migration::split_statements(dialect, statement.sql(), kFile);
     require(alone && alone->size() == 1 && alone->front().text == statement.sql(), "a statement is one statement",
             statement.text);
-    const std::string shown = excerpt(dialect, statement.text);
+    const std::string shown = migration::excerpt(dialect, statement.text);
     require(shown.size() <= 83, "an excerpt is short", shown);
     if (is_utf8(statement.text)) require_shown(shown, "an excerpt");
   }
@@ -175,16 +178,17 @@ SYZYGY_FUZZ_TARGET(statements) {
 
 SYZYGY_FUZZ_TARGET(meaning) {
   Choices choices(input);
-  const Dialect dialect = dialect_of(choices.byte());
+  const migration::Dialect dialect = dialect_of(choices.byte());
   const std::string_view text = choices.rest();
-  const Analysis meaning = analyze_statement(dialect, text);
+  const migration::Analysis meaning = migration::analyze_statement(dialect, text);
   require(!meaning.actions.empty(), "a statement means something, if only that it is not understood");
   require(meaning.stopped_at <= text.size(), "the grammar stops in the statement", text);
-  for (const Action& action : meaning.actions) {
-    require(offset_of(dialect, text, action) <= text.size(), "an action stands in its statement", text);
-    (void)describe(action.object);
+  for (const migration::Action& action : meaning.actions) {
+    require(migration::offset_of(dialect, text, action) <= text.size(), "an action stands in its statement", text);
+    (void)migration::describe(action.object);
   }
-  require(analyze_statement(dialect, text) == meaning, "a statement means the same when it is read again", text);
+  require(migration::analyze_statement(dialect, text) == meaning, "a statement means the same when it is read again",
+          text);
 }
 
 // Two conditions, a line each, as CHECKs.
@@ -193,30 +197,30 @@ SYZYGY_FUZZ_TARGET(conditions) {
   const std::string_view one = input.substr(0, line_end);
   const std::string_view other = input.substr(std::min(line_end + 1, input.size()));
   // Not only what condition_text() gives: a text may come from a catalogue of another version.
-  (void)implies(std::string(one), std::string(other));
+  (void)migration::implies(std::string(one), std::string(other));
   const auto text_of = [](std::string_view condition) {
-    const Analysis meaning =
-        analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + std::string(condition) + "\n)");
+    const migration::Analysis meaning = migration::analyze_statement(
+        migration::Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + std::string(condition) + "\n)");
     return meaning.actions.size() == 1 ? meaning.actions.front().check : std::string();
   };
   const std::string stands = text_of(one);
   const std::string wanted = text_of(other);
-  if (stands.empty()) return require(!implies(stands, wanted), "what is not known implies nothing", one);
-  require(implies(stands, stands), "a condition implies itself", one);
+  if (stands.empty()) return require(!migration::implies(stands, wanted), "what is not known implies nothing", one);
+  require(migration::implies(stands, stands), "a condition implies itself", one);
   require(stands == text_of("\n (" + std::string(one) + "\n)"), "a condition is the same however it is laid out", one);
-  if (!implies(stands, wanted)) return;
+  if (!migration::implies(stands, wanted)) return;
   // What lets in no more than `stands` passes `wanted` as well.
   const std::string stricter = text_of("(" + std::string(one) + "\n) AND zzz");
   const bool compared = stricter.size() < 2'000 && wanted.size() < 2'000;  // beyond, it may not be told
-  require(!compared || implies(stricter, wanted), "a stricter condition implies the same", input);
+  require(!compared || migration::implies(stricter, wanted), "a stricter condition implies the same", input);
 }
 
 SYZYGY_FUZZ_TARGET(markers) {
   Choices choices(input);
-  const Dialect dialect = dialect_of(choices.byte());
+  const migration::Dialect dialect = dialect_of(choices.byte());
   const std::string_view text = choices.rest();
   if (!is_utf8(text) || text.find_first_of(std::string_view("\0\r", 2)) != std::string_view::npos) return;
-  const auto marked = read_markers(dialect, text, kFile);
+  const auto marked = migration::read_markers(dialect, text, kFile);
   if (!marked) return require_placed(marked.error(), kFile, text);
   require(text.starts_with(marked->up.text), "the way up is the beginning of the file");
   if (!marked->down) {
@@ -231,47 +235,47 @@ SYZYGY_FUZZ_TARGET(markers) {
 }
 
 SYZYGY_FUZZ_TARGET(journal) {
-  Listing listing;
-  std::string& text = listing.others[std::string(kDrizzleJournal)];
+  migration::Listing listing;
+  std::string& text = listing.others[std::string(migration::kDrizzleJournal)];
   text = input;
-  const auto before = read_journal(listing);
+  const auto before = migration::read_journal(listing);
   if (!before) return require_well_said(before.error());
-  const auto longer = journal_with(listing, Dialect::kPostgres, {"0001_\"a\""}, Instant{});
+  const auto longer = migration::journal_with(listing, migration::Dialect::kPostgres, {"0001_\"a\""}, Instant{});
   if (!longer) return require_well_said(longer.error());
   text = *longer;
-  const auto after = read_journal(listing);
+  const auto after = migration::read_journal(listing);
   require(after && after->size() == before->size() + 1, "the journal has one more entry", text);
   require(after->back().tag == "0001_\"a\"", "the new entry is the last", text);
-  for (const JournalEntry& entry : *before) require(entry.when < after->back().when, "and the newest", text);
+  for (const migration::JournalEntry& entry : *before) require(entry.when < after->back().when, "and the newest", text);
 }
 
 SYZYGY_FUZZ_TARGET(directory) {
   const auto [options, listing, choice] = directory_of(input);
-  const auto migrations = read_listing(listing, options);
+  const auto migrations = migration::read_listing(listing, options);
   if (!migrations) return require_well_said(migrations.error());
   require(!migrations->empty(), "a directory that is read has migrations");
-  const DirectoryOrder order(*migrations);
+  const migration::DirectoryOrder order(*migrations);
   for (std::size_t i = 0; i < migrations->size(); ++i) {
-    const Migration& migration = (*migrations)[i];
+    const migration::Migration& migration = (*migrations)[i];
     if (i > 0) require(order.precedes((*migrations)[i - 1].id, migration.id), "migrations are in order");
-    require(find_migration(*migrations, migration.id) == &migration, "a migration is found by its id");
+    require(migration::find_migration(*migrations, migration.id) == &migration, "a migration is found by its id");
     require_one_of(migration.up, listing);
     if (migration.down) require_one_of(*migration.down, listing);
   }
 
-  PlanRequest request;
+  migration::PlanRequest request;
   request.target = TargetName{"orders"};
   request.dialect = options.dialect;
   request.stage = (choice & 1U) == 0 ? PlanStage::kAll : PlanStage::kPreDeploy;
   request.allow_out_of_order = (choice & 2U) != 0;
   if ((choice & 4U) != 0) request.stages.fallback_all = Stage::kPostDeploy;
   // The first ones are applied already; perhaps all are to be reverted.
-  std::vector<AppliedStep> applied;
+  std::vector<migration::AppliedStep> applied;
   for (std::size_t i = 0; i < (choice >> 4U) && i < migrations->size(); ++i) {
     applied.push_back({(*migrations)[i].id, (*migrations)[i].up.content, std::nullopt});
   }
   if ((choice & 8U) != 0) request.revert_to = StepId{"zero"};
-  const auto plan = make_plan(*migrations, applied, request);
+  const auto plan = migration::make_plan(*migrations, applied, request);
   if (!plan) {
     for (const auto line : std::views::split(plan.error().message, '\n')) {  // one for each migration
       Error one = plan.error();
@@ -286,22 +290,23 @@ SYZYGY_FUZZ_TARGET(directory) {
     require(plan->steps[i].step == plan->plan.steps[i], "a planned step is that of the plan");
     require(plan->steps[i].statements.size() == plan->steps[i].analyses.size(), "each statement has a meaning");
   }
-  require(make_plan(*migrations, applied, request)->plan == plan->plan, "the same directory gives the same plan");
+  require(migration::make_plan(*migrations, applied, request)->plan == plan->plan,
+          "the same directory gives the same plan");
 }
 
 SYZYGY_FUZZ_TARGET(lint) {
   const auto [options, listing, choice] = directory_of(input);
-  const auto migrations = read_listing(listing, options);
+  const auto migrations = migration::read_listing(listing, options);
   if (!migrations) return;
-  LintOptions lint_options;
+  migration::LintOptions lint_options;
   lint_options.dialect = options.dialect;
   lint_options.quality = true;
   lint_options.one_plan = (choice & 1U) != 0;
   lint_options.one_phase = (choice & 2U) != 0;
   lint_options.server = 11 + (choice >> 4U) % 8;
-  const auto report = lint(*migrations, std::vector<bool>(migrations->size(), true), lint_options);
+  const auto report = migration::lint(*migrations, std::vector<bool>(migrations->size(), true), lint_options);
   require(report.migrations == migrations->size(), "each migration is linted");
-  for (const Finding& finding : report.findings) {
+  for (const migration::Finding& finding : report.findings) {
     require(finding.rule != nullptr, "a finding is a rule's");
     require_shown(finding.message, "a finding's message");
     require(!finding.fingerprint.empty(), "a finding has a fingerprint");

@@ -11,9 +11,9 @@
 namespace syzygy::fuzz {
 namespace {
 
-const Environment kEnvironment = {{"ROLE", "app"}, {"EMPTY", ""}, {"FLYWAY_PLACEHOLDERS_A", "$${b}"}};
+const migration::Environment kEnvironment = {{"ROLE", "app"}, {"EMPTY", ""}, {"FLYWAY_PLACEHOLDERS_A", "$${b}"}};
 
-void require_placed(const Filled& filled, std::string_view text) {
+void require_placed(const migration::Filled& filled, std::string_view text) {
   if (filled) return;
   require(filled.error().offset < text.size(), "what cannot be filled in stands in the text", text);
   require(!filled.error().why.empty(), "and it is said why", text);
@@ -29,25 +29,25 @@ SYZYGY_FUZZ_TARGET(placeholders) {
   const std::string_view text = cut == std::string_view::npos ? std::string_view() : rest.substr(cut + 2);
   if (!is_utf8(conf) || !is_utf8(text)) return;  // refused where the files are read
 
-  FlywaySettings settings;
+  migration::FlywaySettings settings;
   if (toml) {
-    const auto read = read_flyway_toml(conf, "flyway.toml", kEnvironment, settings);
+    const auto read = migration::read_flyway_toml(conf, "flyway.toml", kEnvironment, settings);
     if (!read)
       require(read.error().message.starts_with("flyway.toml:"), "an error names the file", read.error().message);
   } else {
-    read_flyway_conf(conf, kEnvironment, settings);
+    migration::read_flyway_conf(conf, kEnvironment, settings);
   }
-  read_flyway_environment(kEnvironment, settings);
-  const Filled flyway = fill_flyway(text, settings.placeholders);
+  migration::read_flyway_environment(kEnvironment, settings);
+  const migration::Filled flyway = migration::fill_flyway(text, settings.placeholders);
   require_placed(flyway, text);
   if (!settings.placeholders.prefix.empty() && !text.contains(settings.placeholders.prefix)) {
     require(flyway == std::string(text), "a text without placeholders stays as it is", text);
   }
-  const TernData data{{{"name", std::string(conf)}}, {{"shared/a.sql", std::string(text)}}, kEnvironment};
-  const Filled tern = fill_tern(text, data);
+  const migration::TernData data{{{"name", std::string(conf)}}, {{"shared/a.sql", std::string(text)}}, kEnvironment};
+  const migration::Filled tern = migration::fill_tern(text, data);
   require_placed(tern, text);
   if (!text.contains("{{")) require(tern == std::string(text), "so it does for tern", text);
-  const Filled goose = fill_goose(text, kEnvironment);
+  const migration::Filled goose = migration::fill_goose(text, kEnvironment);
   require_placed(goose, text);
   if (!text.contains('$') && !text.contains('\\')) require(goose == std::string(text), "so it does for goose", text);
 }

@@ -21,20 +21,22 @@ struct FreeReader {
 };
 
 void look_at(const redisReply& reply, int depth) {
-  const RedisEndpoint asked{"127.0.0.1", 6379};
-  if (const auto redirect = redirect_of(reply, asked)) {
-    require(redirect->to.port != 0 && !redirect->to.host.empty(), "a redirection leads somewhere", text_of(reply));
+  const store::RedisEndpoint asked{"127.0.0.1", 6379};
+  if (const auto redirect = store::redirect_of(reply, asked)) {
+    require(redirect->to.port != 0 && !redirect->to.host.empty(), "a redirection leads somewhere",
+            store::text_of(reply));
   }
-  if (is_error(reply)) {
-    require_well_said(redis_error(text_of(reply), "cache:6379"));
-    const Error login = redis_login_error(text_of(reply), "cache:6379");
+  if (store::is_error(reply)) {
+    require_well_said(store::redis_error(store::text_of(reply), "cache:6379"));
+    const Error login = store::redis_login_error(store::text_of(reply), "cache:6379");
     require_well_said(login);
   }
-  if (is_text(reply)) {
-    (void)server_of_info(text_of(reply));
-    (void)at_least(text_of(reply), 6, 2);
-    if (const auto version = redis_version_of(text_of(reply))) {
-      require(redis_text_of(*version) == text_of(reply), "a version is written as it was read", text_of(reply));
+  if (store::is_text(reply)) {
+    (void)store::server_of_info(store::text_of(reply));
+    (void)store::at_least(store::text_of(reply), 6, 2);
+    if (const auto version = store::redis_version_of(store::text_of(reply))) {
+      require(store::redis_text_of(*version) == store::text_of(reply), "a version is written as it was read",
+              store::text_of(reply));
     }
   }
   if (reply.type != REDIS_REPLY_ARRAY || depth > 16) return;
@@ -44,9 +46,9 @@ void look_at(const redisReply& reply, int depth) {
 }  // namespace
 
 SYZYGY_FUZZ_TARGET(store_address) {
-  const auto checked = check_store(input);
+  const auto checked = store::check_store(input);
   if (!checked) require_well_said(checked.error());
-  (void)directory_of_store(input);
+  (void)store::directory_of_store(input);
   (void)address::without_passwords(input);
 }
 
@@ -64,7 +66,7 @@ SYZYGY_FUZZ_TARGET(store_secret) {
   for (const std::string& address :
        {std::string(kind) + "u:" + before + std::string(kSecret) + "@" + after,
         std::string(kind) + "h/0?" + before + "&password=" + std::string(kSecret) + after}) {
-    const auto checked = check_store(address);
+    const auto checked = store::check_store(address);
     if (checked) continue;
     require_well_said(checked.error());
     require(!checked.error().message.contains(kSecret), "no error holds a password", checked.error().message);
@@ -93,10 +95,10 @@ SYZYGY_FUZZ_TARGET(database_secret) {
 }
 
 SYZYGY_FUZZ_TARGET(redis_url) {
-  const auto url = parse_redis_url(input);
+  const auto url = store::parse_redis_url(input);
   if (!url) return require_well_said(url.error());
   require(!url->hosts.empty(), "a store has a host", input);
-  for (const RedisEndpoint& host : url->hosts) {
+  for (const store::RedisEndpoint& host : url->hosts) {
     require(!host.host.empty() && host.port != 0, "a host has a name and a port", input);
     require(!to_string(host).empty(), "a host can be named");
   }
@@ -109,10 +111,10 @@ SYZYGY_FUZZ_TARGET(redis_reply) {
   if (redisReaderFeed(reader.get(), input.data(), input.size()) != REDIS_OK) return;
   for (void* reply = nullptr; redisReaderGetReply(reader.get(), &reply) == REDIS_OK && reply != nullptr;
        reply = nullptr) {
-    const RedisReply owned(static_cast<redisReply*>(reply));
+    const store::RedisReply owned(static_cast<redisReply*>(reply));
     look_at(*owned, 0);
   }
-  (void)server_of_info(input);
+  (void)store::server_of_info(input);
 }
 
 }  // namespace syzygy::fuzz

@@ -11,9 +11,10 @@ namespace {
 
 void require_scrubbed(const std::string& text) {
   require(!text.empty(), "a query has a text");
-  Lexer lexer(Dialect::kPostgres, text);
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
   while (const auto token = lexer.next()) {
-    const bool literal = token->kind == LexemeKind::kString || token->kind == LexemeKind::kUnterminated;
+    const bool literal =
+        token->kind == migration::LexemeKind::kString || token->kind == migration::LexemeKind::kUnterminated;
     require(!literal && !token->is_comment(), "no string or comment remains", text);
   }
 }

@@ -20,7 +20,7 @@
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string random_statement(std::mt19937_64& random) {
@@ -305,4 +305,4 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -11,7 +11,7 @@
 
 #include "migration/source/markers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 class Overtaking : public testing::Test {
@@ -146,4 +146,4 @@ TEST_F(Overtaking, FollowsASqliteTrigger) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -21,7 +21,7 @@
 #include "migration/sql/builtins.h"
 #include "tests/support/postgres.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using test::PostgresServer;
@@ -570,4 +570,4 @@ TEST(Claims, TheMatrixOfTypes) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

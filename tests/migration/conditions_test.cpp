@@ -7,7 +7,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string condition(const std::string& check) {
@@ -54,4 +54,4 @@ TEST(Conditions, AreComparedInBoundedTime) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

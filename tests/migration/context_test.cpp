@@ -14,7 +14,7 @@
 #include "migration/schema/types.h"
 #include "migration/source/markers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::Contains;
@@ -322,4 +322,4 @@ TEST(Partitions, AreCountedAsTheyChange) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

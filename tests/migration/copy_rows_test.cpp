@@ -4,7 +4,7 @@
 
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 Result<std::vector<Statement>> split_dump(std::string_view text) {
@@ -43,4 +43,4 @@ TEST(CopyRows, RestrictHidesNothingElseOnItsLine) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include "migration/schema/replay.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 struct Story {
@@ -505,4 +505,4 @@ TEST(DirectoryStages, WhatShipsInOneRelease) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

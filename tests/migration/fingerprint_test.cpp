@@ -15,7 +15,7 @@
 #include "migration/source/markers.h"
 #include "tests/paths.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 Migration plain_migration(const std::string& id, std::string_view text) {
@@ -94,4 +94,4 @@ TEST(Fingerprints, OfSyntaxErrorsHashTheReleasedWording) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

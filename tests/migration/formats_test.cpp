@@ -13,7 +13,7 @@
 #include "tests/migration/refusal.h"
 #include "tests/migration/temporary_directory.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -514,4 +514,4 @@ TEST_F(Formats, GolangMigrateRunsASingleStatementOutsideATransaction) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -10,7 +10,7 @@
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string replace_all(std::string text, std::string_view from, std::string_view to) {
@@ -132,4 +132,4 @@ TEST(LegacySwaps, TheConversionIsReadFromTheTriggerFunction) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -4,7 +4,7 @@
 
 #include "migration/sql/hidden_characters.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string found(std::string_view text, Dialect dialect = Dialect::kPostgres) {
@@ -45,4 +45,4 @@ TEST(HiddenCharacters, AnyBytesHaveAnAnswer) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::ElementsAre;
@@ -76,4 +76,4 @@ TEST(Json, AnyBytesGiveAnAnswer) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

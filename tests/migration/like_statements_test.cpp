@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::ElementsAre;
@@ -101,4 +101,4 @@ TEST(LikeStatements, EachStretchOfDataIsToldAnew) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -140,4 +140,4 @@ TEST(Markers, ADirectiveThatItsOwnToolWouldNotSeeIsAnError) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -13,7 +13,7 @@
 #include "migration/stage/classifier.h"
 #include "tests/migration/temporary_directory.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // "post: drops table t | pre: creates table u"
@@ -358,4 +358,4 @@ TEST(PostgresDetail, TogetherTheyMeanWhatEachMeans) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using A = ActionKind;
@@ -145,4 +145,4 @@ TEST(NewerSyntax, WhatIsBrokenStaysSo) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include "base/sha256.h"
 #include "migration/source/flyway_settings.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::HasSubstr;
@@ -149,4 +149,4 @@ TEST(FlywaySettings, OfATomlFileAndTheEnvironment) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

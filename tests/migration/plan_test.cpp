@@ -10,7 +10,7 @@
 #include "base/sha256.h"
 #include "migration/plan/stage_order.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -629,4 +629,4 @@ TEST(Dependencies, MayBeRevertedApart) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

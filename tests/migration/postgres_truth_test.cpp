@@ -13,7 +13,7 @@
 #include "migration/stage/transaction.h"
 #include "tests/support/postgres.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using test::PostgresServer;
@@ -259,4 +259,4 @@ TEST(PostgresTruth, ANewEnumValueIsUsedOnlyAfterItsTransaction) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -10,7 +10,7 @@
 #include "migration/rewrite/split.h"
 #include "migration/schema/replay.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -439,4 +439,4 @@ TEST(Recipes, UnnamedObjectsGetTheServersNames) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

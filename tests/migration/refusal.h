@@ -6,7 +6,7 @@
 
 #include "migration/source/source.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // An Error without a reason: nothing refuses.
 inline Error refusal_in(const Result<std::vector<Migration>>& migrations) {
@@ -18,4 +18,4 @@ inline Error refusal_in(const Result<std::vector<Migration>>& migrations) {
   return {};
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -19,7 +19,7 @@
 #include "migration/source/formats.h"
 #include "tests/migration/temporary_directory.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::ElementsAre;
@@ -636,4 +636,4 @@ TEST(StagedWrite, OverwritesNothingThatItWasNotTold) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -17,7 +17,7 @@
 #include "migration/source/markers.h"
 #include "tests/paths.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::Contains;
@@ -554,4 +554,4 @@ TEST(RulesPage, AndExplainSayWhatARuleHolds) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -15,7 +15,7 @@
 #include "tests/migration/refusal.h"
 #include "tests/migration/temporary_directory.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -407,4 +407,4 @@ TEST(Ids, CompareByValue) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

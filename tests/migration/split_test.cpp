@@ -15,7 +15,7 @@
 #include "migration/sql/postgres_parser.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::ElementsAre;
@@ -354,4 +354,4 @@ TEST(SplitRandom, AnswersPureNoise) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

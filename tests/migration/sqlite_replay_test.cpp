@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::ElementsAre;
@@ -220,4 +220,4 @@ TEST(SqliteReplay, ReachesNothingOutsideAndEnds) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

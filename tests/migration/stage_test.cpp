@@ -13,7 +13,7 @@
 #include "migration/stage/transaction.h"
 #include "migration/stage/unmatched.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -619,4 +619,4 @@ TEST(TransactionMode, NothingMayReleaseTheLockThatGuardsAStep) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class TemporaryDirectory {
  public:
@@ -37,4 +37,4 @@ class TemporaryDirectory {
   std::filesystem::path path_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -11,7 +11,7 @@
 #include "tests/migration/refusal.h"
 #include "tests/migration/temporary_directory.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -263,4 +263,4 @@ TEST(ToolFormatsOfPlaces, SupabaseIsKnownByItsPlace) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -14,7 +14,7 @@
 #include "migration/source/order.h"
 #include "tests/migration/temporary_directory.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -270,4 +270,4 @@ TEST_F(ToolOrder, AProjectsFilesDecideBeforeItsFirstMigration) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 #include "migration/source/markers.h"
 #include "tests/paths.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using testing::AllOf;
@@ -276,4 +276,4 @@ TEST(ReleasedSplit, StillDefersAnEmptyMigration) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::migration

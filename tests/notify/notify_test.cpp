@@ -173,7 +173,7 @@ TEST(Reply, TheErrorTextHasNoPartOfTheUrl) {
 
 TEST(Claims, OneOfSeveralSendsAndAnotherTakesOver) {
   using Claim = Claims::Claim;
-  MemoryStore store;
+  store::MemoryStore store;
   Claims a(store, "notify/x", "a");
   Claims b(store, "notify/x", "b");
   EXPECT_EQ(a.claim("failed/r1", Duration{60'000}), Claim::kMine);

@@ -66,7 +66,7 @@ bool passing(const Error& error) {
 }  // namespace
 
 Checker::Checker(World& world, Truth& truth) : world_(world), truth_(truth) {
-  truth_.on_commit = [this](const Change& change, const std::string& by, const Truth::Entry& now) {
+  truth_.on_commit = [this](const store::Change& change, const std::string& by, const Truth::Entry& now) {
     committed(change, by, now);
   };
   truth_.on_gone_back = [this] { gone_back(); };
@@ -74,7 +74,7 @@ Checker::Checker(World& world, Truth& truth) : world_(world), truth_(truth) {
 
 // ---- what is durable ----
 
-void Checker::committed(const Change& change, const std::string& by, const Truth::Entry& now) {
+void Checker::committed(const store::Change& change, const std::string& by, const Truth::Entry& now) {
   if (change.key.starts_with("b/")) return barrier(now.bytes);
   auto decoded = round::decode(now.bytes);
   if (!decoded) return broke("14: a record was committed that cannot be read: " + decoded.error().message);
@@ -83,7 +83,7 @@ void Checker::committed(const Change& change, const std::string& by, const Truth
   if (record_ == before) return;
 
   std::vector<round::Event> events;
-  for (const HistoryRow& row : change.history) {
+  for (const store::HistoryRow& row : change.history) {
     auto event = round::decode_event(row.bytes);
     if (!event) return broke("14: a row of history cannot be read: " + event.error().message);
     events.push_back(*std::move(event));

@@ -88,7 +88,7 @@ class Checker {
   [[nodiscard]] std::optional<Ms> became(round::State state, const RoundId& round) const;
 
  private:
-  void committed(const Change& change, const std::string& by, const Truth::Entry& now);
+  void committed(const store::Change& change, const std::string& by, const Truth::Entry& now);
   void gone_back();
   [[nodiscard]] bool lost_something() const { return truth_.gone_back_at().has_value(); }
   void check_elsewhere(const round::Record& after, std::span<const round::Event> events);

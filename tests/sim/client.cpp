@@ -352,27 +352,27 @@ Plan Client::pending_plan() const {
   return plan_of(pending);
 }
 
-round::Finding Client::finding(const Plan& plan, const RoundId& id, const migration::Snapshot& snapshot,
-                               const migration::ClaimRow& last_run) const {
+round::Finding Client::finding(const Plan& plan, const RoundId& id, const history::Snapshot& snapshot,
+                               const history::ClaimRow& last_run) const {
   round::Finding found;
   for (const auto& row : snapshot.applied) {
     if (row.round == id) found.committed.push_back(row.step.id);
   }
   using Kind = round::Finding::Kind;
-  const auto comparison = migration::compare(plan, id, snapshot, last_run);
-  if (std::holds_alternative<migration::OutcomeInTarget>(comparison)) {
+  const auto comparison = applier::compare(plan, id, snapshot, last_run);
+  if (std::holds_alternative<applier::OutcomeInTarget>(comparison)) {
     found.kind = Kind::kOutcome;
     found.outcome = round::TargetOutcome{snapshot.outcome->round, snapshot.outcome->token, round::State::kSucceeded};
-  } else if (std::holds_alternative<migration::NothingLeft>(comparison)) {
+  } else if (std::holds_alternative<applier::NothingLeft>(comparison)) {
     found.kind = Kind::kNothing;
-  } else if (const auto* left = std::get_if<migration::SuffixLeft>(&comparison)) {
+  } else if (const auto* left = std::get_if<applier::SuffixLeft>(&comparison)) {
     found.kind = left->from == 0 ? Kind::kWhole : Kind::kSuffix;
     found.from_step = left->from;
-  } else if (const auto* begun = std::get_if<migration::BegunUnfinished>(&comparison)) {
+  } else if (const auto* begun = std::get_if<applier::BegunUnfinished>(&comparison)) {
     found.kind = Kind::kBegun;
     found.step = begun->step;
     found.begun_by = begun->by;
-  } else if (std::holds_alternative<migration::CannotJudge>(comparison)) {
+  } else if (std::holds_alternative<applier::CannotJudge>(comparison)) {
     found.kind = Kind::kUnknown;
   } else {
     found.kind = Kind::kOther;
@@ -588,11 +588,11 @@ Task<bool> Client::arrived(RoundId told) {
   constexpr Ms kPatience = 15'000;
   const Ms until = std::min(world_.now() + kPatience, deadline_);
   for (;;) {
-    const auto seen = co_await query<migration::Snapshot>(Fault::kDatabaseLost,
-                                                          [this, told] { return around_.database.snapshot(told); });
+    const auto seen = co_await query<history::Snapshot>(Fault::kDatabaseLost,
+                                                        [this, told] { return around_.database.snapshot(told); });
     around_.database.end(session_);
     if (seen) {
-      const auto missing = migration::first_missing(*plan_, *seen);
+      const auto missing = applier::first_missing(*plan_, *seen);
       if (!missing) co_return true;
       if (told == looked_after_) {
         world_.broke("24: " + name() + " was told that round " + told.value +
@@ -760,7 +760,7 @@ Task<std::optional<round::Confirm>> Client::claim(const round::Round& r, Token t
     co_return confirm;
   }
   const Database::Run as{r.id, token, self_.incarnation, confirm.fenced};
-  std::optional<migration::ClaimRow> previous;
+  std::optional<history::ClaimRow> previous;
   int losses = 0;
   const auto decline = [&](const std::string& why) {
     confirm.claim = round::Claim::kDeclined;
@@ -772,14 +772,14 @@ Task<std::optional<round::Confirm>> Client::claim(const round::Round& r, Token t
     if (why != Why::kNo) co_return decline("stopped while it claimed");
     Database& database = around_.database;
     if (!previous) {
-      const auto taken = co_await query<std::variant<migration::ClaimRow, migration::ClaimRefused, Database::NotGiven>>(
+      const auto taken = co_await query<std::variant<history::ClaimRow, applier::ClaimRefused, Database::NotGiven>>(
           Fault::kDatabaseCommitLost, [&database, as] { return database.try_claim(as); });
       if (!taken) {
         if (++losses >= 5) co_return decline("the database cannot be reached");
         co_await timer(world_.now() + kPoll);
         continue;
       }
-      if (const auto* refused = std::get_if<migration::ClaimRefused>(&*taken)) {
+      if (const auto* refused = std::get_if<applier::ClaimRefused>(&*taken)) {
         confirm.claim = round::Claim::kRefused;
         confirm.row_token = refused->row.token;
         co_return confirm;
@@ -788,16 +788,16 @@ Task<std::optional<round::Confirm>> Client::claim(const round::Round& r, Token t
         co_await timer(world_.now() + kPoll);
         continue;
       }
-      previous = std::get<migration::ClaimRow>(*taken);
+      previous = std::get<history::ClaimRow>(*taken);
     }
-    const auto seen = co_await query<std::variant<migration::Snapshot, migration::ClaimRefused, Database::NotGiven>>(
+    const auto seen = co_await query<std::variant<history::Snapshot, applier::ClaimRefused, Database::NotGiven>>(
         Fault::kDatabaseLost, [&database, as] { return database.complete(as); });
     if (!seen) {
       if (++losses >= 5) co_return decline("the database cannot be reached");
       co_await timer(world_.now() + kPoll);
       continue;
     }
-    if (const auto* refused = std::get_if<migration::ClaimRefused>(&*seen)) {
+    if (const auto* refused = std::get_if<applier::ClaimRefused>(&*seen)) {
       confirm.claim = round::Claim::kRefused;
       confirm.row_token = refused->row.token;
       co_return confirm;
@@ -806,7 +806,7 @@ Task<std::optional<round::Confirm>> Client::claim(const round::Round& r, Token t
       co_await timer(world_.now() + kPoll);
       continue;
     }
-    const auto& snapshot = std::get<migration::Snapshot>(*seen);
+    const auto& snapshot = std::get<history::Snapshot>(*seen);
     if (r.plan.opaque) {
       confirm.finding.kind = round::Finding::Kind::kUnknown;
       if (r.last_run && !previous->ended) {
@@ -1082,8 +1082,8 @@ Task<> Client::leave_running(const Plan& plan, const Database::Run& as, bool opa
     leave.finding->sessions_gone = true;
   } else if (job_.has_database) {
     Database& database = around_.database;
-    const auto snapshot = co_await query<migration::Snapshot>(Fault::kDatabaseLost,
-                                                              [&database, as] { return database.snapshot(as.round); });
+    const auto snapshot = co_await query<history::Snapshot>(Fault::kDatabaseLost,
+                                                            [&database, as] { return database.snapshot(as.round); });
     if (snapshot) leave.finding = finding(plan, as.round, *snapshot, snapshot->claim);
   }
   Answer answer = co_await insist(round::Command{leave}, world_.now() + kLeaveBound, false);
@@ -1171,8 +1171,8 @@ Task<> Operator::resolve(RoundId id) {
     bool claimed = false;
     for (int look = 0; look < 200 && !claimed; ++look) {
       const auto taken = database.try_claim(as);
-      if (std::holds_alternative<migration::ClaimRefused>(taken)) break;
-      claimed = std::holds_alternative<migration::ClaimRow>(taken);
+      if (std::holds_alternative<applier::ClaimRefused>(taken)) break;
+      claimed = std::holds_alternative<history::ClaimRow>(taken);
       if (!claimed) co_await timer(world_.now() + kPoll);
     }
     if (claimed) {

@@ -129,8 +129,8 @@ class Client final : public Caller {
   [[nodiscard]] bool is_shown() const;
   [[nodiscard]] Why must_stop() const;
   [[nodiscard]] round::RequestId next_request() { return {self_.incarnation, ++sequence_}; }
-  [[nodiscard]] round::Finding finding(const Plan& plan, const RoundId& round, const migration::Snapshot& snapshot,
-                                       const migration::ClaimRow& last_run) const;
+  [[nodiscard]] round::Finding finding(const Plan& plan, const RoundId& round, const history::Snapshot& snapshot,
+                                       const history::ClaimRow& last_run) const;
 
   const Job job_;
   const std::function<void(const std::string&)> on_end_;

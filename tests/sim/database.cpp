@@ -5,15 +5,15 @@
 
 namespace syzygy::sim {
 
-using migration::AppliedRow;
-using migration::BegunStep;
-using migration::ClaimRefused;
-using migration::ClaimRow;
+using applier::ClaimRefused;
+using history::AppliedRow;
+using history::BegunStep;
+using history::ClaimRow;
 
 Database::Database(World& world, Checker& checker) : world_(world), checker_(checker) {
   checker_.stands = [this](const Plan& plan, const RoundId& round) { return stands(plan, round); };
   checker_.recorded = [this](const RoundId& round) {
-    return std::ranges::find(outcomes_, round, &migration::OutcomeRow::round) != outcomes_.end();
+    return std::ranges::find(outcomes_, round, &history::OutcomeRow::round) != outcomes_.end();
   };
   checker_.child_runs = [this](const RoundId& round) { return child_runs(round); };
 }
@@ -59,8 +59,8 @@ bool Database::is_applied(const StepId& step) const {
   return std::ranges::any_of(applied_, [&](const AppliedRow& row) { return row.step.id == step; });
 }
 
-migration::Snapshot Database::snapshot(const RoundId& round) const {
-  migration::Snapshot snapshot;
+history::Snapshot Database::snapshot(const RoundId& round) const {
+  history::Snapshot snapshot;
   snapshot.prepared = true;
   snapshot.id = minted_;
   snapshot.claim = row_;
@@ -68,7 +68,7 @@ migration::Snapshot Database::snapshot(const RoundId& round) const {
   snapshot.recent = recent_;
   snapshot.begun = begun_;
   if (!outcomes_.empty()) snapshot.last_outcome = outcomes_.back();
-  const auto outcome = std::ranges::find(outcomes_, round, &migration::OutcomeRow::round);
+  const auto outcome = std::ranges::find(outcomes_, round, &history::OutcomeRow::round);
   if (outcome != outcomes_.end()) snapshot.outcome = *outcome;
   return snapshot;
 }
@@ -91,7 +91,7 @@ bool Database::stands(const Plan& plan, const RoundId& round) const {
     return done != children_done_.end() && done->second > 0;
   }
   // What a round's own row says stays true of it, though somebody has taken a step back since.
-  const bool recorded = std::ranges::find(outcomes_, round, &migration::OutcomeRow::round) != outcomes_.end();
+  const bool recorded = std::ranges::find(outcomes_, round, &history::OutcomeRow::round) != outcomes_.end();
   return std::ranges::all_of(
       plan.steps, [&](const Step& step) { return is_applied(step.id) || (recorded && taken_back_.contains(step.id)); });
 }
@@ -107,7 +107,7 @@ std::variant<ClaimRow, ClaimRefused, Database::NotGiven> Database::try_claim(con
   return previous_;
 }
 
-std::variant<migration::Snapshot, ClaimRefused, Database::NotGiven> Database::complete(const Run& run) {
+std::variant<history::Snapshot, ClaimRefused, Database::NotGiven> Database::complete(const Run& run) {
   if (step_locked()) return NotGiven{};
   if (row_.token != run.token || row_.incarnation != run.incarnation) return ClaimRefused{row_};
   checker_.claim_complete(run.token);
@@ -135,7 +135,7 @@ void Database::write_history(const Run& run, const Step& step, bool last) {
   applied_.push_back(std::move(row));
   recent_.insert(recent_.begin(), step);
   std::erase_if(begun_, [&](const BegunStep& one) { return one.id == step.id; });
-  if (last) outcomes_.push_back({run.round, run.token, migration::Outcome::kSucceeded});
+  if (last) outcomes_.push_back({run.round, run.token, history::Outcome::kSucceeded});
   checker_.applied(run.round, step, before);
 }
 

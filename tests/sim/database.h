@@ -44,7 +44,7 @@ class Database {
   [[nodiscard]] bool away() const { return world_.now() < away_until_; }
 
   // ---- what is asked of it
-  [[nodiscard]] migration::Snapshot snapshot(const RoundId& round) const;
+  [[nodiscard]] history::Snapshot snapshot(const RoundId& round) const;
   [[nodiscard]] round::Snapshot seen_by_join(const std::string& last_known) const;
   [[nodiscard]] bool is_applied(const StepId& step) const;
 
@@ -56,9 +56,9 @@ class Database {
   };
   struct NotGiven {};
   // The token is committed; `previous` is the claim before. NotGiven: the row is locked.
-  std::variant<migration::ClaimRow, migration::ClaimRefused, NotGiven> try_claim(const Run& run);
+  std::variant<history::ClaimRow, applier::ClaimRefused, NotGiven> try_claim(const Run& run);
   // Once no step lock is held: what the claimer compares. nullopt: another claim came in between.
-  std::variant<migration::Snapshot, migration::ClaimRefused, NotGiven> complete(const Run& run);
+  std::variant<history::Snapshot, applier::ClaimRefused, NotGiven> complete(const Run& run);
 
   enum class Begun { kYes, kBusy, kFencedOut, kChanged };
   // A guarded transaction: locks the row where it is ours.
@@ -114,19 +114,19 @@ class Database {
   World& world_;
   Checker& checker_;
   Ms away_until_ = 0;
-  migration::ClaimRow row_;
-  migration::ClaimRow previous_;
-  std::vector<migration::AppliedRow> applied_;
-  std::vector<migration::BegunStep> begun_;
-  std::vector<migration::OutcomeRow> outcomes_;
+  history::ClaimRow row_;
+  history::ClaimRow previous_;
+  std::vector<history::AppliedRow> applied_;
+  std::vector<history::BegunStep> begun_;
+  std::vector<history::OutcomeRow> outcomes_;
   std::set<StepId> taken_back_;  // by hand, ever
   std::vector<Step> recent_;     // newest first
   std::string minted_ = "minted";
   struct Backup {
-    migration::ClaimRow row;
-    migration::ClaimRow previous;
-    std::vector<migration::AppliedRow> applied;
-    std::vector<migration::OutcomeRow> outcomes;
+    history::ClaimRow row;
+    history::ClaimRow previous;
+    std::vector<history::AppliedRow> applied;
+    std::vector<history::OutcomeRow> outcomes;
     std::vector<Step> recent;
   };
   Backup backup_;

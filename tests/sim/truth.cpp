@@ -31,27 +31,27 @@ const Truth::Entry* Truth::find(const std::string& key) const {
   return found == state_.entries.end() ? nullptr : &found->second;
 }
 
-CommitResult Truth::commit(const Change& change, const StoreSide* by) {
+store::CommitResult Truth::commit(const store::Change& change, const StoreSide* by) {
   const auto found = state_.entries.find(change.key);
   const bool exists = found != state_.entries.end();
   const bool expected = exists ? change.expected == found->second.version : !change.expected;
-  if (!expected) return {CommitOutcome::kConflict, {}, held(change.key)};
-  if (auto rises = check_history_rises(change, exists ? found->second.last_revision : 0); !rises) {
+  if (!expected) return {store::CommitOutcome::kConflict, {}, held(change.key)};
+  if (auto rises = store::check_history_rises(change, exists ? found->second.last_revision : 0); !rises) {
     world_.broke("14: " + rises.error().message);
-    return {CommitOutcome::kConflict, {}};
+    return {store::CommitOutcome::kConflict, {}};
   }
   Entry& entry = state_.entries[change.key];
-  entry.version = Version{state_.epoch, ++state_.counter, hex(++commits_)};
+  entry.version = store::Version{state_.epoch, ++state_.counter, hex(++commits_)};
   entry.bytes = change.bytes;
-  for (const HistoryRow& row : change.history) entry.rows[row.revision] = row.bytes;
+  for (const store::HistoryRow& row : change.history) entry.rows[row.revision] = row.bytes;
   if (!change.history.empty()) entry.last_revision = change.history.back().revision;
   entry.rows.erase(entry.rows.begin(), entry.rows.lower_bound(change.history_floor));
   if (on_commit) on_commit(change, by == nullptr ? "" : by->daemon_.name(), entry);
-  const Version version = entry.version;
+  const store::Version version = entry.version;
   for (StoreSide* side : sides_) {
     if (side != by) side->hint(change.key, version);
   }
-  return {CommitOutcome::kCommitted, version};
+  return {store::CommitOutcome::kCommitted, version};
 }
 
 void Truth::jump(Ms by) {
@@ -92,17 +92,17 @@ void Truth::went_back() {
   if (on_gone_back) on_gone_back();
 }
 
-std::optional<Loaded> Truth::held(const std::string& key) const {
+std::optional<store::Loaded> Truth::held(const std::string& key) const {
   const Entry* entry = world_.shape.answers_tell ? find(key) : nullptr;
-  return entry == nullptr ? std::nullopt : std::optional(Loaded{entry->version, entry->bytes});
+  return entry == nullptr ? std::nullopt : std::optional(store::Loaded{entry->version, entry->bytes});
 }
 
 // Another user of the store writes the same bytes: the record has another version now.
 bool Truth::rewrite(const std::string& key) {
   const Entry* entry = find(key);
   if (entry == nullptr) return false;
-  const Change same{.key = key, .expected = entry->version, .bytes = entry->bytes};
-  return commit(same, nullptr).outcome == CommitOutcome::kCommitted;
+  const store::Change same{.key = key, .expected = entry->version, .bytes = entry->bytes};
+  return commit(same, nullptr).outcome == store::CommitOutcome::kCommitted;
 }
 
 // ---- what one daemon sees ----
@@ -149,7 +149,7 @@ Result<void> StoreSide::arrive() {
 
 // As store/server_clock.h has it, where there are servers.
 void StoreSide::read_clock() {
-  if (!asked_ || world_.now() - asked_at_ > ServerClock::kRoundTripMax.count()) return;
+  if (!asked_ || world_.now() - asked_at_ > store::ServerClock::kRoundTripMax.count()) return;
   reading_ = Reading{asked_->server, (asked_at_ + world_.now()) / 2};
 }
 
@@ -173,17 +173,17 @@ bool StoreSide::depart() {
   return !dead_;
 }
 
-Result<std::optional<Loaded>> StoreSide::load(const std::string& key) {
+Result<std::optional<store::Loaded>> StoreSide::load(const std::string& key) {
   if (auto arrived = arrive(); !arrived) return std::unexpected(std::move(arrived.error()));
-  std::optional<Loaded> loaded;
-  if (const Truth::Entry* entry = truth_.find(key)) loaded = Loaded{entry->version, entry->bytes};
+  std::optional<store::Loaded> loaded;
+  if (const Truth::Entry* entry = truth_.find(key)) loaded = store::Loaded{entry->version, entry->bytes};
   if (!depart()) return unreachable();
   return loaded;
 }
 
-Result<std::vector<Listed>> StoreSide::scan(std::string_view prefix, std::string_view after, std::size_t limit) {
+Result<std::vector<store::Listed>> StoreSide::scan(std::string_view prefix, std::string_view after, std::size_t limit) {
   if (auto arrived = arrive(); !arrived) return std::unexpected(std::move(arrived.error()));
-  std::vector<Listed> page;
+  std::vector<store::Listed> page;
   const auto& entries = truth_.state_.entries;
   for (auto at = after < prefix ? entries.lower_bound(prefix) : entries.upper_bound(after);
        at != entries.end() && at->first.starts_with(prefix) && page.size() < limit; ++at) {
@@ -193,9 +193,10 @@ Result<std::vector<Listed>> StoreSide::scan(std::string_view prefix, std::string
   return page;
 }
 
-Result<std::vector<HistoryRow>> StoreSide::history(const std::string& key, std::uint64_t after, std::size_t limit) {
+Result<std::vector<store::HistoryRow>> StoreSide::history(const std::string& key, std::uint64_t after,
+                                                          std::size_t limit) {
   if (auto arrived = arrive(); !arrived) return std::unexpected(std::move(arrived.error()));
-  std::vector<HistoryRow> page;
+  std::vector<store::HistoryRow> page;
   if (const Truth::Entry* entry = truth_.find(key)) {
     for (auto at = entry->rows.upper_bound(after); at != entry->rows.end() && page.size() < limit; ++at)
       page.push_back({at->first, at->second});
@@ -205,7 +206,7 @@ Result<std::vector<HistoryRow>> StoreSide::history(const std::string& key, std::
 }
 
 Result<Instant> StoreSide::now() {
-  if (world_.shape.answers_tell && reading_ && world_.now() - reading_->at < ServerClock::kFresh.count()) {
+  if (world_.shape.answers_tell && reading_ && world_.now() - reading_->at < store::ServerClock::kFresh.count()) {
     const Instant told = reading_->server + Duration{world_.now() - reading_->at};
     truth_.latest_ = std::max(truth_.latest_, told);
     return told;
@@ -217,16 +218,16 @@ Result<Instant> StoreSide::now() {
   return time;
 }
 
-Result<std::vector<CommitResult>> StoreSide::commit(std::span<const Change> changes) {
-  if (auto checked = check_changes(changes); !checked) return std::unexpected(std::move(checked.error()));
+Result<std::vector<store::CommitResult>> StoreSide::commit(std::span<const store::Change> changes) {
+  if (auto checked = store::check_changes(changes); !checked) return std::unexpected(std::move(checked.error()));
   if (auto arrived = arrive(); !arrived) return std::unexpected(std::move(arrived.error()));
-  std::vector<CommitResult> results(changes.size());
+  std::vector<store::CommitResult> results(changes.size());
   if (world_.strikes(Fault::kCommitUnknownLost, daemon_.name())) {
     (void)depart();
     return results;
   }
   if (world_.strikes(Fault::kCommitUnknownLate, daemon_.name())) {
-    for (const Change& change : changes) {
+    for (const store::Change& change : changes) {
       if (world_.chance().chance(700)) {
         const Ms delay = world_.chance().chance(500) ? 0 : world_.chance().between(1, Truth::kLateMost);
         // A server that went back has none of its old connections.
@@ -243,11 +244,11 @@ Result<std::vector<CommitResult>> StoreSide::commit(std::span<const Change> chan
     results[i] = truth_.commit(changes[i], this);
   }
   const bool lost = world_.strikes(Fault::kCommitUnknownDone, daemon_.name());
-  if (!depart() || lost) return std::vector<CommitResult>(changes.size());
+  if (!depart() || lost) return std::vector<store::CommitResult>(changes.size());
   return results;
 }
 
-void StoreSide::hint(const std::string& key, const Version& version) {
+void StoreSide::hint(const std::string& key, const store::Version& version) {
   if (dead_ || !world_.open(kStoreNode, daemon_.node())) return;
   if (world_.strikes(Fault::kHintLost, daemon_.name())) return;
   const auto give = [this, there = there_, key, version] {

@@ -24,7 +24,7 @@ class Truth {
   explicit Truth(World& world) : world_(world) {}
 
   struct Entry {
-    Version version;
+    store::Version version;
     std::string bytes;
     std::map<std::uint64_t, std::string> rows;
     std::uint64_t last_revision = 0;
@@ -33,7 +33,7 @@ class Truth {
   // So much later than its call ended an unknown commit may happen.
   static constexpr Ms kLateMost = 4'000;
   // Called after each commit that happened, by the daemon of that name (empty: nobody knows any more).
-  std::function<void(const Change& change, const std::string& by, const Entry& now)> on_commit;
+  std::function<void(const store::Change& change, const std::string& by, const Entry& now)> on_commit;
 
   [[nodiscard]] Instant now() const { return {1'700'000'000'000 + world_.now() + offset_}; }
   [[nodiscard]] Instant latest() const { return latest_; }  // that was ever told
@@ -68,8 +68,8 @@ class Truth {
  private:
   friend class StoreSide;
 
-  CommitResult commit(const Change& change, const StoreSide* by);
-  [[nodiscard]] std::optional<Loaded> held(const std::string& key) const;
+  store::CommitResult commit(const store::Change& change, const StoreSide* by);
+  [[nodiscard]] std::optional<store::Loaded> held(const std::string& key) const;
   bool rewrite(const std::string& key);
 
   World& world_;
@@ -95,7 +95,7 @@ class Truth {
   std::vector<StoreSide*> sides_;
 };
 
-class StoreSide final : public Store {
+class StoreSide final : public store::Store {
  public:
   // `blocked`: called before and after each call; it returns once the daemon goes on. `hinted`: a hint was given.
   StoreSide(World& world, Truth& truth, Process& daemon, std::function<void()> blocked, std::function<void()> hinted);
@@ -107,11 +107,12 @@ class StoreSide final : public Store {
   void die() { dead_ = true; }
   [[nodiscard]] Ms trouble_until() const { return trouble_until_; }
 
-  Result<std::optional<Loaded>> load(const std::string& key) override;
-  Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override;
-  Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override;
-  Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override;
-  void watch(Hint hint) override { hint_ = std::move(hint); }
+  Result<std::optional<store::Loaded>> load(const std::string& key) override;
+  Result<std::vector<store::Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override;
+  Result<std::vector<store::HistoryRow>> history(const std::string& key, std::uint64_t after,
+                                                 std::size_t limit) override;
+  Result<std::vector<store::CommitResult>> commit(std::span<const store::Change> changes) override;
+  void watch(store::Hint hint) override { hint_ = std::move(hint); }
   Result<Instant> now() override;
   [[nodiscard]] std::string epoch() const override { return epoch_; }
   [[nodiscard]] std::string lineage() const override { return lineage_; }
@@ -122,7 +123,7 @@ class StoreSide final : public Store {
 
   Result<void> arrive();
   bool depart();  // false: the answer is lost
-  void hint(const std::string& key, const Version& version);
+  void hint(const std::string& key, const store::Version& version);
   void read_clock();
   void read_life();
   void in_trouble(Ms until) { trouble_until_ = std::max(trouble_until_, until); }
@@ -143,7 +144,7 @@ class StoreSide final : public Store {
   std::optional<Reading> asked_;    // of the server's clock, by the call that runs
   std::optional<Reading> reading_;  // by the last answer that came
   Ms trouble_until_ = 0;
-  Hint hint_;
+  store::Hint hint_;
   std::shared_ptr<bool> there_ = std::make_shared<bool>(true);
 };
 

@@ -19,42 +19,42 @@ namespace syzygy::store_tests {
 
 // --- Words -----------------------------------------------------------------------------------------------------------
 
-Version commit_one(Store& store, const Change& change) {
+store::Version commit_one(store::Store& store, const store::Change& change) {
   const auto results = store.commit({&change, 1});
   if (!results) {
     ADD_FAILURE() << results.error().message;
     return {};
   }
   EXPECT_EQ(results->size(), 1u);
-  EXPECT_EQ(results->front().outcome, CommitOutcome::kCommitted) << printable(change.key);
+  EXPECT_EQ(results->front().outcome, store::CommitOutcome::kCommitted) << printable(change.key);
   return results->front().version;
 }
 
-CommitOutcome outcome_of(Store& store, const Change& change) {
+store::CommitOutcome outcome_of(store::Store& store, const store::Change& change) {
   const auto results = store.commit({&change, 1});
   if (!results) {
     ADD_FAILURE() << results.error().message;
-    return CommitOutcome::kUnknown;
+    return store::CommitOutcome::kUnknown;
   }
   EXPECT_EQ(results->size(), 1u);
   return results->front().outcome;
 }
 
-std::optional<Loaded> load(Store& store, const std::string& key) {
+std::optional<store::Loaded> load(store::Store& store, const std::string& key) {
   auto loaded = store.load(key);
   if (loaded) return std::move(*loaded);
   ADD_FAILURE() << loaded.error().message;
   return std::nullopt;
 }
 
-std::string bytes_of(Store& store, const std::string& key) {
+std::string bytes_of(store::Store& store, const std::string& key) {
   auto loaded = load(store, key);
   EXPECT_TRUE(loaded) << "no record " << printable(key);
   return loaded ? loaded->bytes : std::string();
 }
 
-std::vector<HistoryRow> history_of(Store& store, const std::string& key) {
-  std::vector<HistoryRow> rows;
+std::vector<store::HistoryRow> history_of(store::Store& store, const std::string& key) {
+  std::vector<store::HistoryRow> rows;
   for (;;) {
     const auto page = store.history(key, rows.empty() ? 0 : rows.back().revision, 100);
     if (!page) {
@@ -70,7 +70,7 @@ std::vector<HistoryRow> history_of(Store& store, const std::string& key) {
   }
 }
 
-std::vector<std::string> keys_of(Store& store, std::string_view prefix, std::size_t page) {
+std::vector<std::string> keys_of(store::Store& store, std::string_view prefix, std::size_t page) {
   std::vector<std::string> keys;
   for (;;) {
     const auto listed = store.scan(prefix, keys.empty() ? std::string() : keys.back(), page);
@@ -83,12 +83,12 @@ std::vector<std::string> keys_of(Store& store, std::string_view prefix, std::siz
       ADD_FAILURE() << "a page begins with " << printable(listed->front().key) << " after " << printable(keys.back());
       return keys;
     }
-    for (const Listed& record : *listed) keys.push_back(record.key);
+    for (const store::Listed& record : *listed) keys.push_back(record.key);
     if (listed->size() < page) return keys;
   }
 }
 
-bool is_left_alone(Store& store) {
+bool is_left_alone(store::Store& store) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   for (;;) {
     const auto others = store.others();
@@ -98,12 +98,12 @@ bool is_left_alone(Store& store) {
   }
 }
 
-std::optional<std::uint64_t> increment(Store& store, const std::string& key) {
+std::optional<std::uint64_t> increment(store::Store& store, const std::string& key) {
   for (;;) {
     const auto loaded = store.load(key);
     if (!loaded) return std::nullopt;
     std::uint64_t number = 0;
-    Change change{.key = key};
+    store::Change change{.key = key};
     if (const auto& record = *loaded) {
       change.expected = record->version;
       std::from_chars(record->bytes.data(), record->bytes.data() + record->bytes.size(), number);
@@ -111,8 +111,8 @@ std::optional<std::uint64_t> increment(Store& store, const std::string& key) {
     change.bytes = std::to_string(++number);
     change.history = {{number, change.bytes}};
     const auto results = store.commit({&change, 1});
-    if (!results || results->front().outcome == CommitOutcome::kUnknown) return std::nullopt;
-    if (results->front().outcome == CommitOutcome::kCommitted) return number;
+    if (!results || results->front().outcome == store::CommitOutcome::kUnknown) return std::nullopt;
+    if (results->front().outcome == store::CommitOutcome::kCommitted) return number;
   }
 }
 
@@ -122,9 +122,9 @@ bool is_hex(std::string_view text, std::size_t size) {
   return text.size() == size && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-std::vector<std::string> rows_of(const std::vector<HistoryRow>& rows) {
+std::vector<std::string> rows_of(const std::vector<store::HistoryRow>& rows) {
   std::vector<std::string> text;
-  for (const HistoryRow& row : rows) text.push_back(std::to_string(row.revision) + "=" + printable(row.bytes));
+  for (const store::HistoryRow& row : rows) text.push_back(std::to_string(row.revision) + "=" + printable(row.bytes));
   return text;
 }
 
@@ -141,8 +141,8 @@ TEST_P(StoreConformance, WhatNobodyWroteIsAbsent) {
 }
 
 TEST_P(StoreConformance, ARecordIsInsertedOnlyWhereThereIsNone) {
-  const Version first = commit_one(*store_, {.key = "a", .bytes = "1"});
-  EXPECT_EQ(outcome_of(*store_, {.key = "a", .bytes = "2"}), CommitOutcome::kConflict);
+  const store::Version first = commit_one(*store_, {.key = "a", .bytes = "1"});
+  EXPECT_EQ(outcome_of(*store_, {.key = "a", .bytes = "2"}), store::CommitOutcome::kConflict);
   const auto loaded = load(*store_, "a");
   ASSERT_TRUE(loaded);
   EXPECT_EQ(loaded->bytes, "1");
@@ -150,13 +150,13 @@ TEST_P(StoreConformance, ARecordIsInsertedOnlyWhereThereIsNone) {
 }
 
 TEST_P(StoreConformance, AnUpdateOfWhatIsAbsentConflicts) {
-  const Version version = commit_one(*store_, {.key = "a", .bytes = "1"});
-  EXPECT_EQ(outcome_of(*store_, {.key = "b", .expected = version, .bytes = "2"}), CommitOutcome::kConflict);
+  const store::Version version = commit_one(*store_, {.key = "a", .bytes = "1"});
+  EXPECT_EQ(outcome_of(*store_, {.key = "b", .expected = version, .bytes = "2"}), store::CommitOutcome::kConflict);
   EXPECT_FALSE(load(*store_, "b"));
 }
 
 TEST_P(StoreConformance, AVersionHasItsThreeParts) {
-  const Version version = commit_one(*store_, {.key = "a"});
+  const store::Version version = commit_one(*store_, {.key = "a"});
   EXPECT_TRUE(is_hex(version.epoch, 32)) << version.epoch;
   EXPECT_TRUE(is_hex(version.commit, 16)) << version.commit;
   EXPECT_EQ(version.epoch, store_->epoch());
@@ -164,50 +164,50 @@ TEST_P(StoreConformance, AVersionHasItsThreeParts) {
 }
 
 TEST_P(StoreConformance, AnUpdateNeedsTheWholeVersion) {
-  const Version version = commit_one(*store_, {.key = "a", .bytes = "1"});
-  Version other_epoch = version;
+  const store::Version version = commit_one(*store_, {.key = "a", .bytes = "1"});
+  store::Version other_epoch = version;
   other_epoch.epoch[0] = other_epoch.epoch[0] == '0' ? '1' : '0';
-  Version other_counter = version;
+  store::Version other_counter = version;
   ++other_counter.counter;
-  Version other_commit = version;
+  store::Version other_commit = version;
   other_commit.commit[0] = other_commit.commit[0] == '0' ? '1' : '0';
-  for (const Version& other : {other_epoch, other_counter, other_commit, Version{}})
-    EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = other, .bytes = "2"}), CommitOutcome::kConflict);
+  for (const store::Version& other : {other_epoch, other_counter, other_commit, store::Version{}})
+    EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = other, .bytes = "2"}), store::CommitOutcome::kConflict);
   EXPECT_EQ(bytes_of(*store_, "a"), "1");
 
-  const Version second = commit_one(*store_, {.key = "a", .expected = version, .bytes = "2"});
+  const store::Version second = commit_one(*store_, {.key = "a", .expected = version, .bytes = "2"});
   EXPECT_EQ(bytes_of(*store_, "a"), "2");
-  EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = version, .bytes = "3"}), CommitOutcome::kConflict);
+  EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = version, .bytes = "3"}), store::CommitOutcome::kConflict);
   EXPECT_EQ(load(*store_, "a")->version, second);
 }
 
 TEST_P(StoreConformance, TheCounterRisesWithEveryCommitOfTheStore) {
   std::set<std::string> commits;
   std::uint64_t last = 0;
-  std::map<std::string, Version> versions;
+  std::map<std::string, store::Version> versions;
   for (int i = 0; i < 50; ++i) {
     const std::string key = "key" + std::to_string(i % 7);
     const auto found = versions.find(key);
-    const Version version = commit_one(
+    const store::Version version = commit_one(
         *store_, {.key = key, .expected = found == versions.end() ? std::nullopt : std::optional(found->second)});
     EXPECT_GT(version.counter, last);
     EXPECT_TRUE(commits.insert(version.commit).second) << version.commit << " came twice";
     last = version.counter;
     versions[key] = version;
   }
-  std::vector<Change> together;
+  std::vector<store::Change> together;
   for (const auto& [key, version] : versions) together.push_back({.key = key, .expected = version});
   const auto results = store_->commit(together);
   ASSERT_TRUE(results);
-  for (const CommitResult& result : *results) EXPECT_GT(result.version.counter, last);
+  for (const store::CommitResult& result : *results) EXPECT_GT(result.version.counter, last);
 }
 
 TEST_P(StoreConformance, OneCommitHoldsIndependentChanges) {
-  const Version a = commit_one(*store_, {.key = "a", .bytes = "1"});
-  const Version b = commit_one(*store_, {.key = "b", .bytes = "1"});
-  Version stale = b;
+  const store::Version a = commit_one(*store_, {.key = "a", .bytes = "1"});
+  const store::Version b = commit_one(*store_, {.key = "b", .bytes = "1"});
+  store::Version stale = b;
   stale.counter += 100;
-  const std::vector<Change> changes = {
+  const std::vector<store::Change> changes = {
       {.key = "c", .bytes = "new", .history = {{1, "c1"}}},
       {.key = "b", .expected = stale, .bytes = "2", .history = {{1, "b1"}}},
       {.key = "a", .expected = a, .bytes = "2", .history = {{1, "a1"}}},
@@ -216,10 +216,10 @@ TEST_P(StoreConformance, OneCommitHoldsIndependentChanges) {
   const auto results = store_->commit(changes);
   ASSERT_TRUE(results);
   ASSERT_EQ(results->size(), 4u);
-  EXPECT_EQ((*results)[0].outcome, CommitOutcome::kCommitted);
-  EXPECT_EQ((*results)[1].outcome, CommitOutcome::kConflict);
-  EXPECT_EQ((*results)[2].outcome, CommitOutcome::kCommitted);
-  EXPECT_EQ((*results)[3].outcome, CommitOutcome::kConflict);
+  EXPECT_EQ((*results)[0].outcome, store::CommitOutcome::kCommitted);
+  EXPECT_EQ((*results)[1].outcome, store::CommitOutcome::kConflict);
+  EXPECT_EQ((*results)[2].outcome, store::CommitOutcome::kCommitted);
+  EXPECT_EQ((*results)[3].outcome, store::CommitOutcome::kConflict);
 
   EXPECT_EQ(bytes_of(*store_, "a"), "2");
   EXPECT_EQ(load(*store_, "a")->version, (*results)[2].version);
@@ -241,7 +241,7 @@ TEST_P(StoreConformance, ACommitOfNothingIsNothing) {
 }
 
 TEST_P(StoreConformance, HistoryIsAppendedInOrderAndReadInPages) {
-  std::optional<Version> version;
+  std::optional<store::Version> version;
   for (std::uint64_t i = 1; i <= 9; i += 3)
     version = commit_one(
         *store_,
@@ -267,38 +267,39 @@ TEST_P(StoreConformance, HistoryIsAppendedInOrderAndReadInPages) {
 
 TEST_P(StoreConformance, RevisionsMayLeaveGapsAndReachFar) {
   const std::uint64_t far = (std::uint64_t{1} << 63) - 1;
-  const Version version = commit_one(*store_, {.key = "a", .history = {{7, "seven"}, {1000, "thousand"}}});
+  const store::Version version = commit_one(*store_, {.key = "a", .history = {{7, "seven"}, {1000, "thousand"}}});
   commit_one(*store_, {.key = "a", .expected = version, .history = {{far, "far"}}});
   EXPECT_EQ(rows_of(history_of(*store_, "a")), (Rows{"7=seven", "1000=thousand", std::to_string(far) + "=far"}));
 }
 
 TEST_P(StoreConformance, TheFloorDropsOlderHistoryWithTheCommit) {
-  Version version = commit_one(*store_, {.key = "a", .history = {{1, "1"}, {2, "2"}, {3, "3"}}});
+  store::Version version = commit_one(*store_, {.key = "a", .history = {{1, "1"}, {2, "2"}, {3, "3"}}});
   commit_one(*store_, {.key = "b", .history = {{1, "b"}}});
-  const Version stale = version;
+  const store::Version stale = version;
   version = commit_one(*store_, {.key = "a", .expected = version, .history = {{4, "4"}}, .history_floor = 3});
   EXPECT_EQ(rows_of(history_of(*store_, "a")), (Rows{"3=3", "4=4"}));
-  EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = stale, .history_floor = 100}), CommitOutcome::kConflict);
+  EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = stale, .history_floor = 100}),
+            store::CommitOutcome::kConflict);
   EXPECT_EQ(rows_of(history_of(*store_, "a")), (Rows{"3=3", "4=4"}));
   EXPECT_EQ(rows_of(history_of(*store_, "b")), Rows{"1=b"});
 
   // A floor above all drops all; what comes next must still rise above what was dropped.
   version = commit_one(*store_, {.key = "a", .expected = version, .history_floor = 100});
   EXPECT_TRUE(history_of(*store_, "a").empty());
-  const Change again{.key = "a", .expected = version, .history = {{4, "again"}}};
+  const store::Change again{.key = "a", .expected = version, .history = {{4, "again"}}};
   EXPECT_FALSE(store_->commit({&again, 1}));
   commit_one(*store_, {.key = "a", .expected = version, .history = {{5, "5"}}});
   EXPECT_EQ(rows_of(history_of(*store_, "a")), Rows{"5=5"});
 }
 
 TEST_P(StoreConformance, WhatIsNoChangeIsRefusedWhole) {
-  const Version a = commit_one(*store_, {.key = "a", .bytes = "1", .history = {{5, "five"}}});
-  const std::vector<std::pair<std::string, Change>> bad = {
+  const store::Version a = commit_one(*store_, {.key = "a", .bytes = "1", .history = {{5, "five"}}});
+  const std::vector<std::pair<std::string, store::Change>> bad = {
       {"empty key", {.key = ""}},
-      {"key too long", {.key = std::string(kKeyBytesMax + 1, 'k')}},
+      {"key too long", {.key = std::string(store::kKeyBytesMax + 1, 'k')}},
       {"the same key again", {.key = "good"}},
-      {"value too big", {.key = "big", .bytes = std::string(kValueBytesMax + 1, 'x')}},
-      {"row too big", {.key = "big", .history = {{1, std::string(kValueBytesMax + 1, 'x')}}}},
+      {"value too big", {.key = "big", .bytes = std::string(store::kValueBytesMax + 1, 'x')}},
+      {"row too big", {.key = "big", .history = {{1, std::string(store::kValueBytesMax + 1, 'x')}}}},
       {"revision 0", {.key = "c", .history = {{0, "zero"}}}},
       {"revision beyond", {.key = "c", .history = {{std::uint64_t{1} << 63, "beyond"}}}},
       {"floor beyond", {.key = "c", .history_floor = std::uint64_t{1} << 63}},
@@ -307,7 +308,7 @@ TEST_P(StoreConformance, WhatIsNoChangeIsRefusedWhole) {
       {"not above the newest", {.key = "a", .expected = a, .history = {{5, "five again"}}}},
   };
   for (const auto& [what, change] : bad) {
-    const std::vector<Change> changes = {{.key = "good", .bytes = "1", .history = {{1, "one"}}}, change};
+    const std::vector<store::Change> changes = {{.key = "good", .bytes = "1", .history = {{1, "one"}}}, change};
     const auto results = store_->commit(changes);
     ASSERT_FALSE(results) << what;
     EXPECT_EQ(results.error().code, ErrorCode::kInvalidArgument) << what;
@@ -321,9 +322,10 @@ TEST_P(StoreConformance, WhatIsNoChangeIsRefusedWhole) {
 }
 
 TEST_P(StoreConformance, AStaleWriterConflictsWhateverItsHistory) {
-  const Version old = commit_one(*store_, {.key = "a", .history = {{1, "one"}}});
+  const store::Version old = commit_one(*store_, {.key = "a", .history = {{1, "one"}}});
   commit_one(*store_, {.key = "a", .expected = old, .history = {{2, "two"}}});
-  EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = old, .history = {{2, "mine"}}}), CommitOutcome::kConflict);
+  EXPECT_EQ(outcome_of(*store_, {.key = "a", .expected = old, .history = {{2, "mine"}}}),
+            store::CommitOutcome::kConflict);
   EXPECT_EQ(rows_of(history_of(*store_, "a")), (Rows{"1=one", "2=two"}));
 }
 
@@ -335,7 +337,7 @@ TEST_P(StoreConformance, KeysAndValuesAreAnyBytes) {
                                          zero + zero,
                                          "\xff",
                                          "\xff\xff",
-                                         std::string(kKeyBytesMax, '\xff'),
+                                         std::string(store::kKeyBytesMax, '\xff'),
                                          all,
                                          "a",
                                          "a" + zero,
@@ -379,7 +381,7 @@ TEST_P(StoreConformance, AScanGivesEveryPrefixInByteOrderAndPages) {
   }
   std::ranges::sort(keys);
   keys.erase(std::ranges::unique(keys).begin(), keys.end());
-  std::vector<Change> changes;
+  std::vector<store::Change> changes;
   for (const std::string& key : keys) changes.push_back({.key = key, .bytes = key});
   std::ranges::shuffle(changes, std::mt19937(1));
   const auto results = store_->commit(changes);
@@ -400,7 +402,7 @@ TEST_P(StoreConformance, AScanGivesEveryPrefixInByteOrderAndPages) {
       const auto listed = store_->scan(prefix, after, 1000);
       ASSERT_TRUE(listed);
       std::vector<std::string> got;
-      for (const Listed& record : *listed) got.push_back(record.key);
+      for (const store::Listed& record : *listed) got.push_back(record.key);
       EXPECT_EQ(got, rest) << printable(prefix) << " after " << printable(after);
     }
   }
@@ -410,9 +412,9 @@ TEST_P(StoreConformance, AScanGivesEveryPrefixInByteOrderAndPages) {
 }
 
 TEST_P(StoreConformance, AScanGivesVersions) {
-  const Version a = commit_one(*store_, {.key = "a"});
-  const Version b = commit_one(*store_, {.key = "b"});
-  const Version b2 = commit_one(*store_, {.key = "b", .expected = b});
+  const store::Version a = commit_one(*store_, {.key = "a"});
+  const store::Version b = commit_one(*store_, {.key = "b"});
+  const store::Version b2 = commit_one(*store_, {.key = "b", .expected = b});
   const auto listed = store_->scan("", "", 10);
   ASSERT_TRUE(listed);
   ASSERT_EQ(listed->size(), 2u);
@@ -424,27 +426,27 @@ TEST_P(StoreConformance, BigValues) {
   std::string big(1 << 20, '\0');
   std::mt19937 random(7);
   for (char& byte : big) byte = static_cast<char>(random());
-  const Version version = commit_one(*store_, {.key = "big", .bytes = big, .history = {{1, big}}});
+  const store::Version version = commit_one(*store_, {.key = "big", .bytes = big, .history = {{1, big}}});
   EXPECT_EQ(bytes_of(*store_, "big"), big);
   ASSERT_EQ(history_of(*store_, "big").size(), 1u);
   EXPECT_EQ(history_of(*store_, "big").front().bytes, big);
   commit_one(*store_, {.key = "big", .expected = version, .bytes = "small"});
   EXPECT_EQ(bytes_of(*store_, "big"), "small");
 
-  const std::string biggest(kValueBytesMax, 'x');
+  const std::string biggest(store::kValueBytesMax, 'x');
   commit_one(*store_, {.key = "biggest", .bytes = biggest});
   EXPECT_EQ(bytes_of(*store_, "biggest"), biggest);
 }
 
 TEST_P(StoreConformance, ManyChangesInOneCommit) {
-  std::vector<Change> changes;
+  std::vector<store::Change> changes;
   for (int i = 0; i < 2000; ++i)
     changes.push_back({.key = "k" + std::to_string(i), .bytes = std::to_string(i), .history = {{1, "row"}}});
   const auto results = store_->commit(changes);
   ASSERT_TRUE(results);
   ASSERT_EQ(results->size(), changes.size());
   for (std::size_t i = 0; i < changes.size(); ++i) {
-    ASSERT_EQ((*results)[i].outcome, CommitOutcome::kCommitted);
+    ASSERT_EQ((*results)[i].outcome, store::CommitOutcome::kCommitted);
     changes[i].expected = (*results)[i].version;
   }
   EXPECT_EQ(keys_of(*store_, "k", 300).size(), 2000u);
@@ -453,19 +455,20 @@ TEST_P(StoreConformance, ManyChangesInOneCommit) {
 
 // Nothing need be told; what is told must be what a load would have found.
 TEST_P(StoreConformance, AConflictTellsTheTruthOrNothing) {
-  const Version first = commit_one(*store_, {.key = "a", .bytes = "1"});
+  const store::Version first = commit_one(*store_, {.key = "a", .bytes = "1"});
   const std::string all_bytes = std::string("two\0,:\xff", 7) + std::string(1'000, '\n');
-  const Version second = commit_one(*store_, {.key = "a", .expected = first, .bytes = all_bytes});
-  const Version big = commit_one(*store_, {.key = "big", .bytes = std::string(9UZ << 20, 'x')});
-  const std::vector<Change> changes = {{.key = "absent", .expected = first, .bytes = "x"},
-                                       {.key = "a", .expected = first, .bytes = "3"},
-                                       {.key = "big", .expected = first, .bytes = "3"},
-                                       {.key = "new", .bytes = "n"},
-                                       {.key = "b", .expected = second, .bytes = "x"}};
+  const store::Version second = commit_one(*store_, {.key = "a", .expected = first, .bytes = all_bytes});
+  const store::Version big = commit_one(*store_, {.key = "big", .bytes = std::string(9UZ << 20, 'x')});
+  const std::vector<store::Change> changes = {{.key = "absent", .expected = first, .bytes = "x"},
+                                              {.key = "a", .expected = first, .bytes = "3"},
+                                              {.key = "big", .expected = first, .bytes = "3"},
+                                              {.key = "new", .bytes = "n"},
+                                              {.key = "b", .expected = second, .bytes = "x"}};
   const auto results = store_->commit(changes);
   ASSERT_TRUE(results);
-  for (const std::size_t i : {0UZ, 1UZ, 2UZ, 4UZ}) EXPECT_EQ((*results)[i].outcome, CommitOutcome::kConflict) << i;
-  EXPECT_EQ((*results)[3].outcome, CommitOutcome::kCommitted);
+  for (const std::size_t i : {0UZ, 1UZ, 2UZ, 4UZ})
+    EXPECT_EQ((*results)[i].outcome, store::CommitOutcome::kConflict) << i;
+  EXPECT_EQ((*results)[3].outcome, store::CommitOutcome::kCommitted);
   for (const std::size_t i : {0UZ, 3UZ, 4UZ}) EXPECT_FALSE((*results)[i].held) << i;
   if (const auto& held = (*results)[1].held) {
     EXPECT_EQ(held->version, second);
@@ -500,26 +503,26 @@ TEST_P(StoreConformance, TwoStoresAreTwoLives) {
 TEST_P(StoreConformance, ExactlyOneOfManyCommittersWins) {
   constexpr int kThreads = 8;
   constexpr int kRounds = 50;
-  std::optional<Version> version;
+  std::optional<store::Version> version;
   for (int round = 0; round < kRounds; ++round) {
     std::atomic<int> winners = 0;
     std::atomic<int> ready = 0;
     std::mutex mutex;
-    std::optional<Version> won;
+    std::optional<store::Version> won;
     std::string winner;
     std::vector<std::jthread> threads;
     for (int i = 0; i < kThreads; ++i) {
       threads.emplace_back([&, i] {
-        const Change change{.key = "a",
-                            .expected = version,
-                            .bytes = std::to_string(i),
-                            .history = {{static_cast<std::uint64_t>(round + 1), std::to_string(i)}}};
+        const store::Change change{.key = "a",
+                                   .expected = version,
+                                   .bytes = std::to_string(i),
+                                   .history = {{static_cast<std::uint64_t>(round + 1), std::to_string(i)}}};
         ++ready;
         while (ready < kThreads) std::this_thread::yield();
         const auto results = store_->commit({&change, 1});
         ASSERT_TRUE(results) << results.error().message;
-        if (results->front().outcome != CommitOutcome::kCommitted) {
-          EXPECT_EQ(results->front().outcome, CommitOutcome::kConflict);
+        if (results->front().outcome != store::CommitOutcome::kCommitted) {
+          EXPECT_EQ(results->front().outcome, store::CommitOutcome::kConflict);
           return;
         }
         ++winners;
@@ -585,8 +588,8 @@ TEST_P(StoreConformance, NoIncrementIsLost) {
 }
 
 TEST_P(StoreConformance, AWatchMayBeSetReplacedAndEnded) {
-  store_->watch([](const std::string&, const Version&) {});
-  store_->watch([](const std::string&, const Version&) {});
+  store_->watch([](const std::string&, const store::Version&) {});
+  store_->watch([](const std::string&, const store::Version&) {});
   commit_one(*store_, {.key = "a"});
   store_->watch({});
 }
@@ -598,17 +601,17 @@ namespace {
 // Collects hints and waits for them with a bound.
 class Hints {
  public:
-  Hint hint() {
-    return [this](const std::string& key, const Version& version) {
+  store::Hint hint() {
+    return [this](const std::string& key, const store::Version& version) {
       const std::lock_guard lock(mutex_);
       seen_.push_back({key, version});
       changed_.notify_all();
     };
   }
-  [[nodiscard]] bool wait_for(const std::string& key, const Version& version) {
+  [[nodiscard]] bool wait_for(const std::string& key, const store::Version& version) {
     std::unique_lock lock(mutex_);
     return changed_.wait_for(lock, std::chrono::seconds(30), [&] {
-      return std::ranges::any_of(seen_, [&](const Listed& l) { return l.key == key && l.version == version; });
+      return std::ranges::any_of(seen_, [&](const store::Listed& l) { return l.key == key && l.version == version; });
     });
   }
   [[nodiscard]] std::size_t size() {
@@ -619,7 +622,7 @@ class Hints {
  private:
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::vector<Listed> seen_;
+  std::vector<store::Listed> seen_;
 };
 
 }  // namespace
@@ -628,11 +631,12 @@ TEST_P(SharedStoreConformance, HandlesShareRecordsAndEpoch) {
   const auto one = backend_->open();
   const auto two = backend_->open();
   EXPECT_EQ(one->epoch(), two->epoch());
-  const Version first = commit_one(*one, {.key = "a", .bytes = "1", .history = {{1, "one"}}});
+  const store::Version first = commit_one(*one, {.key = "a", .bytes = "1", .history = {{1, "one"}}});
   EXPECT_EQ(bytes_of(*two, "a"), "1");
-  const Version second = commit_one(*two, {.key = "a", .expected = first, .bytes = "2", .history = {{2, "two"}}});
+  const store::Version second =
+      commit_one(*two, {.key = "a", .expected = first, .bytes = "2", .history = {{2, "two"}}});
   EXPECT_GT(second.counter, first.counter);
-  EXPECT_EQ(outcome_of(*one, {.key = "a", .expected = first, .bytes = "3"}), CommitOutcome::kConflict);
+  EXPECT_EQ(outcome_of(*one, {.key = "a", .expected = first, .bytes = "3"}), store::CommitOutcome::kConflict);
   EXPECT_EQ(rows_of(history_of(*one, "a")), (Rows{"1=one", "2=two"}));
 }
 
@@ -656,9 +660,9 @@ TEST_P(SharedStoreConformance, ACommitIsHintedToTheOtherHandle) {
   const auto two = backend_->open();
   two->watch(hints.hint());
   const std::string key("any\0bytes\xff", 10);
-  const Version inserted = commit_one(*one, {.key = key});
+  const store::Version inserted = commit_one(*one, {.key = key});
   EXPECT_TRUE(hints.wait_for(key, inserted));
-  const Version updated = commit_one(*one, {.key = key, .expected = inserted});
+  const store::Version updated = commit_one(*one, {.key = key, .expected = inserted});
   EXPECT_TRUE(hints.wait_for(key, updated));
   two->watch({});
 }
@@ -669,11 +673,11 @@ TEST_P(SharedStoreConformance, AReplacedWatchHearsNothingMore) {
   const auto one = backend_->open();
   const auto two = backend_->open();
   two->watch(before.hint());
-  const Version first = commit_one(*one, {.key = "a"});
+  const store::Version first = commit_one(*one, {.key = "a"});
   ASSERT_TRUE(before.wait_for("a", first));
   two->watch(after.hint());
   const std::size_t heard = before.size();
-  const Version second = commit_one(*one, {.key = "a", .expected = first});
+  const store::Version second = commit_one(*one, {.key = "a", .expected = first});
   EXPECT_TRUE(after.wait_for("a", second));
   EXPECT_EQ(before.size(), heard);
   two->watch({});
@@ -690,9 +694,9 @@ TEST_P(SharedStoreConformance, AnEndedWatchIsOver) {
   for (int i = 0; i < 100; ++i) {
     const auto two = backend_->open();
     auto alive = std::make_unique<std::atomic<bool>>(true);
-    two->watch([flag = alive.get()](const std::string&, const Version&) { EXPECT_TRUE(*flag); });
+    two->watch([flag = alive.get()](const std::string&, const store::Version&) { EXPECT_TRUE(*flag); });
     if (i % 2 == 0) two->watch({});
-    if (i % 2 == 1) two->watch([](const std::string&, const Version&) {});
+    if (i % 2 == 1) two->watch([](const std::string&, const store::Version&) {});
     *alive = false;
     alive.reset();
   }
@@ -705,8 +709,8 @@ TEST_P(DurableStoreConformance, EverythingOutlivesTheHandle) {
   auto store = backend_->open();
   const std::string epoch = store->epoch();
   const std::string key("a\0\xff", 3);
-  Version version = commit_one(*store, {.key = key, .bytes = "1", .history = {{1, "one"}}});
-  const Version other = commit_one(*store, {.key = "b", .bytes = std::string(100'000, 'b'), .history_floor = 3});
+  store::Version version = commit_one(*store, {.key = key, .bytes = "1", .history = {{1, "one"}}});
+  const store::Version other = commit_one(*store, {.key = "b", .bytes = std::string(100'000, 'b'), .history_floor = 3});
   for (int i = 2; i < 5; ++i) {
     store.reset();
     store = backend_->open();
@@ -715,26 +719,26 @@ TEST_P(DurableStoreConformance, EverythingOutlivesTheHandle) {
     EXPECT_EQ(load(*store, key)->version, version);
     EXPECT_EQ(load(*store, "b")->version, other);
     EXPECT_EQ(bytes_of(*store, "b"), std::string(100'000, 'b'));
-    const Version next = commit_one(*store, {.key = key,
-                                             .expected = version,
-                                             .bytes = std::to_string(i),
-                                             .history = {{static_cast<std::uint64_t>(i), std::to_string(i)}}});
+    const store::Version next = commit_one(*store, {.key = key,
+                                                    .expected = version,
+                                                    .bytes = std::to_string(i),
+                                                    .history = {{static_cast<std::uint64_t>(i), std::to_string(i)}}});
     EXPECT_GT(next.counter, std::max(version.counter, other.counter));
-    EXPECT_EQ(outcome_of(*store, {.key = key, .expected = version}), CommitOutcome::kConflict);
+    EXPECT_EQ(outcome_of(*store, {.key = key, .expected = version}), store::CommitOutcome::kConflict);
     version = next;
   }
   store.reset();
   store = backend_->open();
   EXPECT_EQ(rows_of(history_of(*store, key)), (Rows{"1=one", "2=2", "3=3", "4=4"}));
-  const Change again{.key = key, .expected = version, .history = {{4, "again"}}};
+  const store::Change again{.key = key, .expected = version, .history = {{4, "again"}}};
   EXPECT_FALSE(store->commit({&again, 1}));
 }
 
 // A process that commits as fast as it can and prints what was acknowledged dies by SIGKILL at moments of no meaning;
 // whatever it had printed is there, whole, and the next process goes on from it.
 TEST_P(DurableStoreConformance, ItLivesOnUnderTheEpochThatItIsGiven) {
-  const std::string epoch = mint_epoch();
-  Version version;
+  const std::string epoch = store::mint_epoch();
+  store::Version version;
   {
     const auto store = backend_->open();
     version = commit_one(*store, {.key = "a", .bytes = "1"});
@@ -755,7 +759,7 @@ TEST_P(DurableStoreConformance, ItSaysWhatAnOperatorShouldKnow) {
   const auto found = store->examine();
   ASSERT_TRUE(found) << found.error().message;
   std::set<std::string> about;
-  for (const StoreFinding& finding : *found) {
+  for (const store::StoreFinding& finding : *found) {
     EXPECT_TRUE(about.insert(finding.about).second) << finding.about << " is told twice";
     EXPECT_FALSE(finding.text.empty());
   }
@@ -769,7 +773,7 @@ TEST_P(SharedStoreConformance, ItKnowsWhoElseIsThere) {
   ASSERT_TRUE(store->others());
   EXPECT_EQ(store->others()->size(), 0u);
   auto other = backend_->open();
-  other->watch([](const std::string&, const Version&) {});
+  other->watch([](const std::string&, const store::Version&) {});
   const auto seen = store->others();
   ASSERT_EQ(seen->size(), GetParam().name == "Memory" ? 0u : 1u) << "a user is counted once, whatever it opens";
   other.reset();
@@ -814,7 +818,7 @@ TEST_P(DurableStoreConformance, NothingAcknowledgedIsLostToSigkill) {
       ASSERT_EQ(rows.size(), stored) << key;
       for (std::size_t i = 0; i < rows.size(); ++i) ASSERT_EQ(rows[i].revision, i + 1);
     }
-    const Version version = commit_one(*store, {.key = "life" + std::to_string(life)});
+    const store::Version version = commit_one(*store, {.key = "life" + std::to_string(life)});
     EXPECT_GT(version.counter, counter);
     counter = version.counter;
   }

@@ -21,7 +21,7 @@ class BackendUnderTest {
  public:
   virtual ~BackendUnderTest() = default;
   // A handle on the store. Where the backend takes one process at a time, the handle before is gone by then.
-  virtual std::unique_ptr<Store> open() = 0;
+  virtual std::unique_ptr<store::Store> open() = 0;
   // What `store_writer` opens the store by: "sqlite:/tmp/..."; only asked of durable ones.
   virtual std::string url() { return {}; }
 };
@@ -42,26 +42,26 @@ class ConformanceFixture : public ::testing::TestWithParam<MakeBackend> {
 
 class StoreConformance : public ConformanceFixture {
  protected:
-  std::unique_ptr<Store> store_ = backend_->open();
+  std::unique_ptr<store::Store> store_ = backend_->open();
 };
 class SharedStoreConformance : public ConformanceFixture {};
 class DurableStoreConformance : public ConformanceFixture {};
 
 // What the suites, and the tests of single backends, say over and over. Each fails the running test by itself.
-Version commit_one(Store& store, const Change& change);                                     // expects kCommitted
-CommitOutcome outcome_of(Store& store, const Change& change);                               // whatever it is
-std::optional<Loaded> load(Store& store, const std::string& key);                           // expects an answer
-std::string bytes_of(Store& store, const std::string& key);                                 // expects a record
-std::vector<HistoryRow> history_of(Store& store, const std::string& key);                   // all of it, paged
-std::vector<std::string> keys_of(Store& store, std::string_view prefix, std::size_t page);  // all of them, paged
+store::Version commit_one(store::Store& store, const store::Change& change);                       // expects kCommitted
+store::CommitOutcome outcome_of(store::Store& store, const store::Change& change);                 // whatever it is
+std::optional<store::Loaded> load(store::Store& store, const std::string& key);                    // expects an answer
+std::string bytes_of(store::Store& store, const std::string& key);                                 // expects a record
+std::vector<store::HistoryRow> history_of(store::Store& store, const std::string& key);            // all of it, paged
+std::vector<std::string> keys_of(store::Store& store, std::string_view prefix, std::size_t page);  // all of them, paged
 
 // Waits until the server has no connection of anybody else left. Then what those sent is done or will never be: a
 // killed process, or a cut connection, may leave a whole commit behind that the server has yet to come to. False after
 // 60 s.
-[[nodiscard]] bool is_left_alone(Store& store);
+[[nodiscard]] bool is_left_alone(store::Store& store);
 
 // Loads, adds one and commits until that succeeds; appends a row of history with the number. Returns the number, or
 // nullopt when the store failed.
-std::optional<std::uint64_t> increment(Store& store, const std::string& key);
+std::optional<std::uint64_t> increment(store::Store& store, const std::string& key);
 
 }  // namespace syzygy::store_tests

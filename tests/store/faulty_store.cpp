@@ -4,7 +4,7 @@
 #include <limits>
 #include <thread>
 
-namespace syzygy {
+namespace syzygy::store {
 
 void FaultyStore::sleep(Duration duration) { std::this_thread::sleep_for(duration); }
 
@@ -265,4 +265,4 @@ void FaultyStore::release_hints() {
   for (const Listed& moved : now) hint_(moved.key, moved.version);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -15,7 +15,7 @@
 
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 // Chances are per mille, of each call or change.
 struct FaultPlan {
@@ -116,4 +116,4 @@ class FaultyStore final : public Store {
   Hint hint_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -7,10 +7,10 @@ namespace {
 
 class Memory final : public BackendUnderTest {
  public:
-  std::unique_ptr<Store> open() override { return first_.another_handle(); }
+  std::unique_ptr<store::Store> open() override { return first_.another_handle(); }
 
  private:
-  MemoryStore first_;
+  store::MemoryStore first_;
 };
 
 const MakeBackend kMemory{"Memory", [] { return std::make_unique<Memory>(); }};
@@ -20,25 +20,25 @@ INSTANTIATE_TEST_SUITE_P(Backend, SharedStoreConformance, ::testing::Values(kMem
 
 TEST(MemoryStore, TimeIsWhatItIsGiven) {
   Instant time{5};
-  MemoryStore store([&] { return time; });
+  store::MemoryStore store([&] { return time; });
   EXPECT_EQ(store.now(), Instant{5});
   time = Instant{3};
   EXPECT_EQ(store.another_handle()->now(), Instant{3});
 }
 
 TEST(MemoryStore, WhatNobodyWaitsForIsNotHinted) {
-  MemoryStore one;
+  store::MemoryStore one;
   const auto two = one.another_handle();
   std::vector<std::string> hints;
-  two->watch([&](const std::string& key, const Version&) { hints.push_back(key); });
-  const Version first = commit_one(one, {.key = "a"});
+  two->watch([&](const std::string& key, const store::Version&) { hints.push_back(key); });
+  const store::Version first = commit_one(one, {.key = "a"});
   commit_one(one, {.key = "a", .expected = first, .hint = false});
   commit_one(one, {.key = "b"});
   EXPECT_EQ(hints, (std::vector<std::string>{"a", "b"}));
 }
 
 TEST(MemoryStore, RecordsOutliveTheHandleThatWroteThem) {
-  auto one = std::make_unique<MemoryStore>();
+  auto one = std::make_unique<store::MemoryStore>();
   const auto two = one->another_handle();
   commit_one(*one, {.key = "a", .bytes = "1"});
   one.reset();

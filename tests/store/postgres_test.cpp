@@ -34,8 +34,8 @@ class Postgres final : public BackendUnderTest {
  public:
   Postgres() { database(); }  // started here and not by a thread that ends: it would take the server with it
   ~Postgres() override { server().sql(database(), "drop schema if exists " + schema_ + " cascade"); }
-  std::unique_ptr<Store> open() override {
-    auto store = PostgresStore::open(url());
+  std::unique_ptr<store::Store> open() override {
+    auto store = store::PostgresStore::open(url());
     if (store) return std::move(*store);
     ADD_FAILURE() << store.error().message;
     return nullptr;
@@ -56,10 +56,10 @@ INSTANTIATE_TEST_SUITE_P(Backend, DurableStoreConformance, ::testing::Values(kPo
 
 // ---- words ----
 
-Result<std::unique_ptr<PostgresStore>> open(const std::string& url) { return PostgresStore::open(url); }
+Result<std::unique_ptr<store::PostgresStore>> open(const std::string& url) { return store::PostgresStore::open(url); }
 
-std::unique_ptr<PostgresStore> opened(const std::string& url) {
-  auto store = PostgresStore::open(url);
+std::unique_ptr<store::PostgresStore> opened(const std::string& url) {
+  auto store = store::PostgresStore::open(url);
   if (store) return std::move(*store);
   ADD_FAILURE() << store.error().message;
   return nullptr;
@@ -77,8 +77,8 @@ bool eventually(const std::function<bool()>& condition) {
 // Which keys were hinted, in order.
 class Heard {
  public:
-  explicit Heard(Store& store) : store_(store) {
-    store.watch([this](const std::string& key, const Version&) {
+  explicit Heard(store::Store& store) : store_(store) {
+    store.watch([this](const std::string& key, const store::Version&) {
       const std::lock_guard lock(mutex_);
       keys_.push_back(key);
     });
@@ -99,7 +99,7 @@ class Heard {
   }
 
  private:
-  Store& store_;
+  store::Store& store_;
   std::mutex mutex_;
   std::vector<std::string> keys_;
 };
@@ -120,8 +120,9 @@ class PostgresStoreTest : public ::testing::Test {
 
 // PostgreSQL refuses a COMMIT then, for as long as somebody who listens keeps an old transaction open.
 TEST(PostgresErrors, AFullNotifyQueueIsTriedAgain) {
-  const pg::Failure full{pg::Failure::Kind::kRefused, "54000", "ERROR: too many notifications in the NOTIFY queue"};
-  const Error error = pg::error_of(full, pg::Address{});
+  const store::pg::Failure full{store::pg::Failure::Kind::kRefused, "54000",
+                                "ERROR: too many notifications in the NOTIFY queue"};
+  const Error error = store::pg::error_of(full, store::pg::Address{});
   EXPECT_EQ(error.code, ErrorCode::kUnavailable);
   EXPECT_THAT(error.message, HasSubstr("can be retried"));
 }
@@ -151,7 +152,7 @@ TEST_F(PostgresStoreTest, ANewerSchemaIsRefusedByTheDaemonThatRunsAndByTheOneTha
   say("update " + table("meta") + " set version = 2");
   const auto again = open(url());
   ASSERT_FALSE(again);
-  const Change change{.key = "b"};
+  const store::Change change{.key = "b"};
   for (const Error& error : {again.error(), store->load("a").error(), store->commit({&change, 1}).error()}) {
     EXPECT_EQ(error.code, ErrorCode::kDataLoss);
     EXPECT_EQ(error.reason, "STORE_NEWER");
@@ -253,19 +254,19 @@ TEST_F(PostgresStoreTest, ASchemaMayBearAWordOfSqlsOwn) {
 TEST_F(PostgresStoreTest, ASchemaThatWasDroppedAndMadeAnewIsAnotherLife) {
   const auto store = opened(url());
   const std::string epoch = store->epoch();
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   say("drop schema " + backend_.schema() + " cascade");
   const auto gone = store->load("a");
   ASSERT_FALSE(gone);
   EXPECT_EQ(gone.error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(gone.error().reason, "STORE_LOST");
-  const Change lost{.key = "a", .expected = version, .bytes = "2"};
+  const store::Change lost{.key = "a", .expected = version, .bytes = "2"};
   EXPECT_FALSE(store->commit({&lost, 1}));
 
   const auto anew = opened(url());
   EXPECT_NE(anew->epoch(), epoch);
   // Without having looked, the first commit finds out.
-  EXPECT_EQ(outcome_of(*store, {.key = "b"}), CommitOutcome::kConflict);
+  EXPECT_EQ(outcome_of(*store, {.key = "b"}), store::CommitOutcome::kConflict);
   EXPECT_EQ(store->epoch(), anew->epoch());
   EXPECT_FALSE(load(*store, "a"));
   EXPECT_EQ(commit_one(*store, {.key = "b"}).epoch, anew->epoch());
@@ -278,7 +279,7 @@ TEST_F(PostgresStoreTest, OnlyTransitionsAreNotified) {
   const auto two = opened(url());
   EXPECT_TRUE(two->hears());
   Heard heard(*two);
-  Version version = commit_one(*one, {.key = "a"});
+  store::Version version = commit_one(*one, {.key = "a"});
   for (int i = 0; i < 20; ++i) version = commit_one(*one, {.key = "a", .expected = version, .hint = false});
   commit_one(*one, {.key = "b"});
   ASSERT_TRUE(heard.has("b"));
@@ -313,12 +314,12 @@ TEST_F(PostgresStoreTest, WhatMovedWhileNobodyListenedIsTold) {
 
 TEST_F(PostgresStoreTest, WhoBuildsAnIndexConcurrentlyNeverWaitsForACommit) {
   const auto store = opened(url());
-  const Version version = commit_one(*store, {.key = "held", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "held", .bytes = "1"});
   say("create table wide as select i from generate_series(1, 1000) i");
   // Somebody's commit of this record does not end: its lock stays taken, by a session that holds no snapshot.
   pqxx::connection connection(server().url(database()));
   auto holder = std::make_unique<pqxx::work>(connection);
-  holder->exec("select pg_advisory_xact_lock(" + std::to_string(pg::lock_of(backend_.schema(), "held")) + ")");
+  holder->exec("select pg_advisory_xact_lock(" + std::to_string(store::pg::lock_of(backend_.schema(), "held")) + ")");
 
   std::atomic<bool> done = false;
   std::atomic<int> conflicts = 0;
@@ -327,8 +328,8 @@ TEST_F(PostgresStoreTest, WhoBuildsAnIndexConcurrentlyNeverWaitsForACommit) {
     committers.emplace_back([&, i] {
       const auto mine = opened(url());
       while (!done) {
-        const Change change{.key = "held", .expected = version, .bytes = "2"};
-        conflicts += outcome_of(*mine, change) == CommitOutcome::kConflict ? 1 : 0;
+        const store::Change change{.key = "held", .expected = version, .bytes = "2"};
+        conflicts += outcome_of(*mine, change) == store::CommitOutcome::kConflict ? 1 : 0;
         ASSERT_TRUE(increment(*mine, "other" + std::to_string(i)));
       }
     });
@@ -411,12 +412,12 @@ TEST_F(PostgresStoreTest, AConnectionThatDiesWhileCommittingIsNeitherDoneNorFail
   const auto store = opened("postgresql://postgres@127.0.0.1:" + std::to_string(proxy.port()) + "/" + database() +
                             "?schema=" + backend_.schema());
   ASSERT_TRUE(store);
-  const Version first = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version first = commit_one(*store, {.key = "a", .bytes = "1"});
   proxy.cut_after("the second");
-  const std::vector<Change> changes = {{.key = "a", .expected = first, .bytes = "the second"}, {.key = "b"}};
+  const std::vector<store::Change> changes = {{.key = "a", .expected = first, .bytes = "the second"}, {.key = "b"}};
   const auto results = store->commit(changes);
   ASSERT_TRUE(results) << results.error().message;
-  for (const CommitResult& result : *results) EXPECT_EQ(result.outcome, CommitOutcome::kUnknown);
+  for (const store::CommitResult& result : *results) EXPECT_EQ(result.outcome, store::CommitOutcome::kUnknown);
   EXPECT_EQ(proxy.cuts(), 1);
   // It had arrived: who looks sees it.
   ASSERT_TRUE(eventually([&] { return bytes_of(*store, "a") == "the second"; }));
@@ -461,13 +462,13 @@ TEST_F(PostgresStoreTest, ARoleWithoutTheRightsIsToldWhich) {
 
 TEST_F(PostgresStoreTest, AFullDiskStoresNothingAndSaysSo) {
   const auto store = opened(url());
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   say("create function " + table("full") +
       "() returns trigger language plpgsql as $$ begin raise exception 'could not "
       "extend file: No space left on device' using errcode = 'disk_full'; end $$");
   say("create trigger full_disk before insert on " + table("history") + " execute function " + table("full") + "()");
-  const std::vector<Change> changes = {{.key = "b", .bytes = "2"},
-                                       {.key = "a", .expected = version, .bytes = "2", .history = {{1, "x"}}}};
+  const std::vector<store::Change> changes = {{.key = "b", .bytes = "2"},
+                                              {.key = "a", .expected = version, .bytes = "2", .history = {{1, "x"}}}};
   const auto results = store->commit(changes);
   ASSERT_FALSE(results);
   EXPECT_EQ(results.error().code, ErrorCode::kResourceExhausted);
@@ -494,18 +495,18 @@ TEST_F(PostgresStoreTest, ItSaysWhatAnOperatorShouldKnow) {
   const auto store = opened(url());
   const auto found = store->examine();
   ASSERT_TRUE(found) << found.error().message;
-  std::map<std::string, StoreFinding> about;
-  for (const StoreFinding& finding : *found) about[finding.about] = finding;
+  std::map<std::string, store::StoreFinding> about;
+  for (const store::StoreFinding& finding : *found) about[finding.about] = finding;
   EXPECT_THAT(about["version"].text, HasSubstr("schema " + backend_.schema() + " at version 1"));
-  EXPECT_EQ(about["durability"].verdict, StoreFinding::Verdict::kBad);  // the test's server does not fsync
+  EXPECT_EQ(about["durability"].verdict, store::StoreFinding::Verdict::kBad);  // the test's server does not fsync
   EXPECT_EQ(about["hints"].text, "pushed by LISTEN");
   const test::Pooler pooler(server());
   const auto pooled = opened(pooler.url(database()) + "?schema=" + backend_.schema());
   const auto findings = pooled->examine();
   ASSERT_TRUE(findings.has_value());
-  for (const StoreFinding& finding : *findings) {
+  for (const store::StoreFinding& finding : *findings) {
     if (finding.about != "hints") continue;
-    EXPECT_EQ(finding.verdict, StoreFinding::Verdict::kWarning);
+    EXPECT_EQ(finding.verdict, store::StoreFinding::Verdict::kWarning);
     EXPECT_THAT(finding.text, HasSubstr("polled"));
   }
 }
@@ -523,13 +524,13 @@ TEST_F(PostgresServerTest, AKilledServerIsUnreachableAndComesBackWithEverything)
   const auto other = opened(url());
   Heard heard(*other);
   const std::string epoch = store->epoch();
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   server_.kill();
   const auto gone = store->load("a");
   ASSERT_FALSE(gone);
   EXPECT_EQ(gone.error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(gone.error().reason, "STORE_UNREACHABLE");
-  const Change change{.key = "a", .expected = version, .bytes = "2"};
+  const store::Change change{.key = "a", .expected = version, .bytes = "2"};
   const auto results = store->commit({&change, 1});
   ASSERT_FALSE(results);
   EXPECT_EQ(results.error().code, ErrorCode::kUnavailable);
@@ -539,7 +540,7 @@ TEST_F(PostgresServerTest, AKilledServerIsUnreachableAndComesBackWithEverything)
   EXPECT_EQ(load(*store, "a")->version, version);
   EXPECT_EQ(store->epoch(), epoch);
   ASSERT_TRUE(eventually([&] { return other->hears(); }));
-  const Version second = commit_one(*store, {.key = "a", .expected = version, .bytes = "2"});
+  const store::Version second = commit_one(*store, {.key = "a", .expected = version, .bytes = "2"});
   EXPECT_GT(second.counter, version.counter);
   EXPECT_TRUE(heard.has("a"));
 }
@@ -547,12 +548,12 @@ TEST_F(PostgresServerTest, AKilledServerIsUnreachableAndComesBackWithEverything)
 TEST_F(PostgresServerTest, AServerThatStandsStillIsUnavailableInTime) {
   opened(url());
   const auto store = opened(url("?timeout=1"));
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   server_.freeze();  // only the store's own timeouts can end the next two calls
-  const Change change{.key = "a", .expected = version, .bytes = "2"};
+  const store::Change change{.key = "a", .expected = version, .bytes = "2"};
   const auto results = store->commit({&change, 1});
   ASSERT_TRUE(results);
-  EXPECT_EQ(results->front().outcome, CommitOutcome::kUnknown);
+  EXPECT_EQ(results->front().outcome, store::CommitOutcome::kUnknown);
   const auto read = store->load("a");
   ASSERT_FALSE(read);
   EXPECT_EQ(read.error().code, ErrorCode::kUnavailable);
@@ -566,7 +567,7 @@ TEST_F(PostgresServerTest, AServerThatStandsStillIsUnavailableInTime) {
 
 TEST_F(PostgresServerTest, AServerThatTakesNoWritesIsSaidToBeReadOnly) {
   const auto store = opened(url());
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   const auto read_only = [&](const char* value) {
     server_.sql("postgres", std::string("alter system set default_transaction_read_only = ") + value);
     server_.sql("postgres", "select pg_reload_conf()");
@@ -576,13 +577,13 @@ TEST_F(PostgresServerTest, AServerThatTakesNoWritesIsSaidToBeReadOnly) {
   // The sessions hear of the setting a moment later. Each answer tells of it, also to who only reads.
   EXPECT_TRUE(eventually([&] { return store->load("a") && !store->refuses_writes().empty(); }));
   EXPECT_THAT(store->refuses_writes(), HasSubstr("primary"));
-  Change change{.key = "a", .expected = version, .bytes = "2"};
+  store::Change change{.key = "a", .expected = version, .bytes = "2"};
   Error error;
   ASSERT_TRUE(eventually([&] {
     const auto results = store->commit({&change, 1});
     if (!results) {
       error = results.error();
-    } else if (results->front().outcome == CommitOutcome::kCommitted) {
+    } else if (results->front().outcome == store::CommitOutcome::kCommitted) {
       change.expected = results->front().version;
     }
     return !results;

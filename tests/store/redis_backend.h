@@ -20,14 +20,14 @@ inline std::string new_prefix() {
 }
 
 // Opens what must open; patiently, where the address does not say otherwise.
-inline std::unique_ptr<RedisStore> open_redis(const std::string& url) {
-  auto parsed = parse_redis_url(url);
+inline std::unique_ptr<store::RedisStore> open_redis(const std::string& url) {
+  auto parsed = store::parse_redis_url(url);
   if (!parsed) {
     ADD_FAILURE() << parsed.error().message;
     return nullptr;
   }
   if (!url.contains("timeout=")) parsed->timeout = Duration{20'000};
-  auto store = RedisStore::open(*parsed);
+  auto store = store::RedisStore::open(*parsed);
   if (store) return *std::move(store);
   ADD_FAILURE() << url << ": " << store.error().message;
   return nullptr;
@@ -35,9 +35,9 @@ inline std::unique_ptr<RedisStore> open_redis(const std::string& url) {
 
 // The error of what must not open.
 inline Error refusal_of(const std::string& url) {
-  const auto parsed = parse_redis_url(url);
+  const auto parsed = store::parse_redis_url(url);
   if (!parsed) return parsed.error();
-  const auto store = RedisStore::open(*parsed);
+  const auto store = store::RedisStore::open(*parsed);
   if (!store) return store.error();
   ADD_FAILURE() << url << " was opened";
   return {};
@@ -46,7 +46,7 @@ inline Error refusal_of(const std::string& url) {
 class RedisBackend final : public BackendUnderTest {
  public:
   explicit RedisBackend(std::string url) : url_(std::move(url)) {}
-  std::unique_ptr<Store> open() override { return open_redis(url_); }
+  std::unique_ptr<store::Store> open() override { return open_redis(url_); }
   std::string url() override { return url_; }
 
  private:

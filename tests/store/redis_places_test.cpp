@@ -41,7 +41,7 @@ INSTANTIATE_TEST_SUITE_P(Cluster, DurableStoreConformance, ::testing::Values(kCl
 
 TEST(RedisCluster, AStoreIsOnOneNodeWhicheverIsNamed) {
   const std::string prefix = new_prefix();
-  std::optional<Version> version;
+  std::optional<store::Version> version;
   std::string epoch;
   for (std::size_t node = 0; node < 3; ++node) {
     const auto store = open_redis(cluster_url(prefix, node));
@@ -64,9 +64,9 @@ TEST(RedisCluster, TheStoreIsFoundAgainWhenItsSlotMoves) {
   std::atomic<bool> heard = false;
   const auto store = open_redis(cluster_url(prefix));
   const auto listener = open_redis(cluster_url(prefix, 1));
-  listener->watch([&](const std::string& key, const Version&) { heard = heard || key == "after"; });
+  listener->watch([&](const std::string& key, const store::Version&) { heard = heard || key == "after"; });
   const std::string epoch = store->epoch();
-  Version version = commit_one(*store, {.key = "a", .bytes = "1", .history = {{1, "one"}}});
+  store::Version version = commit_one(*store, {.key = "a", .bytes = "1", .history = {{1, "one"}}});
   commit_one(*store, {.key = "b", .bytes = "1"});
   const int slot = RedisCluster::slot_of(cluster().node(0), "{" + prefix + "}:epoch");
   RedisServer& from = cluster().owner_of(slot);
@@ -84,7 +84,7 @@ TEST(RedisCluster, TheStoreIsFoundAgainWhenItsSlotMoves) {
   EXPECT_EQ(bytes_of(*store, "b"), "1");
   EXPECT_EQ(store->epoch(), epoch) << "a key that is on its way is not a store that was emptied";
   EXPECT_EQ(history_of(*store, "a").size(), 2u);
-  const Change change{.key = "a", .expected = version, .bytes = "3", .history = {{3, "three"}}};
+  const store::Change change{.key = "a", .expected = version, .bytes = "3", .history = {{3, "three"}}};
   const auto waits = store->commit({&change, 1});
   ASSERT_FALSE(waits);
   EXPECT_EQ(waits.error().code, ErrorCode::kUnavailable);
@@ -123,7 +123,7 @@ class RedisSentinel : public ::testing::Test {
       const auto loaded = store_->load("a");
       if (!loaded || !*loaded) continue;
       if ((*loaded)->bytes == bytes) return true;
-      const std::vector<Change> changes = {
+      const std::vector<store::Change> changes = {
           {.key = "a", .expected = (*loaded)->version, .bytes = bytes, .history = {{revision, bytes}}}};
       static_cast<void>(store_->commit(changes));
     }
@@ -140,7 +140,7 @@ class RedisSentinel : public ::testing::Test {
   }
 
   RedisSentinels sentinels_;
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<store::Store> store_;
   std::string epoch_;
   std::string lineage_;
 };
@@ -211,9 +211,10 @@ TEST_F(RedisTlsTest, WhoeverTheCaSignedForThisHostIsTrusted) {
   const auto store = open_redis(url(server, ""));
   ASSERT_TRUE(store);
   EXPECT_EQ(store->describe(), "rediss://" + server.address() + "/");
-  const Version version = commit_one(*store, {.key = "a", .bytes = std::string(1 << 20, 'x'), .history = {{1, "one"}}});
+  const store::Version version =
+      commit_one(*store, {.key = "a", .bytes = std::string(1 << 20, 'x'), .history = {{1, "one"}}});
   EXPECT_EQ(bytes_of(*store, "a").size(), 1UZ << 20);
-  store->watch([&](const std::string&, const Version&) { heard = true; });
+  store->watch([&](const std::string&, const store::Version&) { heard = true; });
   commit_one(
       *open_redis("rediss://localhost:" + std::to_string(server.port()) + "/?ca=" + (directory_ / "ca.crt").string()),
       {.key = "a", .expected = version});

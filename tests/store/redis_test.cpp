@@ -32,7 +32,7 @@ INSTANTIATE_TEST_SUITE_P(Backend, DurableStoreConformance, ::testing::Values(kRe
 // ---- the address ----
 
 TEST(RedisUrl, SaysEverything) {
-  const auto url = parse_redis_url(
+  const auto url = store::parse_redis_url(
       "rediss+sentinel://me:p%40ss%2F@one,two:7000,[::1]:7001/3?master=main&ca=/ca.pem&cert=/c&key=/k&tls-name=redis"
       "&timeout=500ms&prefix=a/b&wait-replicas=2&allow-eviction=true&sentinel-user=you&sentinel-password-file=/s");
   ASSERT_TRUE(url) << url.error().message;
@@ -40,8 +40,8 @@ TEST(RedisUrl, SaysEverything) {
   EXPECT_TRUE(url->sentinel);
   EXPECT_EQ(url->login.user, "me");
   EXPECT_EQ(url->login.password, "p@ss/");
-  EXPECT_THAT(url->hosts,
-              ElementsAre(RedisEndpoint{"one", 26379}, RedisEndpoint{"two", 7000}, RedisEndpoint{"::1", 7001}));
+  EXPECT_THAT(url->hosts, ElementsAre(store::RedisEndpoint{"one", 26379}, store::RedisEndpoint{"two", 7000},
+                                      store::RedisEndpoint{"::1", 7001}));
   EXPECT_EQ(url->database, 3u);
   EXPECT_EQ(url->master, "main");
   EXPECT_EQ(url->ca_file, "/ca.pem");
@@ -57,9 +57,9 @@ TEST(RedisUrl, SaysEverything) {
 }
 
 TEST(RedisUrl, NeedsOnlyAHost) {
-  const auto url = parse_redis_url("redis://cache.example");
+  const auto url = store::parse_redis_url("redis://cache.example");
   ASSERT_TRUE(url);
-  EXPECT_THAT(url->hosts, ElementsAre(RedisEndpoint{"cache.example", 6379}));
+  EXPECT_THAT(url->hosts, ElementsAre(store::RedisEndpoint{"cache.example", 6379}));
   EXPECT_FALSE(url->tls);
   EXPECT_EQ(url->prefix, "syzygy");
 }
@@ -89,7 +89,7 @@ TEST(RedisUrl, WhatCannotBeMeantIsRefusedWithoutAnyPassword) {
       {"redis://host#x", "%23"},
   };
   for (const auto& [address, says] : bad) {
-    const auto url = parse_redis_url(address);
+    const auto url = store::parse_redis_url(address);
     ASSERT_FALSE(url) << address;
     EXPECT_EQ(url.error().code, ErrorCode::kInvalidArgument);
     EXPECT_EQ(url.error().reason, "STORE_ADDRESS_INVALID");
@@ -99,9 +99,9 @@ TEST(RedisUrl, WhatCannotBeMeantIsRefusedWithoutAnyPassword) {
 }
 
 TEST(RedisVersion, IsReadAsItIsWritten) {
-  const Version version{std::string(32, 'a'), 18'446'744'073'709'551'615ULL, std::string(16, '1')};
-  EXPECT_EQ(redis_version_of(redis_text_of(version)), version);
-  for (const char* bad : {"", ":", "::", "a:1:b", "1:2", "x:y:z"}) EXPECT_FALSE(redis_version_of(bad)) << bad;
+  const store::Version version{std::string(32, 'a'), 18'446'744'073'709'551'615ULL, std::string(16, '1')};
+  EXPECT_EQ(store::redis_version_of(store::redis_text_of(version)), version);
+  for (const char* bad : {"", ":", "::", "a:1:b", "1:2", "x:y:z"}) EXPECT_FALSE(store::redis_version_of(bad)) << bad;
 }
 
 // As Redis 6.2 and 7 say it.
@@ -112,9 +112,10 @@ TEST(RedisErrors, FromWithinAScriptAreWhatTheyAreOutsideOfIt) {
         std::string("WRONGTYPE Operation against a key script: 38cb, on @user_script:1."),
         script + "1: WRONGTYPE Operation against a key", script + " 1: WRONGTYPE Operation against a key",
         script + "1: @user_script: 1: -WRONGTYPE Operation"}) {
-    EXPECT_EQ(redis_error(text, "cache:6379").reason, "STORE_FOREIGN") << text;
+    EXPECT_EQ(store::redis_error(text, "cache:6379").reason, "STORE_FOREIGN") << text;
   }
-  EXPECT_EQ(redis_error(script + "1: @user_script: 1: -OOM command not allowed", "cache:6379").reason, "STORE_FULL");
+  EXPECT_EQ(store::redis_error(script + "1: @user_script: 1: -OOM command not allowed", "cache:6379").reason,
+            "STORE_FULL");
 }
 
 TEST(RedisStore, SaysWhereItIsWithoutItsPassword) {
@@ -133,14 +134,14 @@ TEST(RedisStore, TheEpochIsFoundAgainAndIsNewAfterFlushall) {
   auto store = open_redis(server.url());
   ASSERT_TRUE(store);
   const std::string epoch = store->epoch();
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1", .history = {{1, "one"}}});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1", .history = {{1, "one"}}});
   server.kill();
   server.start();
   EXPECT_EQ(open_redis(server.url())->epoch(), epoch);
 
   server.ask({"FLUSHALL"});
   // Whoever does not know yet: nothing of what he wants to commit happens, whatever he expects.
-  EXPECT_EQ(outcome_of(*store, {.key = "a", .expected = version, .bytes = "2"}), CommitOutcome::kConflict);
+  EXPECT_EQ(outcome_of(*store, {.key = "a", .expected = version, .bytes = "2"}), store::CommitOutcome::kConflict);
   EXPECT_NE(store->epoch(), epoch);
   EXPECT_FALSE(load(*store, "a"));
   EXPECT_TRUE(history_of(*store, "a").empty());
@@ -149,7 +150,7 @@ TEST(RedisStore, TheEpochIsFoundAgainAndIsNewAfterFlushall) {
   EXPECT_EQ(other->epoch(), second);
 
   server.ask({"FLUSHALL"});
-  EXPECT_EQ(outcome_of(*store, {.key = "new", .bytes = "1"}), CommitOutcome::kConflict);
+  EXPECT_EQ(outcome_of(*store, {.key = "new", .bytes = "1"}), store::CommitOutcome::kConflict);
   EXPECT_FALSE(load(*store, "new"));
   const std::string third = store->epoch();
   EXPECT_NE(third, second);
@@ -182,7 +183,7 @@ TEST(RedisStore, TwoPrefixesAreTwoStores) {
 
 TEST(RedisStore, ALostScriptIsSentAgain) {
   const auto store = open_redis(RedisServer::shared().url("prefix=" + new_prefix()));
-  const Version version = commit_one(*store, {.key = "a"});
+  const store::Version version = commit_one(*store, {.key = "a"});
   RedisServer::shared().ask({"SCRIPT", "FLUSH"});
   commit_one(*store, {.key = "a", .expected = version});
   RedisServer::shared().ask({"SCRIPT", "FLUSH"});
@@ -194,7 +195,7 @@ TEST(RedisStore, ACommitOfManyRecordsIsOneCommand) {
   const auto store = open_redis(server.url());
   commit_one(*store, {.key = "first"});
   server.ask({"CONFIG", "RESETSTAT"});
-  std::vector<Change> changes;
+  std::vector<store::Change> changes;
   for (int i = 0; i < 100; ++i) changes.push_back({.key = std::to_string(i), .bytes = "x", .history = {{1, "one"}}});
   ASSERT_TRUE(store->commit(changes));
   const std::string stats = server.ask({"INFO", "commandstats"});
@@ -231,7 +232,8 @@ TEST(RedisStore, AForeignKeyIsDataLossAndNothingHappens) {
   RedisServer server;
   const auto store = open_redis(server.url());
   server.ask({"SET", "{syzygy}:history:a", "hello"});
-  const std::vector<Change> changes = {{.key = "b", .bytes = "1"}, {.key = "a", .bytes = "1", .history = {{1, "one"}}}};
+  const std::vector<store::Change> changes = {{.key = "b", .bytes = "1"},
+                                              {.key = "a", .bytes = "1", .history = {{1, "one"}}}};
   const auto results = store->commit(changes);
   ASSERT_FALSE(results);
   EXPECT_EQ(results.error().code, ErrorCode::kDataLoss);
@@ -245,8 +247,8 @@ TEST(RedisStore, AForeignKeyIsDataLossAndNothingHappens) {
 
 class Heard {
  public:
-  Hint hint() {
-    return [this](const std::string& key, const Version&) {
+  store::Hint hint() {
+    return [this](const std::string& key, const store::Version&) {
       const std::lock_guard lock(mutex_);
       keys_.push_back(key);
       changed_.notify_all();

@@ -77,7 +77,7 @@ TEST(RedisTrouble, NothingAcknowledgedIsLostWhenTheServerIsKilled) {
       EXPECT_GE(stored, number) << key;
       EXPECT_EQ(history_of(*store, key).size(), stored) << key;
     }
-    const Version version = commit_one(*store, {.key = "life" + std::to_string(life)});
+    const store::Version version = commit_one(*store, {.key = "life" + std::to_string(life)});
     EXPECT_GT(version.counter, counter);
     counter = version.counter;
   }
@@ -86,7 +86,7 @@ TEST(RedisTrouble, NothingAcknowledgedIsLostWhenTheServerIsKilled) {
 TEST(RedisTrouble, AStoppedServerIsUnavailableInBoundedTime) {
   RedisServer server;
   const auto store = open_redis(server.url("timeout=2s"));
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   const auto stopped = [&](const auto& call) {
     const auto result = call();
     ASSERT_FALSE(result);
@@ -95,11 +95,11 @@ TEST(RedisTrouble, AStoppedServerIsUnavailableInBoundedTime) {
     EXPECT_THAT(result.error().message, HasSubstr(server.address()));
   };
   server.pause();  // only the store's own timeout can end the calls before resume()
-  EXPECT_EQ(outcome_of(*store, {.key = "a", .expected = version, .bytes = "2"}), CommitOutcome::kUnknown);
+  EXPECT_EQ(outcome_of(*store, {.key = "a", .expected = version, .bytes = "2"}), store::CommitOutcome::kUnknown);
   stopped([&] { return store->load("a"); });
   stopped([&] { return store->scan("", "", 10); });
   stopped([&] { return store->history("a", 0, 10); });
-  stopped([&] { return store->commit(std::vector<Change>{{.key = "b"}}); });
+  stopped([&] { return store->commit(std::vector<store::Change>{{.key = "b"}}); });
   server.resume();
   // What was sent before the silence lands now, or never; never half.
   const std::string bytes = bytes_of(*store, "a");
@@ -110,10 +110,10 @@ TEST(RedisTrouble, AStoppedServerIsUnavailableInBoundedTime) {
 TEST(RedisTrouble, AServerThatIsGoneIsUnavailableAndFoundAgain) {
   RedisServer server;
   const auto store = open_redis(server.url());
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   server.kill();
   EXPECT_EQ(store->load("a").error().code, ErrorCode::kUnavailable);
-  const auto refused = store->commit(std::vector<Change>{{.key = "a", .expected = version, .bytes = "2"}});
+  const auto refused = store->commit(std::vector<store::Change>{{.key = "a", .expected = version, .bytes = "2"}});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kUnavailable);
   server.start();
@@ -131,8 +131,8 @@ TEST_P(RedisCut, AtEveryByteOfACommitTheAnswerIsTrue) {
   const auto truth = open_redis(RedisServer::shared().url("prefix=" + prefix));
   TcpProxy proxy(RedisServer::shared().port());
   const auto store = open_redis("redis://127.0.0.1:" + std::to_string(proxy.port()) + "/?prefix=" + prefix);
-  std::optional<Version> version = commit_one(*store, {.key = "a", .bytes = "0", .history = {{1, "0"}}});
-  std::map<CommitOutcome, int> seen;
+  std::optional<store::Version> version = commit_one(*store, {.key = "a", .bytes = "0", .history = {{1, "0"}}});
+  std::map<store::CommitOutcome, int> seen;
   int done = 0;
   for (std::size_t bytes = 0;; ++bytes) {
     ASSERT_TRUE(store->load("a")) << "a connection that is ready, so that only the commit is cut";
@@ -144,7 +144,7 @@ TEST_P(RedisCut, AtEveryByteOfACommitTheAnswerIsTrue) {
     }
     const std::uint64_t revision = history_of(*truth, "a").back().revision + 1;
     const std::string value = std::to_string(bytes + 1);
-    const std::vector<Change> changes = {
+    const std::vector<store::Change> changes = {
         {.key = "a", .expected = version, .bytes = value, .history = {{revision, value}}}};
     const auto results = store->commit(changes);
     if (proxy.cuts() != cuts) ASSERT_TRUE(is_left_alone(*truth));
@@ -157,10 +157,10 @@ TEST_P(RedisCut, AtEveryByteOfACommitTheAnswerIsTrue) {
       EXPECT_EQ(results.error().code, ErrorCode::kUnavailable) << results.error().message;
       EXPECT_FALSE(happened) << "an error says that nothing happened, at byte " << bytes;
     } else {
-      const CommitOutcome outcome = results->front().outcome;
+      const store::CommitOutcome outcome = results->front().outcome;
       ++seen[outcome];
-      ASSERT_NE(outcome, CommitOutcome::kConflict);
-      if (outcome == CommitOutcome::kCommitted) {
+      ASSERT_NE(outcome, store::CommitOutcome::kConflict);
+      if (outcome == store::CommitOutcome::kCommitted) {
         EXPECT_TRUE(happened);
         EXPECT_EQ(results->front().version, now->version);
       }
@@ -170,7 +170,7 @@ TEST_P(RedisCut, AtEveryByteOfACommitTheAnswerIsTrue) {
     if (proxy.cuts() == cuts) break;  // the whole commit went through before the cut
     ASSERT_LT(bytes, 5'000u);
   }
-  EXPECT_GT(seen[CommitOutcome::kUnknown], 10);
+  EXPECT_GT(seen[store::CommitOutcome::kUnknown], 10);
   EXPECT_GT(done, 0);
 }
 
@@ -263,12 +263,12 @@ TEST(RedisTrouble, TheUserThatTheDocumentationSetsUpMayDoAllThatIsNeeded) {
     const auto store = open_redis(url);
     ASSERT_TRUE(store);
     EXPECT_THAT(store->warnings(), IsEmpty());
-    const Version version = commit_one(*store, {.key = "a", .bytes = "1", .history = {{1, "one"}, {2, "two"}}});
+    const store::Version version = commit_one(*store, {.key = "a", .bytes = "1", .history = {{1, "one"}, {2, "two"}}});
     commit_one(*store, {.key = "a", .expected = version, .bytes = "1", .history = {{3, "three"}}, .history_floor = 2});
     EXPECT_EQ(history_of(*store, "a").size(), 2u);
     EXPECT_EQ(keys_of(*store, "", 10).size(), 1u);
     EXPECT_TRUE(store->now());
-    store->watch([](const std::string&, const Version&) {});
+    store->watch([](const std::string&, const store::Version&) {});
     EXPECT_TRUE(server.becomes({"PUBSUB", "NUMSUB", "{syzygy}:hints"}, "\n1\n"));
   }
   for (const char* less : {"-xadd", "-hset", "-publish", "-incr", "-xtrim", "-zrangebylex", "-evalsha", "-info", "-get",
@@ -290,7 +290,7 @@ TEST(RedisTrouble, AUserThatIsTakenAwayMakesTheStoreUnavailable) {
   const auto store = open_redis("redis://me:pw@" + server.address());
   ASSERT_TRUE(store);
   server.ask({"ACL", "SETUSER", "me", "-evalsha"});
-  const auto denied = store->commit(std::vector<Change>{{.key = "a"}});
+  const auto denied = store->commit(std::vector<store::Change>{{.key = "a"}});
   ASSERT_FALSE(denied);
   EXPECT_EQ(denied.error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(denied.error().reason, "STORE_PERMISSION");
@@ -305,9 +305,9 @@ TEST(RedisTrouble, AUserThatIsTakenAwayMakesTheStoreUnavailable) {
 TEST(RedisTrouble, AFullServerTakesNothingAndGoesOnWhenThereIsRoom) {
   RedisServer server;
   const auto store = open_redis(server.url());
-  const Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   server.ask({"CONFIG", "SET", "maxmemory", "1"});
-  const std::vector<Change> changes = {{.key = "a", .expected = version, .bytes = "2", .history = {{1, "one"}}}};
+  const std::vector<store::Change> changes = {{.key = "a", .expected = version, .bytes = "2", .history = {{1, "one"}}}};
   const auto full = store->commit(changes);
   ASSERT_FALSE(full);
   EXPECT_EQ(full.error().code, ErrorCode::kResourceExhausted);
@@ -315,7 +315,7 @@ TEST(RedisTrouble, AFullServerTakesNothingAndGoesOnWhenThereIsRoom) {
   EXPECT_EQ(bytes_of(*store, "a"), "1");
   EXPECT_THAT(history_of(*store, "a"), IsEmpty());
   server.ask({"CONFIG", "SET", "maxmemory", "0"});
-  EXPECT_EQ(outcome_of(*store, changes[0]), CommitOutcome::kCommitted);
+  EXPECT_EQ(outcome_of(*store, changes[0]), store::CommitOutcome::kCommitted);
 }
 
 TEST(RedisTrouble, ThatItTakesNoWritesIsSaidForAsLongAsItIsTrue) {
@@ -323,7 +323,7 @@ TEST(RedisTrouble, ThatItTakesNoWritesIsSaidForAsLongAsItIsTrue) {
   const auto store = open_redis(server.url());
   server.ask({"CONFIG", "SET", "min-replicas-to-write", "1"});
   EXPECT_EQ(store->refuses_writes(), "") << "nobody wrote";
-  const auto refused = store->commit(std::vector<Change>{{.key = "a"}});
+  const auto refused = store->commit(std::vector<store::Change>{{.key = "a"}});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().reason, "STORE_TOO_FEW_REPLICAS");
   EXPECT_THAT(store->refuses_writes(), HasSubstr("min-replicas-to-write"));
@@ -337,7 +337,7 @@ TEST(RedisTrouble, ThatItTakesNoWritesIsSaidForAsLongAsItIsTrue) {
   server.ask({"CONFIG", "SET", "maxmemory", "0"});
   EXPECT_TRUE(eventually([&] { return store->now() && store->refuses_writes().empty(); })) << store->refuses_writes();
   server.ask({"CONFIG", "SET", "maxmemory", "1"});
-  ASSERT_FALSE(store->commit(std::vector<Change>{{.key = "a"}}));
+  ASSERT_FALSE(store->commit(std::vector<store::Change>{{.key = "a"}}));
   server.ask({"CONFIG", "SET", "maxmemory", "0"});
   commit_one(*store, {.key = "a"});
   EXPECT_EQ(store->refuses_writes(), "") << "a write went through";
@@ -349,7 +349,7 @@ TEST(RedisTrouble, AServerThatCannotWriteItsSnapshotTakesNothing) {
   std::filesystem::create_directory(server.directory() / "dump.rdb");  // a file cannot take its place
   server.ask({"BGSAVE"});
   ASSERT_TRUE(server.becomes({"INFO", "persistence"}, "rdb_last_bgsave_status:err"));
-  const auto refused = store->commit(std::vector<Change>{{.key = "a"}});
+  const auto refused = store->commit(std::vector<store::Change>{{.key = "a"}});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kResourceExhausted);
   EXPECT_EQ(refused.error().reason, "STORE_CANNOT_PERSIST");
@@ -363,7 +363,7 @@ TEST(RedisTrouble, AReplicaIsRefused) {
   ASSERT_TRUE(store);
   commit_one(*store, {.key = "a"});
   server.ask({"REPLICAOF", "127.0.0.1", std::to_string(master.port())});
-  const auto refused = store->commit(std::vector<Change>{{.key = "b"}});
+  const auto refused = store->commit(std::vector<store::Change>{{.key = "b"}});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(refused.error().reason, "STORE_READ_ONLY");
@@ -381,12 +381,12 @@ TEST(RedisTrouble, WaitReplicasAnswersNothingThatTooFewHave) {
   RedisServer server;
   const auto store = open_redis(server.url("wait-replicas=1&timeout=2s"));
   ASSERT_TRUE(store);
-  EXPECT_EQ(outcome_of(*store, {.key = "a", .bytes = "1"}), CommitOutcome::kUnknown);
+  EXPECT_EQ(outcome_of(*store, {.key = "a", .bytes = "1"}), store::CommitOutcome::kUnknown);
   const auto loaded = store->load("a");
   ASSERT_FALSE(loaded);
   EXPECT_EQ(loaded.error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(loaded.error().reason, "STORE_TOO_FEW_REPLICAS");
-  EXPECT_FALSE(store->commit(std::vector<Change>{{.key = "b"}}));
+  EXPECT_FALSE(store->commit(std::vector<store::Change>{{.key = "b"}}));
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(server.port())});
   ASSERT_TRUE(replica.becomes({"INFO", "replication"}, "master_link_status:up"));
   ASSERT_TRUE(server.becomes({"WAIT", "1", "100"}, "1"));
@@ -394,7 +394,7 @@ TEST(RedisTrouble, WaitReplicasAnswersNothingThatTooFewHave) {
   const auto patient = open_redis(server.url(kPatient + std::string("&wait-replicas=1")));
   ASSERT_TRUE(patient);
   EXPECT_EQ(bytes_of(*patient, "a"), "1");
-  EXPECT_EQ(outcome_of(*patient, {.key = "b"}), CommitOutcome::kCommitted);
+  EXPECT_EQ(outcome_of(*patient, {.key = "b"}), store::CommitOutcome::kCommitted);
   EXPECT_THAT(replica.ask({"HGET", "{syzygy}:record:b", "version"}), HasSubstr(patient->epoch()));
 }
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 TEST(ServerClock, NobodyKnowsBeforeAnAnswer) { EXPECT_FALSE(ServerClock().now()); }
@@ -42,4 +42,4 @@ TEST(ServerClock, AStepShowsWithTheNextAnswerAndALateOneTakesNothingBack) {
 }
 
 }  // namespace
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -21,15 +21,15 @@ class SqliteDisk : public ::testing::Test {
   fs::path directory_ = root_ / "state";
   FaultyDisk disk_{directory_};
 
-  static std::unique_ptr<SqliteStore> open(const fs::path& directory) {
-    auto store = SqliteStore::open(directory);
+  static std::unique_ptr<store::SqliteStore> open(const fs::path& directory) {
+    auto store = store::SqliteStore::open(directory);
     if (store) return std::move(*store);
     ADD_FAILURE() << store.error().message;
     return nullptr;
   }
 
   // What a process would find that starts after this one has been killed now: the files as they are, no lock.
-  std::unique_ptr<SqliteStore> after_a_kill() {
+  std::unique_ptr<store::SqliteStore> after_a_kill() {
     const fs::path copy = root_ / "copy";
     fs::remove_all(copy);
     fs::create_directory(copy);
@@ -47,7 +47,7 @@ class SqliteDisk : public ::testing::Test {
     sqlite3_close(database);
   }
 
-  std::unique_ptr<SqliteStore> after_power_loss(std::mt19937& random, std::optional<unsigned> kept_of_8 = {}) {
+  std::unique_ptr<store::SqliteStore> after_power_loss(std::mt19937& random, std::optional<unsigned> kept_of_8 = {}) {
     const fs::path copy = root_ / "copy";
     fs::remove_all(copy);
     fs::create_directory(copy);
@@ -58,26 +58,26 @@ class SqliteDisk : public ::testing::Test {
 };
 
 // A commit that takes several pages and a row of history.
-Change update(const std::optional<Version>& version, std::uint64_t number) {
+store::Change update(const std::optional<store::Version>& version, std::uint64_t number) {
   return {.key = "a",
           .expected = version,
           .bytes = std::to_string(number) + std::string(9000, ' '),
           .history = {{number, std::to_string(number)}}};
 }
 
-std::uint64_t number_in(Store& store) { return std::stoull(bytes_of(store, "a")); }
+std::uint64_t number_in(store::Store& store) { return std::stoull(bytes_of(store, "a")); }
 
 // Lets the nth write or fsync of a commit fail, for every n until a commit gets through. The answer is true of the
 // store as it is then read, that reading is true of what a process would find that starts after a kill, and the store
 // goes on.
-void each_fault(FaultyDisk& disk, FaultyDisk::Fails what, bool once, SqliteStore& store,
-                const std::function<std::unique_ptr<SqliteStore>()>& after_a_kill, int* full, int* unknown) {
-  std::optional<Version> version = commit_one(store, update({}, 1));
+void each_fault(FaultyDisk& disk, FaultyDisk::Fails what, bool once, store::SqliteStore& store,
+                const std::function<std::unique_ptr<store::SqliteStore>()>& after_a_kill, int* full, int* unknown) {
+  std::optional<store::Version> version = commit_one(store, update({}, 1));
   std::uint64_t number = 1;
   bool met = true;
   for (std::uint64_t skip = 0; met && !::testing::Test::HasFailure(); ++skip) {
     SCOPED_TRACE("fault after " + std::to_string(skip));
-    const Change change = update(version, number + 1);
+    const store::Change change = update(version, number + 1);
     disk.fail(what, skip, once);
     const auto results = store.commit({&change, 1});
     met = disk.failed() > 0;
@@ -88,7 +88,7 @@ void each_fault(FaultyDisk& disk, FaultyDisk::Fails what, bool once, SqliteStore
       EXPECT_TRUE(new_one || (*loaded)->version == *version);
       if (!results) {
         EXPECT_FALSE(new_one);
-      } else if (results->front().outcome == CommitOutcome::kCommitted) {
+      } else if (results->front().outcome == store::CommitOutcome::kCommitted) {
         EXPECT_TRUE(new_one);
       }
       EXPECT_EQ(number_in(*after_a_kill()), number + (new_one ? 1 : 0));
@@ -98,10 +98,10 @@ void each_fault(FaultyDisk& disk, FaultyDisk::Fails what, bool once, SqliteStore
       EXPECT_EQ(results.error().code, ErrorCode::kResourceExhausted) << results.error().message;
       EXPECT_EQ(results.error().reason, "STORE_FULL");
       ++*full;
-    } else if (results->front().outcome == CommitOutcome::kUnknown) {
+    } else if (results->front().outcome == store::CommitOutcome::kUnknown) {
       ++*unknown;
     } else {
-      ASSERT_EQ(results->front().outcome, CommitOutcome::kCommitted);
+      ASSERT_EQ(results->front().outcome, store::CommitOutcome::kCommitted);
     }
     const auto loaded = load(store, "a");
     ASSERT_TRUE(loaded);
@@ -151,13 +151,13 @@ TEST_F(SqliteDisk, AnErrorAtEveryFsync) {
 // "committed".
 TEST_F(SqliteDisk, AnIndexThatCannotGrowLeavesNoGhost) {
   const auto store = open(directory_);
-  const Version version = commit_one(*store, update({}, 1));
-  const Change big{.key = "a", .expected = version, .bytes = "2" + std::string(kValueBytesMax - 1, ' ')};
+  const store::Version version = commit_one(*store, update({}, 1));
+  const store::Change big{.key = "a", .expected = version, .bytes = "2" + std::string(store::kValueBytesMax - 1, ' ')};
   disk_.fail(FaultyDisk::Fails::kIndexGrowth, 0, true);
   const auto results = store->commit({&big, 1});
   ASSERT_EQ(disk_.failed(), 1u);
   ASSERT_TRUE(results) << results.error().message;
-  EXPECT_EQ(results->front().outcome, CommitOutcome::kUnknown);
+  EXPECT_EQ(results->front().outcome, store::CommitOutcome::kUnknown);
   EXPECT_EQ(number_in(*after_a_kill()), 2u) << "no ghost to lay: this test no longer shows anything";
   EXPECT_EQ(number_in(*store), 1u);
   EXPECT_EQ(number_in(*after_a_kill()), 1u);
@@ -167,28 +167,28 @@ TEST_F(SqliteDisk, AnIndexThatCannotGrowLeavesNoGhost) {
 
 TEST_F(SqliteDisk, WhileItCannotBeSettledNobodyIsAnswered) {
   const auto store = open(directory_);
-  const Version version = commit_one(*store, update({}, 1));
-  const Change change = update(version, 2);
+  const store::Version version = commit_one(*store, update({}, 1));
+  const store::Change change = update(version, 2);
   disk_.fail(FaultyDisk::Fails::kSyncError, 0, false);
-  ASSERT_EQ(outcome_of(*store, change), CommitOutcome::kUnknown);
+  ASSERT_EQ(outcome_of(*store, change), store::CommitOutcome::kUnknown);
   EXPECT_EQ(store->load("a").error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(store->scan("", "", 10).error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(store->history("a", 0, 10).error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(store->commit({&change, 1}).error().code, ErrorCode::kUnavailable);
   disk_.mend();
   EXPECT_EQ(number_in(*store), 1u);
-  EXPECT_EQ(outcome_of(*store, change), CommitOutcome::kCommitted);
+  EXPECT_EQ(outcome_of(*store, change), store::CommitOutcome::kCommitted);
 }
 
 // A commit that fills the log copies it back into the store file. It stands in the log by then, whatever comes of that.
 TEST_F(SqliteDisk, ACheckpointThatFailsCostsNothing) {
   using Fails = FaultyDisk::Fails;
   const auto store = open(directory_);
-  Version version = commit_one(*store, {.key = "a", .bytes = "1"});
+  store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   for (const auto& [what, skip] :
        {std::pair{Fails::kWriteFull, 0}, {Fails::kWriteError, 100}, {Fails::kSyncError, 0}}) {
     disk_.fail(what, static_cast<std::uint64_t>(skip), false, FaultyDisk::On::kStoreFile);
-    version = commit_one(*store, {.key = "a", .expected = version, .bytes = std::string(kValueBytesMax, 'x')});
+    version = commit_one(*store, {.key = "a", .expected = version, .bytes = std::string(store::kValueBytesMax, 'x')});
     EXPECT_GT(disk_.failed(), 0u) << "no checkpoint";
     EXPECT_EQ(load(*store, "a")->version, version);
     EXPECT_EQ(load(*after_a_kill(), "a")->version, version);
@@ -200,7 +200,7 @@ TEST_F(SqliteDisk, ACheckpointThatFailsCostsNothing) {
 
 TEST_F(SqliteDisk, OpeningWithoutRoomSaysSo) {
   disk_.fail(FaultyDisk::Fails::kWriteFull, 0, false);
-  const auto refused = SqliteStore::open(directory_);
+  const auto refused = store::SqliteStore::open(directory_);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().reason, "STORE_FULL") << refused.error().message;
   EXPECT_NE(refused.error().message.find(directory_.native()), std::string::npos) << refused.error().message;
@@ -211,7 +211,7 @@ TEST_F(SqliteDisk, OpeningWithoutRoomSaysSo) {
 TEST_F(SqliteDisk, CorruptionIsNamedAlsoLater) {
   {
     const auto store = open(directory_);
-    std::vector<Change> changes;
+    std::vector<store::Change> changes;
     for (int i = 0; i < 200; ++i) changes.push_back({.key = "k" + std::to_string(i), .bytes = std::string(500, 'x')});
     ASSERT_TRUE(store->commit(changes));
   }
@@ -229,7 +229,7 @@ TEST_F(SqliteDisk, CorruptionIsNamedAlsoLater) {
 
 TEST_F(SqliteDisk, ChangesGivenTogetherShareOneFsync) {
   const auto store = open(directory_);
-  std::vector<Change> changes;
+  std::vector<store::Change> changes;
   for (int i = 0; i < 512; ++i)
     changes.push_back({.key = "k" + std::to_string(i), .bytes = "1", .history = {{1, "1"}}});
   auto results = store->commit(changes);
@@ -244,13 +244,13 @@ TEST_F(SqliteDisk, ChangesGivenTogetherShareOneFsync) {
   // A call in which everything conflicts has nothing to make durable.
   results = store->commit(changes);
   ASSERT_TRUE(results);
-  EXPECT_EQ(results->front().outcome, CommitOutcome::kConflict);
+  EXPECT_EQ(results->front().outcome, store::CommitOutcome::kConflict);
   EXPECT_EQ(disk_.syncs() - before, 1u);
 }
 
 TEST_F(SqliteDisk, ReadsDoNotWaitForACommitsFsync) {
   const auto store = open(directory_);
-  const Version version = commit_one(*store, update({}, 1));
+  const store::Version version = commit_one(*store, update({}, 1));
   disk_.hold_next_sync();
   std::atomic<bool> committed = false;
   std::jthread committer([&] {
@@ -277,9 +277,9 @@ TEST_F(SqliteDisk, NothingAcknowledgedIsLostToALossOfPower) {
   std::mt19937 random(used);
   const auto store = open(directory_);
   std::map<std::string, std::uint64_t> numbers;
-  std::map<std::string, Version> versions;
+  std::map<std::string, store::Version> versions;
   for (int i = 0; i < rounds(60); ++i) {
-    std::vector<Change> changes;
+    std::vector<store::Change> changes;
     const std::size_t size = random() % 6000;
     for (const char* key : {"a", "b", "c"}) {
       if (random() % 3 == 0) continue;
@@ -293,7 +293,7 @@ TEST_F(SqliteDisk, NothingAcknowledgedIsLostToALossOfPower) {
     const auto results = store->commit(changes);
     ASSERT_TRUE(results);
     for (std::size_t at = 0; at < changes.size(); ++at) {
-      ASSERT_EQ((*results)[at].outcome, CommitOutcome::kCommitted);
+      ASSERT_EQ((*results)[at].outcome, store::CommitOutcome::kCommitted);
       versions[changes[at].key] = (*results)[at].version;
     }
     if (random() % 8 == 0) checkpoint();
@@ -315,7 +315,7 @@ TEST_F(SqliteDisk, ALossOfPowerInACommitLeavesAllOfItOrNothing) {
   SCOPED_TRACE("replay with SYZYGY_SEED=" + std::to_string(used));
   std::mt19937 random(used);
   const auto store = open(directory_);
-  std::optional<Version> version;
+  std::optional<store::Version> version;
   int whole = 0;
   int nothing = 0;
   for (std::uint64_t number = 1; number <= static_cast<std::uint64_t>(rounds(40)); ++number) {

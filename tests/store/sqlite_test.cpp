@@ -23,8 +23,8 @@ namespace fs = std::filesystem;
 
 class Sqlite final : public BackendUnderTest {
  public:
-  std::unique_ptr<Store> open() override {
-    auto store = SqliteStore::open(directory_.path());
+  std::unique_ptr<store::Store> open() override {
+    auto store = store::SqliteStore::open(directory_.path());
     if (!store) throw std::runtime_error(store.error().message);
     return std::move(*store);
   }
@@ -66,8 +66,8 @@ class SqliteFiles : public ::testing::Test {
   fs::path directory_ = root_ / "state";
   fs::path file_ = directory_ / "syzygy.db";
 
-  std::unique_ptr<SqliteStore> open() {
-    auto store = SqliteStore::open(directory_);
+  std::unique_ptr<store::SqliteStore> open() {
+    auto store = store::SqliteStore::open(directory_);
     if (store) return std::move(*store);
     ADD_FAILURE() << store.error().message;
     return nullptr;
@@ -76,7 +76,7 @@ class SqliteFiles : public ::testing::Test {
   // The error of opening; every one names the directory, and is fit for a log line.
   Error refusal() { return refusal(directory_); }
   Error refusal(const fs::path& directory) {
-    const auto store = SqliteStore::open(directory);
+    const auto store = store::SqliteStore::open(directory);
     EXPECT_FALSE(store);
     if (store) return {};
     EXPECT_EQ(store.error().message.find('\n'), std::string::npos);
@@ -86,7 +86,7 @@ class SqliteFiles : public ::testing::Test {
   // A closed store with records of several sizes and a history that was trimmed.
   void fill() {
     const auto store = open();
-    std::optional<Version> version;
+    std::optional<store::Version> version;
     for (std::uint64_t i = 1; i <= 15; ++i) {
       version = commit_one(*store, {.key = "orders",
                                     .expected = version,
@@ -95,21 +95,21 @@ class SqliteFiles : public ::testing::Test {
 
                                     .history_floor = i > 5 ? i - 5 : 0});
     }
-    std::vector<Change> targets;
+    std::vector<store::Change> targets;
     for (std::size_t i = 1; i <= 40; ++i)
       targets.push_back({.key = "target" + std::to_string(i), .bytes = std::string(40 * i, 'x')});
     ASSERT_TRUE(store->commit(targets));
   }
 
   // Everything that a reader of the store can see.
-  static std::map<std::string, std::string> contents(Store& store) {
+  static std::map<std::string, std::string> contents(store::Store& store) {
     std::map<std::string, std::string> seen{{"epoch", store.epoch()}};
     for (const std::string& key : keys_of(store, "", 100)) {
       const auto loaded = load(store, key);
       seen["record " + key] = loaded ? loaded->version.epoch + "/" + std::to_string(loaded->version.counter) + "/" +
                                            loaded->version.commit + loaded->bytes
                                      : "none";
-      for (const HistoryRow& row : history_of(store, key))
+      for (const store::HistoryRow& row : history_of(store, key))
         seen["history " + key + " " + std::to_string(row.revision)] = row.bytes;
     }
     return seen;
@@ -152,14 +152,14 @@ TEST_F(SqliteFiles, AnExistingDirectoryKeepsItsMode) {
 
 TEST_F(SqliteFiles, ThePathMayBeRelativeAndUntidy) {
   const fs::path untidy = root_ / "./x/../state/";
-  auto store = SqliteStore::open(untidy);
+  auto store = store::SqliteStore::open(untidy);
   ASSERT_TRUE(store) << store.error().message;
   EXPECT_EQ((*store)->describe(), "sqlite:" + directory_.native());
   store->reset();
   fs::create_directory(root_ / "at");
   const fs::path before = fs::current_path();
   fs::current_path(root_ / "at");
-  store = SqliteStore::open("../state");
+  store = store::SqliteStore::open("../state");
   fs::current_path(before);
   ASSERT_TRUE(store) << store.error().message;
   EXPECT_EQ((*store)->describe(), "sqlite:" + directory_.native());
@@ -362,7 +362,7 @@ TEST_F(SqliteFiles, AFlippedBitIsNoticedOrHarmless) {
     bad[at] = static_cast<char>(static_cast<unsigned char>(bad[at]) ^ (1U << (random() % 8)));
     for (const char* left : {"syzygy.db-wal", "syzygy.db-shm"}) fs::remove(directory_ / left);
     write_file(file_, bad);
-    const auto store = SqliteStore::open(directory_);
+    const auto store = store::SqliteStore::open(directory_);
     if (store) {
       EXPECT_EQ(difference(contents(**store), before), std::set<std::string>()) << "byte " << at;
       continue;
@@ -402,7 +402,7 @@ TEST_F(SqliteFiles, ACutFileIsNoticedOrHarmless) {
   for (std::size_t size = 4096; size < good.size(); size += 4096) sizes.insert(sizes.end(), {size, size + 1234});
   for (const std::size_t size : sizes) {
     write_file(file_, good.substr(0, size));
-    const auto store = SqliteStore::open(directory_);
+    const auto store = store::SqliteStore::open(directory_);
     if (store) {
       EXPECT_GT(size, good.size() - 4096) << "a page is missing";
       EXPECT_EQ(difference(contents(**store), before), std::set<std::string>()) << size;
@@ -436,7 +436,7 @@ TEST_F(SqliteFiles, ADamagedLogGivesAnEarlierWholeState) {
     fs::remove(directory_ / "syzygy.db-shm");
     write_file(file_, database);
     write_file(directory_ / "syzygy.db-wal", bad);
-    const auto store = SqliteStore::open(directory_);
+    const auto store = store::SqliteStore::open(directory_);
     if (!store) {
       EXPECT_EQ(store.error().code, ErrorCode::kDataLoss) << store.error().message;
       continue;
@@ -456,7 +456,7 @@ TEST_F(SqliteFiles, ADamagedLogGivesAnEarlierWholeState) {
 TEST_F(SqliteFiles, TheLogGrowsAheadOfWhatIsCommitted) {
   const auto store = open();
   const fs::path log = directory_ / "syzygy.db-wal";
-  Version version = commit_one(*store, {.key = "a", .bytes = std::string(100'000, 'x')});
+  store::Version version = commit_one(*store, {.key = "a", .bytes = std::string(100'000, 'x')});
   const auto size = fs::file_size(log);
   for (int i = 0; i < 20; ++i) {
     version = commit_one(*store, {.key = "a", .expected = version, .bytes = std::to_string(i)});

@@ -40,8 +40,8 @@ std::string described(const Error& error) { return error.reason + ": " + error.m
 }
 
 // Increments the records `name`0 to `name`(count-1), all in one commit, for ever.
-void write_group(Store& store, const std::string& name, int count) {
-  std::vector<Change> changes;
+void write_group(store::Store& store, const std::string& name, int count) {
+  std::vector<store::Change> changes;
   std::vector<std::uint64_t> numbers;
   for (int i = 0; i < count; ++i) {
     changes.push_back({.key = name + std::to_string(i)});
@@ -59,7 +59,7 @@ void write_group(Store& store, const std::string& name, int count) {
     if (!results) die(results.error());
     std::string lines;
     for (std::size_t i = 0; i < changes.size(); ++i) {
-      if ((*results)[i].outcome != CommitOutcome::kCommitted) _exit(2);
+      if ((*results)[i].outcome != store::CommitOutcome::kCommitted) _exit(2);
       changes[i].expected = (*results)[i].version;
       lines += changes[i].key + " " + changes[i].bytes + "\n";
     }
@@ -74,14 +74,14 @@ void limit_files(rlim_t bytes) {
   if (setrlimit(RLIMIT_FSIZE, &limit) != 0) _exit(3);
 }
 
-void starve(Store& store) {
-  std::optional<Version> version;
+void starve(store::Store& store) {
+  std::optional<store::Version> version;
   bool lifted = false;
   for (int number = 1;; ++number) {
-    const Change change{
+    const store::Change change{
         .key = "starved", .expected = version, .bytes = std::to_string(number) + std::string(5000, ' ')};
     const auto results = store.commit({&change, 1});
-    if (results && results->front().outcome == CommitOutcome::kCommitted) {
+    if (results && results->front().outcome == store::CommitOutcome::kCommitted) {
       version = results->front().version;
       print("starved " + std::to_string(number) + "\n");
       if (lifted) return print("done\n");
@@ -111,9 +111,9 @@ int main(int argc, char** argv) {
     signal(SIGXFSZ, SIG_IGN);  // then a write beyond the limit fails with EFBIG
     limit_files(256UZ << 10);
   }
-  auto opened = open_store(arguments[1]);
+  auto opened = store::open_store(arguments[1]);
   if (!opened) die(opened.error());
-  Store& store = **opened;
+  store::Store& store = **opened;
   if (arguments[0] == "write") {
     const std::jthread alone([&] { write_group(store, "alone", 1); });
     const std::jthread pair([&] { write_group(store, "pair", 2); });

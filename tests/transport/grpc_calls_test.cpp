@@ -651,7 +651,7 @@ TEST(TlsPort, ABadCertificateIsSeenBeforeThePortOpens) {
   const Tls good = Certificate().tls();
   const Tls other = Certificate().tls();
   const engine::Options options;
-  MemoryStore store;
+  store::MemoryStore store;
   const auto engine = engine::make_engine(store, options);
   api::Service service(*engine);
   for (const Tls& bad : {Tls{"", good.private_key}, Tls{"no certificate", good.private_key},

@@ -25,7 +25,7 @@
 namespace syzygy::transport {
 
 // A store whose commits can be held back, so that a test can be sure that an answer is still to come.
-class GatedStore final : public Store {
+class GatedStore final : public store::Store {
  public:
   void hold() {
     const std::lock_guard lock(mutex_);
@@ -43,27 +43,28 @@ class GatedStore final : public Store {
     return waiting_ > 0;
   }
 
-  Result<std::optional<Loaded>> load(const std::string& key) override { return store_.load(key); }
-  Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
+  Result<std::optional<store::Loaded>> load(const std::string& key) override { return store_.load(key); }
+  Result<std::vector<store::Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override {
     return store_.scan(prefix, after, limit);
   }
-  Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override {
+  Result<std::vector<store::HistoryRow>> history(const std::string& key, std::uint64_t after,
+                                                 std::size_t limit) override {
     return store_.history(key, after, limit);
   }
-  Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override {
+  Result<std::vector<store::CommitResult>> commit(std::span<const store::Change> changes) override {
     std::unique_lock lock(mutex_);
     ++waiting_;
     open_.wait(lock, [&] { return !held_; });
     --waiting_;
     return store_.commit(changes);
   }
-  void watch(Hint hint) override { store_.watch(std::move(hint)); }
+  void watch(store::Hint hint) override { store_.watch(std::move(hint)); }
   Result<Instant> now() override { return store_.now(); }
   [[nodiscard]] std::string epoch() const override { return store_.epoch(); }
   [[nodiscard]] std::string describe() const override { return store_.describe(); }
 
  private:
-  MemoryStore store_;
+  store::MemoryStore store_;
   std::mutex mutex_;
   std::condition_variable open_;
   bool held_ = false;

@@ -21,7 +21,7 @@ std::vector<Rename> renames_in(std::initializer_list<const char*> migrations) {
   std::vector<Rename> renames;
   std::int64_t time = 0;
   for (const char* text : migrations) {
-    Migration migration;
+    migration::Migration migration;
     migration.up.text = text;
     add_renames(migration, Instant{++time}, renames);
   }

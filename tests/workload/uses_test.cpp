@@ -11,13 +11,13 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 
 Result<PlanRemovals> plan_of(const std::vector<std::string>& scripts) {
-  std::vector<PlannedStep> steps;
+  std::vector<migration::PlannedStep> steps;
   for (const std::string& script : scripts) {
-    PlannedStep& step = steps.emplace_back();
+    migration::PlannedStep& step = steps.emplace_back();
     step.step.id = StepId{std::to_string(steps.size())};
-    step.statements = split_statements(Dialect::kPostgres, script, "m.sql").value();
-    for (const Statement& one : step.statements)
-      step.analyses.push_back(analyze_statement(Dialect::kPostgres, one.text));
+    step.statements = migration::split_statements(migration::Dialect::kPostgres, script, "m.sql").value();
+    for (const migration::Statement& one : step.statements)
+      step.analyses.push_back(migration::analyze_statement(migration::Dialect::kPostgres, one.text));
   }
   return removals_of(steps, {"schema_migrations"});
 }

@@ -19,7 +19,7 @@ bool has_no_number(const std::string& id) { return id.starts_with("R__") && id.f
 
 class AwaitedDirectory final : public Awaited {
  public:
-  AwaitedDirectory(std::vector<Migration> directory, PlanRequest request)
+  AwaitedDirectory(std::vector<migration::Migration> directory, migration::PlanRequest request)
       : directory_(std::move(directory)), request_(std::move(request)) {
     request_.allow_out_of_order = true;  // `migrate` enforces the order
   }
@@ -29,16 +29,16 @@ class AwaitedDirectory final : public Awaited {
     if (standing.empty() && !target.standing_all()) return Lack{{}, {}, true};
     if (known_ && standing == standing_ && target.standing_all() == all_) return *known_;
     const std::set<std::string, InOrder> ids(standing.begin(), standing.end());
-    std::vector<AppliedStep> applied;
+    std::vector<migration::AppliedStep> applied;
     for (const std::string& id : standing) applied.push_back({StepId{id}, "", std::nullopt});
-    match_history(directory_, applied);
+    migration::match_history(directory_, applied);
     // The daemon keeps only the newest ids. Anything older than all of them is assumed to be applied.
-    const DirectoryOrder order(directory_);
+    const migration::DirectoryOrder order(directory_);
     std::optional<StepId> oldest;
-    for (const AppliedStep& step : applied) {
+    for (const migration::AppliedStep& step : applied) {
       if (!has_no_number(step.id.value) && (!oldest || order.precedes(step.id, *oldest))) oldest = step.id;
     }
-    for (const Migration& migration : directory_) {
+    for (const migration::Migration& migration : directory_) {
       if (!target.standing_all() && oldest && !ids.contains(migration.id.value) &&
           order.precedes(migration.id, *oldest))
         applied.push_back({migration.id, "", std::nullopt});
@@ -51,31 +51,31 @@ class AwaitedDirectory final : public Awaited {
     return lack;
   }
 
-  [[nodiscard]] const std::vector<Migration>* directory() const override { return &directory_; }
+  [[nodiscard]] const std::vector<migration::Migration>* directory() const override { return &directory_; }
 
  private:
-  Result<Lack> plan(const std::vector<AppliedStep>& applied) {
-    auto made = make_plan(directory_, applied, request_);
+  Result<Lack> plan(const std::vector<migration::AppliedStep>& applied) {
+    auto made = migration::make_plan(directory_, applied, request_);
     if (made) return lack_of(*made);
     const std::string& reason = made.error().reason;
     if (request_.stage == PlanStage::kAll || (reason != "STAGE_AMBIGUOUS" && reason != "PLAN_AMBIGUOUS"))
       return std::unexpected(made.error());
     // A first deployment applies everything regardless of stage, including migrations whose stage is ambiguous.
-    PlanRequest everything = request_;
+    migration::PlanRequest everything = request_;
     everything.stage = PlanStage::kAll;
-    made = make_plan(directory_, applied, everything);
+    made = migration::make_plan(directory_, applied, everything);
     if (!made) return std::unexpected(made.error());
     Lack lack = lack_of(*made);
     const Stage other = request_.stage == PlanStage::kPreDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
     lack.steps.clear();
-    for (const PlannedStep& step : made->steps) {
+    for (const migration::PlannedStep& step : made->steps) {
       if (step.step.stage != other) lack.steps.push_back(step.step.id.value);
     }
     return lack;
   }
 
-  std::vector<Migration> directory_;
-  PlanRequest request_;
+  std::vector<migration::Migration> directory_;
+  migration::PlanRequest request_;
   std::vector<std::string> standing_;
   bool all_ = false;
   std::optional<Lack> known_;
@@ -171,7 +171,7 @@ std::string_view trimmed(std::string_view text) {
 
 }  // namespace
 
-std::unique_ptr<Awaited> awaited_of(std::vector<Migration> directory, PlanRequest request) {
+std::unique_ptr<Awaited> awaited_of(std::vector<migration::Migration> directory, migration::PlanRequest request) {
   return std::make_unique<AwaitedDirectory>(std::move(directory), std::move(request));
 }
 std::unique_ptr<Awaited> awaited_of(std::vector<std::string> steps) {
@@ -181,10 +181,10 @@ std::unique_ptr<Awaited> awaited_of(const TargetName& target, PlanStage stage, c
   return std::make_unique<AwaitedRun>(target, stage, given);
 }
 
-Lack lack_of(const MigrationPlan& plan) {
+Lack lack_of(const migration::MigrationPlan& plan) {
   Lack lack;
   lack.stages = stage_hints(plan);
-  for (const PlannedStep& step : plan.steps) lack.steps.push_back(step.step.id.value);
+  for (const migration::PlannedStep& step : plan.steps) lack.steps.push_back(step.step.id.value);
   if (plan.newer) lack.newer = plan.newer->value;
   return lack;
 }

@@ -34,18 +34,18 @@ class Awaited {
   virtual void learn(const v1::Event& /*event*/) {}
 
   // The awaited directory, with the ids that the last lacks() found; nullptr if there is none.
-  [[nodiscard]] virtual const std::vector<Migration>* directory() const { return nullptr; }
+  [[nodiscard]] virtual const std::vector<migration::Migration>* directory() const { return nullptr; }
 };
 
 // The migrations of a directory that `request` (its stage, its --to) would apply to an empty history.
-std::unique_ptr<Awaited> awaited_of(std::vector<Migration> directory, PlanRequest request);
+std::unique_ptr<Awaited> awaited_of(std::vector<migration::Migration> directory, migration::PlanRequest request);
 // A list of pending steps, in the order in which they will be applied.
 std::unique_ptr<Awaited> awaited_of(std::vector<std::string> steps);
 // A run of `exec --plan-hash`. The target records the last run of each stage; older runs are found in its events.
 std::unique_ptr<Awaited> awaited_of(const TargetName& target, PlanStage stage, const std::string& given);
 
 // The steps that `plan` would apply, and the newest applied migration that its directory lacks.
-Lack lack_of(const MigrationPlan& plan);
+Lack lack_of(const migration::MigrationPlan& plan);
 
 // The round that contains a missing step: the active one, else the newest failed one, else nullptr.
 const v1::Round* bringing(const v1::Target& target, const Lack& lack);

@@ -23,17 +23,17 @@
 namespace syzygy::cli {
 namespace {
 
-using Backfills = std::vector<migration::BackfillRecord>;
+using Backfills = std::vector<history::BackfillRecord>;
 
 constexpr Duration kBackfillLookEvery{500};  // while there is nothing to work on, and for --watch
 
-bool is_left_to_do(const migration::BackfillRecord& backfill) {
-  return !backfill.complete && backfill.control != migration::BackfillControl::kCancel;
+bool is_left_to_do(const history::BackfillRecord& backfill) {
+  return !backfill.complete && backfill.control != history::BackfillControl::kCancel;
 }
 
 class BackfillCommand {
  public:
-  BackfillCommand(const Context& context, const BackfillArgs& args, migration::Target& target)
+  BackfillCommand(const Context& context, const BackfillArgs& args, applier::Target& target)
       : context_(context), s_(context.settings), args_(args), target_(target), activity_(context.settings) {}
 
   int status() {
@@ -52,20 +52,20 @@ class BackfillCommand {
       last = std::move(now);
       if (std::fflush(stdout) != 0) return kExitOk;  // main() reports that
       context_.reporter.show(progress_bar(*next));
-      if (!migration::pause(kBackfillLookEvery, context_.quit)) return interrupted();
+      if (!db::pause(kBackfillLookEvery, context_.quit)) return interrupted();
     }
   }
 
-  int control(migration::BackfillControl control) {
+  int control(history::BackfillControl control) {
     const auto done = target_.control_backfill(StepId{args_.step}, {control, args_.edited, actor_of(s_), s_.reason});
     return done ? status() : refused(done.error());
   }
 
-  int run(std::vector<migration::KnownStep> directory) {
+  int run(std::vector<history::KnownStep> directory) {
     work_.incarnation = random_incarnation();
     work_.who = s_.party.empty() ? actor_of(s_) : s_.party + " (" + actor_of(s_) + ")";
     work_.directory = std::move(directory);
-    const migration::Deadline deadline(args_.time_max.count() > 0 ? args_.time_max : Duration::max());
+    const db::Deadline deadline(args_.time_max.count() > 0 ? args_.time_max : Duration::max());
     for (;;) {
       if (context_.quit.stop_requested()) return interrupted();
       const auto backfills = read();
@@ -74,7 +74,7 @@ class BackfillCommand {
         continue;
       }
       Backfills left;
-      std::ranges::copy_if(*backfills, std::back_inserter(left), [&](const migration::BackfillRecord& one) {
+      std::ranges::copy_if(*backfills, std::back_inserter(left), [&](const history::BackfillRecord& one) {
         return one.background && is_left_to_do(one) && !failed_.contains(one.step.id) && why_withheld(one).empty();
       });
       if (left.empty() || deadline.over()) return end(*backfills, !left.empty());
@@ -94,24 +94,24 @@ class BackfillCommand {
     std::erase_if(*backfills, [&](const auto& one) { return !same_id(one.step.id, StepId{args_.step}); });
     if (!backfills->empty()) return backfills;
     return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
-                   target_.describe() + " has no backfill " + printable(args_.step) +
-                       ". To list the backfills, run: " + suggest(suggested::kBackfillStatus, command_flags(s_)));
+                   target_.describe() + " has no backfill " + printable(args_.step) + ". To list the backfills, run: " +
+                       migration::suggest(migration::suggested::kBackfillStatus, command_flags(s_)));
   }
 
   // The release may have withdrawn or corrected the queued statement. An operator who names the backfill runs it
   // anyway.
-  [[nodiscard]] std::string why_withheld(const migration::BackfillRecord& backfill) const {
+  [[nodiscard]] std::string why_withheld(const history::BackfillRecord& backfill) const {
     if (work_.directory.empty() || !args_.step.empty() || !backfill.background || !is_left_to_do(backfill)) return "";
     const auto file = std::ranges::find_if(
-        work_.directory, [&](const migration::KnownStep& step) { return same_id(step.id, backfill.step.id); });
-    const CommandFlags flags = command_flags(s_);
+        work_.directory, [&](const history::KnownStep& step) { return same_id(step.id, backfill.step.id); });
+    const migration::CommandFlags flags = command_flags(s_);
     if (file == work_.directory.end()) return removed_backfill_advice(backfill, flags);
     // A paused one is awaited, and judged again when a round has brought the edit or an operator has resumed it.
-    const bool paused = backfill.control == migration::BackfillControl::kPause;
-    if (paused || file->content.empty() || same_file(file->content, backfill.step.content)) return "";
+    const bool paused = backfill.control == history::BackfillControl::kPause;
+    if (paused || file->content.empty() || migration::same_file(file->content, backfill.step.content)) return "";
     return "Its file differs from what was queued, and the next syzygy migrate queues the file. To run the queued "
            "statement instead, run: " +
-           suggest(suggested::kBackfillRun, flags, {backfill.step.id.value});
+           migration::suggest(migration::suggested::kBackfillRun, flags, {backfill.step.id.value});
   }
 
   void print(const Backfills& backfills) const {
@@ -132,14 +132,14 @@ class BackfillCommand {
   }
 
   // Works on the first backfill that is free, or waits a moment. Returns an exit code if the command is over.
-  std::optional<int> take_turn(const Backfills& left, const migration::Deadline& deadline) {
-    const auto free = std::ranges::find_if(left, [&](const migration::BackfillRecord& one) {
-      return one.control == migration::BackfillControl::kRun &&
+  std::optional<int> take_turn(const Backfills& left, const db::Deadline& deadline) {
+    const auto free = std::ranges::find_if(left, [&](const history::BackfillRecord& one) {
+      return one.control == history::BackfillControl::kRun &&
              (!one.has_worker() || one.incarnation == work_.incarnation);
     });
     if (free == left.end()) {
-      const migration::BackfillRecord& first = left.front();
-      const bool paused = first.control == migration::BackfillControl::kPause;
+      const history::BackfillRecord& first = left.front();
+      const bool paused = first.control == history::BackfillControl::kPause;
       context_.reporter.now("waiting for backfill " + first.step.id.value + ". " +
                             (paused ? backfill_cause(first, command_flags(s_)) : "Its worker is " + first.worker));
       context_.reporter.tick();
@@ -151,7 +151,7 @@ class BackfillCommand {
     work_.id = free->step.id;
     work_.time_max = deadline.left();
     worked_on_.insert(work_.id);
-    const auto on_progress = [&](const migration::Progress& progress) {
+    const auto on_progress = [&](const applier::Progress& progress) {
       print_progress(context_.reporter, work_.id.value, progress);
       if (progress.backfill == nullptr) return;
       activity_.backfill(to_activity(*progress.backfill));
@@ -159,7 +159,7 @@ class BackfillCommand {
     };
     const auto ended = target_.work_on_backfill(work_, on_progress, context_.quit);
     context_.reporter.show("");
-    if (ended) return *ended == migration::BackfillEnd::kUnavailable ? rest(deadline) : std::nullopt;
+    if (ended) return *ended == applier::BackfillEnd::kUnavailable ? rest(deadline) : std::nullopt;
     if (ended.error().reason != "BACKFILL_FAILED") return after_error(ended.error(), deadline);
     // The others may still succeed.
     failed_.insert(work_.id);
@@ -168,7 +168,7 @@ class BackfillCommand {
   }
 
   // Nothing is in doubt after a lost connection, because the cursor is read again.
-  std::optional<int> after_error(const Error& error, const migration::Deadline& deadline) {
+  std::optional<int> after_error(const Error& error, const db::Deadline& deadline) {
     if (context_.quit.stop_requested()) return interrupted();
     if (!unreachable_) unreachable_.emplace(s_.lock_patience.count() > 0 ? s_.lock_patience : Duration::max());
     const bool transient = error.code == ErrorCode::kUnavailable || error.metadata.contains("read_only");
@@ -177,16 +177,16 @@ class BackfillCommand {
     return rest(deadline);
   }
 
-  std::optional<int> rest(const migration::Deadline& deadline) const {
+  std::optional<int> rest(const db::Deadline& deadline) const {
     const Duration time = std::min(kBackfillLookEvery, deadline.left() + Duration{1});
-    return migration::pause(time, context_.quit) ? std::nullopt : std::optional(interrupted());
+    return db::pause(time, context_.quit) ? std::nullopt : std::optional(interrupted());
   }
 
   int end(const Backfills& backfills, bool time_is_up) const {
     context_.reporter.now("");
     if (!failures_.empty()) return fail(context_, kExitFailed, failures_);
     for (const auto& one : backfills) {
-      if (one.state() != migration::BackfillState::kCancelled || !worked_on_.contains(one.step.id)) continue;
+      if (one.state() != history::BackfillState::kCancelled || !worked_on_.contains(one.step.id)) continue;
       return fail(context_, kExitSevered,
                   "backfill " + backfill_line(one) + "\n" + backfill_cause(one, command_flags(s_)));
     }
@@ -216,18 +216,18 @@ class BackfillCommand {
   const Context& context_;
   const Settings& s_;
   const BackfillArgs& args_;
-  migration::Target& target_;
+  applier::Target& target_;
   ActivityReporter activity_;
-  migration::BackfillWork work_;
+  applier::BackfillWork work_;
   std::set<StepId> worked_on_;
   std::set<StepId> failed_;
   std::string failures_;
-  std::optional<migration::Deadline> unreachable_;  // when to give up on the database, unless there is progress
+  std::optional<db::Deadline> unreachable_;  // when to give up on the database, unless there is progress
 };
 
 int run_backfills(const Context& context, const BackfillArgs& args) {
   if (context.settings.dir.empty()) {
-    auto target = migration::open_target(context.settings.database, target_options(context, Reach::kPatiently));
+    auto target = applier::open_target(context.settings.database, target_options(context, Reach::kPatiently));
     if (!target) return fail(context, kExitDatabase, target.error());
     return BackfillCommand(context, args, **target).run({});
   }
@@ -239,14 +239,14 @@ int run_backfills(const Context& context, const BackfillArgs& args) {
 }  // namespace
 
 int run_command(const Context& context, const BackfillArgs& args) {
-  using Control = migration::BackfillControl;
+  using Control = history::BackfillControl;
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (s.subcommand == "run") return run_backfills(context, args);
   if (s.subcommand == "cancel") {
     if (const int code = require(context, s.reason, "--reason", "the formula is wrong")) return code;
   }
-  auto target = migration::open_target(s.database, target_options(context));
+  auto target = applier::open_target(s.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error());
   BackfillCommand command(context, args, **target);
   if (s.subcommand == "status") return command.status();

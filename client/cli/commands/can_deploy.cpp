@@ -28,7 +28,7 @@ class DeployCheck {
 
   int by_directory() {
     std::vector<std::string> notes;
-    auto directory = read_directory(s_.dir, source_options(s_, &notes));
+    auto directory = migration::read_directory(s_.dir, source_options(s_, &notes));
     for (const std::string& note : notes) context_.reporter.say(note);
     if (!directory) return cannot_plan(directory.error());
     ReleaseReader reader(context_, std::move(*directory));

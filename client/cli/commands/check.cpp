@@ -58,9 +58,9 @@ void look_at_merged(const BranchFiles& files, const std::string& directory, cons
 }
 
 // The directory after the merge: the work tree plus the files added to the base since the branch point.
-Result<Listing> as_merged(const Settings& settings, const std::string& base, const BranchFiles& files,
-                          std::vector<CheckProblem>& problems) {
-  auto listing = list_directory(settings.dir, source_options(settings));
+Result<migration::Listing> as_merged(const Settings& settings, const std::string& base, const BranchFiles& files,
+                                     std::vector<CheckProblem>& problems) {
+  auto listing = migration::list_directory(settings.dir, source_options(settings));
   if (!listing) return listing;
   for (const auto& [name, bytes] : files.merged) {
     if (files.added.contains(name)) {
@@ -73,80 +73,81 @@ Result<Listing> as_merged(const Settings& settings, const std::string& base, con
       continue;
     }
     if (!is_migration(name)) continue;
-    auto text = clean_text(bytes, name);
+    auto text = migration::clean_text(bytes, name);
     if (!text) continue;  // not this branch's problem
-    SourceFile file{name, fs::path(settings.dir) / name, std::move(*text), {}};
+    migration::SourceFile file{name, fs::path(settings.dir) / name, std::move(*text), {}};
     if (file.text != bytes) file.bytes = bytes;
     listing->files.push_back(std::move(file));
   }
-  std::ranges::sort(listing->files, {}, &SourceFile::name);
+  std::ranges::sort(listing->files, {}, &migration::SourceFile::name);
   if (!files.merged.empty() && listing->others.contains("atlas.sum")) {
-    listing->others["atlas.sum"] = atlas_sum(*listing);  // git reports the conflict in that file
+    listing->others["atlas.sum"] = migration::atlas_sum(*listing);  // git reports the conflict in that file
   }
   return listing;
 }
 
-bool is_pending(const Settings& settings, const BranchFiles& files, const Migration& migration) {
+bool is_pending(const Settings& settings, const BranchFiles& files, const migration::Migration& migration) {
   const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
   return files.added.contains(name) || (migration.repeatable && files.changed.contains(name));
 }
 
-std::string reason_of(const Objection& objection) {
+std::string reason_of(const migration::Objection& objection) {
   if (objection.split_has_recipe) return "NEEDS_SPLIT";
-  return objection.answer == ReleaseAnswer::kBreaksRelease ? "BREAKS_RELEASE" : "NEEDS_DECISION";
+  return objection.answer == migration::ReleaseAnswer::kBreaksRelease ? "BREAKS_RELEASE" : "NEEDS_DECISION";
 }
 
 // Judges and lints the branch's migrations. A finding that is also an objection is reported once, as a problem.
-void judge(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
-           const std::string& format, const LintOptions& options, CheckReport& report) {
+void judge(const Settings& settings, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
+           const std::string& format, const migration::LintOptions& options, CheckReport& report) {
   std::vector<bool> pending;
   pending.reserve(migrations.size());
-  for (const Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
-  const ReleaseVerdict verdict =
-      judge_release(migrations, pending, {.dialect = options.dialect, .stages = settings.stages});
-  report.lint = lint(migrations, pending, options);
+  for (const migration::Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
+  const migration::ReleaseVerdict verdict =
+      migration::judge_release(migrations, pending, {.dialect = options.dialect, .stages = settings.stages});
+  report.lint = migration::lint(migrations, pending, options);
   report.presentation = adapt_to_format(format, migrations, pending, report.lint);
-  for (const Objection& one : verdict.objections) {
-    report.problems.push_back({reason_of(one), one.file, std::to_string(one.place.line), describe(one)});
-    std::erase_if(report.lint.findings, [&](const Finding& finding) {
+  for (const migration::Objection& one : verdict.objections) {
+    report.problems.push_back({reason_of(one), one.file, std::to_string(one.place.line), migration::describe(one)});
+    std::erase_if(report.lint.findings, [&](const migration::Finding& finding) {
       return finding.rule->id == one.rule && finding.file == one.file && finding.place.line == one.place.line;
     });
   }
-  std::erase_if(report.lint.findings, [](const Finding& finding) { return finding.ignored_because.has_value(); });
+  std::erase_if(report.lint.findings,
+                [](const migration::Finding& finding) { return finding.ignored_because.has_value(); });
 }
 
 // False if a plan cannot be made.
-bool make_plans(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
+bool make_plans(const Settings& settings, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
                 CheckReport& verdict) {
-  PlanRequest request = plan_request(settings);
+  migration::PlanRequest request = plan_request(settings);
   request.stage = PlanStage::kPreDeploy;
   request.for_author = true;
   request.command_flags = {};  // the report is read on other machines
-  std::vector<AppliedStep> applied;
-  for (const Migration& migration : migrations) {
+  std::vector<migration::AppliedStep> applied;
+  for (const migration::Migration& migration : migrations) {
     if (!is_pending(settings, files, migration)) applied.push_back({migration.id, "", std::nullopt});
   }
-  const auto described = [&](const PlannedStep& step) {
-    const Migration* migration = find_migration(migrations, step.step.id);
+  const auto described = [&](const migration::PlannedStep& step) {
+    const migration::Migration* migration = migration::find_migration(migrations, step.step.id);
     return CheckedFile{step.file, migration == nullptr ? "" : migration_summary(request.dialect, *migration)};
   };
-  auto before = make_plan(migrations, applied, request);
+  auto before = migration::make_plan(migrations, applied, request);
   if (!before) {
     verdict.problems.push_back(problem_of(before.error()));
     return false;
   }
-  for (const PlannedStep& step : before->steps) {
+  for (const migration::PlannedStep& step : before->steps) {
     verdict.before.push_back(described(step));
     applied.push_back({step.step.id, "", step.step.stage});
   }
   request.stage = PlanStage::kAll;
   request.allow_out_of_order = true;  // deferred migrations may precede applied ones
-  auto after = make_plan(migrations, applied, request);
+  auto after = migration::make_plan(migrations, applied, request);
   if (!after) {
     verdict.problems.push_back(problem_of(after.error()));
     return false;
   }
-  for (const PlannedStep& step : after->steps) {
+  for (const migration::PlannedStep& step : after->steps) {
     verdict.after.push_back(described(step));
     if (verdict.first_irreversible.empty() && step.step.stage != Stage::kPreDeploy)
       verdict.first_irreversible = step.file;
@@ -158,7 +159,7 @@ bool make_plans(const Settings& settings, const std::vector<Migration>& migratio
 Result<std::string> find_directory(const Settings& settings) {
   for (const std::string& root : {std::string("."), work_tree_root()}) {
     if (root.empty()) continue;
-    auto project = detect_project(root, {}, source_options(settings));
+    auto project = migration::detect_project(root, {}, source_options(settings));
     if (!project && project.error().reason == "MIGRATIONS_WHICH") {
       project.error().message +=
           "\nName the directory, for example: syzygy check " + for_shell(shown(project.error().metadata.at("path")));
@@ -172,15 +173,15 @@ Result<std::string> find_directory(const Settings& settings) {
 }
 
 // `catalogue` receives the tables of --database, and must outlive the options.
-Result<LintOptions> lint_options(const Settings& settings, const CheckArgs& args, Catalogue& catalogue) {
-  LintOptions options;
+Result<migration::LintOptions> lint_options(const Settings& settings, const CheckArgs& args, Catalogue& catalogue) {
+  migration::LintOptions options;
   options.dialect = dialect_of(settings);
   options.stages = settings.stages;
   options.one_plan = true;
   auto severities = chosen_severities(settings, {});
   if (!severities) return std::unexpected(severities.error());
   options.severities = std::move(*severities);
-  if (args.database.empty() || options.dialect != Dialect::kPostgres) return options;
+  if (args.database.empty() || options.dialect != migration::Dialect::kPostgres) return options;
   auto read = read_catalogue(args.database, settings.password_command);
   if (!read) return std::unexpected(read.error());
   catalogue = std::move(*read);
@@ -191,8 +192,8 @@ Result<LintOptions> lint_options(const Settings& settings, const CheckArgs& args
 }
 
 int check_branch(const Context& context, const Settings& settings, const CheckArgs& args, CheckReport& report) {
-  const SourceOptions source = source_options(settings);
-  if (auto there = list_directory(settings.dir, source); !there) {
+  const migration::SourceOptions source = source_options(settings);
+  if (auto there = migration::list_directory(settings.dir, source); !there) {
     return fail(context, plan_exit_code(there.error()), there.error().message);
   }
   const auto base = args.base.empty() ? default_base(settings.dir) : args.base;
@@ -206,11 +207,11 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   look_at_merged(*files, settings.dir, *base, report.problems);
   const auto listing = as_merged(settings, *base, *files, report.problems);
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
-  const auto migrations = read_listing(*listing, source);
+  const auto migrations = migration::read_listing(*listing, source);
   if (!migrations) {
     report.problems.push_back(problem_of(migrations.error()));
   } else if (make_plans(settings, *migrations, *files, report)) {
-    const auto format = choose_format(*listing, settings.format);
+    const auto format = migration::choose_format(*listing, settings.format);
     judge(settings, *migrations, *files, format ? std::string((*format)->name) : "", *options, report);
   }
   return kExitOk;

@@ -60,7 +60,7 @@ class Doctor {
     if (!s_.database.empty()) check_database();
     if (!s_.dir.empty()) check_directory();
     print();
-    for (const migration::Finding& finding : findings_) {
+    for (const db::Finding& finding : findings_) {
       if (!finding.ok) return kExitFindings;
     }
     return kExitOk;
@@ -87,7 +87,7 @@ class Doctor {
       rest.ca_file.clear();
       rest.tls = false;
     }
-    return suggest(suggested::kDoctor, command_flags(rest), arguments);
+    return migration::suggest(migration::suggested::kDoctor, command_flags(rest), arguments);
   }
 
   void check_settings() {
@@ -147,7 +147,9 @@ class Doctor {
     std::size_t seen = 0;
     for (;;) {
       const auto page = client_->list_targets(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
-      if (!page) return bad("targets", page.error().message, suggest(suggested::kStatus, {.daemon = daemon_flags(s_)}));
+      if (!page)
+        return bad("targets", page.error().message,
+                   migration::suggest(migration::suggested::kStatus, {.daemon = daemon_flags(s_)}));
       for (const auto& target : page->targets()) {
         if (!target.archived()) check_listed(target, ++seen <= kTargetsInspectedMax);
       }
@@ -311,7 +313,8 @@ class Doctor {
         target_unknown_ = true;
         good("target " + s_.target, "not known to the daemon yet; no party has joined");
       } else {
-        bad("target " + s_.target, answer.error().message, suggest(suggested::kStatus, {.daemon = daemon_flags(s_)}));
+        bad("target " + s_.target, answer.error().message,
+            migration::suggest(migration::suggested::kStatus, {.daemon = daemon_flags(s_)}));
       }
       return;
     }
@@ -337,7 +340,7 @@ class Doctor {
   }
 
   // REQUIRES: the daemon has no binding for the target, or is resynchronising it.
-  void check_lost_store(migration::Target& database) {
+  void check_lost_store(applier::Target& database) {
     const auto snapshot = database.snapshot();
     if (!snapshot || snapshot->target != s_.target) return;
     // An adopted history is written before the first run, without a daemon.
@@ -353,10 +356,10 @@ class Doctor {
   }
 
   void check_database() {
-    for (migration::Finding& finding : migration::diagnose_target(s_.database, target_options(context_)))
+    for (db::Finding& finding : applier::diagnose_target(s_.database, target_options(context_)))
       findings_.push_back(std::move(finding));
     if (!target_ && !target_unknown_) return;
-    auto opened = migration::open_target(s_.database, target_options(context_));
+    auto opened = applier::open_target(s_.database, target_options(context_));
     if (!opened) return;
     const bool is_bound = target_ && target_->has_binding();
     if (!is_bound || target_->has_resync()) check_lost_store(**opened);
@@ -377,7 +380,7 @@ class Doctor {
   }
 
   void check_directory() {
-    const auto directory = read_directory(s_.dir, source_options(s_));
+    const auto directory = migration::read_directory(s_.dir, source_options(s_));
     if (!directory) return bad("migrations", directory.error().message, "ls -l " + for_shell(s_.dir));
     good("migrations", fmt::format("{} migrations, the last is {}", directory->size(), directory->back().id.value));
     if (s_.database.empty()) return;
@@ -390,13 +393,13 @@ class Doctor {
     if (!current && !disagrees) return bad("plan", current.error().message, "syzygy plan --dir " + for_shell(s_.dir));
     if (!current) {
       return bad("history", "the directory disagrees with the history in the database: " + current.error().message,
-                 suggest(suggested::kHistory, command_flags(s_)));
+                 migration::suggest(migration::suggested::kHistory, command_flags(s_)));
     }
     std::string more;
     for (const StepId& id : current->plan.not_in_directory) more += (more.empty() ? "" : ", ") + id.value;
     if (!more.empty()) {
       return bad("history", "applied, but not in this directory: " + more + " (is this an older image?)",
-                 suggest(suggested::kHistory, command_flags(s_)));
+                 migration::suggest(migration::suggested::kHistory, command_flags(s_)));
     }
     good("history", fmt::format("agrees with the directory; {} pending", current->plan.steps.size()));
   }
@@ -404,7 +407,7 @@ class Doctor {
   void print() const {
     if (s_.output == "json") {
       boost::json::array all;
-      for (const migration::Finding& f : findings_)
+      for (const db::Finding& f : findings_)
         all.push_back(boost::json::object{{"name", f.name},
                                           {"ok", f.ok},
                                           {"looked", !skipped_.contains(f.name)},
@@ -413,7 +416,7 @@ class Doctor {
       fmt::print("{}\n", boost::json::serialize(boost::json::object{{"findings", all}}));
       return;
     }
-    for (const migration::Finding& f : findings_) {
+    for (const db::Finding& f : findings_) {
       const bool skipped = skipped_.contains(f.name);
       fmt::print("{}  {}: {}\n", skipped ? "--  " : f.ok ? "ok  " : "FAIL", f.name, f.cause);
       if ((!f.ok || skipped) && !f.next.empty()) fmt::print("      next: {}\n", indented(f.next));
@@ -422,7 +425,7 @@ class Doctor {
 
   const Context& context_;
   const Settings& s_;
-  std::vector<migration::Finding> findings_;
+  std::vector<db::Finding> findings_;
   std::set<std::string> skipped_;
   std::shared_ptr<Client> client_;
   std::optional<v1::Target> target_;

@@ -27,7 +27,7 @@ constexpr Duration kSessionsMax{5'000};  // how long to wait for a stopped child
 
 class ExecRunner : public Runner {
  public:
-  ExecRunner(const Context& context, const ExecArgs& args, std::unique_ptr<migration::Target> target)
+  ExecRunner(const Context& context, const ExecArgs& args, std::unique_ptr<applier::Target> target)
       : context_(context), args_(args), target_(std::move(target)) {}
 
   void attach(Session& session) { session_ = &session; }
@@ -46,7 +46,7 @@ class ExecRunner : public Runner {
     if (!snapshot) return std::unexpected(snapshot.error());
     auto identity = target_->identity(*snapshot);
     if (!identity) return std::unexpected(identity.error());
-    if (auto refusal = migration::refuses_other_name(target_->describe(), target_options(context_), identity->target)) {
+    if (auto refusal = applier::refuses_other_name(target_->describe(), target_options(context_), identity->target)) {
       return std::unexpected(*refusal);
     }
     pending.binding = binding_of(*identity, s.application);
@@ -61,7 +61,7 @@ class ExecRunner : public Runner {
     Claimed claimed;
     claimed.finding.emplace().set_kind(v1::Finding::KIND_UNKNOWN);
     if (target_ == nullptr) return claimed;
-    migration::ClaimRequest request;
+    applier::ClaimRequest request;
     request.token = elected.token;
     request.incarnation = session_->incarnation();
     request.round = RoundId{elected.round.id()};
@@ -69,8 +69,8 @@ class ExecRunner : public Runner {
     request.wait_max = time_left(*session_);
     const Cancellation stop(*session_, Duration{0}, stops_unfenced_run);
     std::string last_printed;
-    const auto say = [&](const migration::Progress& p) {
-      if (p.kind != migration::Progress::Kind::kWarning) session_->progress(to_proto(args_.plan_hash, 0, p));
+    const auto say = [&](const applier::Progress& p) {
+      if (p.kind != applier::Progress::Kind::kWarning) session_->progress(to_proto(args_.plan_hash, 0, p));
       if (p.text != last_printed) print_progress(context_.reporter, "", p);
       last_printed = p.text;
     };
@@ -79,12 +79,12 @@ class ExecRunner : public Runner {
       if (error->reason == "TARGET_NAME_DIFFERS") barred_ = *error;
       claimed.claim = v1::ConfirmRequest::CLAIM_DECLINED;
       claimed.reason = error->message;
-    } else if (const auto* refused = std::get_if<migration::ClaimRefused>(&result)) {
+    } else if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
       claimed.claim = v1::ConfirmRequest::CLAIM_REFUSED;
       claimed.row_token = refused->row.token;
-    } else if (const auto* complete = std::get_if<migration::Claimed>(&result)) {
+    } else if (const auto* complete = std::get_if<applier::Claimed>(&result)) {
       if (complete->snapshot.outcome) {
-        claimed.finding = finding_of(migration::OutcomeInTarget{complete->snapshot.outcome->outcome}, request.round,
+        claimed.finding = finding_of(applier::OutcomeInTarget{complete->snapshot.outcome->outcome}, request.round,
                                      complete->snapshot);
       } else if (elected.round.recovery() && !complete->previous.ended) {
         const auto left = target_->sessions_of(info_of(complete->previous.round, complete->previous.token));
@@ -100,7 +100,7 @@ class ExecRunner : public Runner {
   }
 
   RunEnd run(const v1::Round& round, Token token, std::size_t) override {
-    const migration::RunInfo info = info_of(RoundId{round.id()}, token);
+    const history::RunInfo info = info_of(RoundId{round.id()}, token);
     std::vector<std::pair<std::string, std::string>> environment{{"SYZYGY_ROUND", round.id()},
                                                                  {"SYZYGY_TOKEN", std::to_string(token.value)}};
     if (target_ != nullptr) {
@@ -125,7 +125,7 @@ class ExecRunner : public Runner {
                     code, ". Check its path and permissions");
     }
     context_.reporter.say(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
-    migration::Progress started;
+    applier::Progress started;
     started.text = "running " + args_.child.front();
     session_->progress(to_proto(args_.plan_hash, 0, started));
     const BootTime until = args_.apply_timeout.count() > 0 ? BootClock::now() + args_.apply_timeout : BootTime::max();
@@ -149,8 +149,8 @@ class ExecRunner : public Runner {
   }
 
  private:
-  migration::RunInfo info_of(const RoundId& round, Token token) const {
-    migration::RunInfo info;
+  history::RunInfo info_of(const RoundId& round, Token token) const {
+    history::RunInfo info;
     info.round = round;
     info.token = token;
     info.incarnation = session_->incarnation();
@@ -159,7 +159,7 @@ class ExecRunner : public Runner {
   }
 
   // How the run ends if the release gate does not let the command start.
-  std::optional<RunEnd> held_at_gate(const migration::RunInfo& info) {
+  std::optional<RunEnd> held_at_gate(const history::RunInfo& info) {
     GateAnswer answer = ask_gate(context_, *session_, info.round, {});
     if (std::holds_alternative<StepAllowed>(answer)) return std::nullopt;
     if (std::holds_alternative<StepInterrupted>(answer)) return not_started(info.token, session_->must_stop());
@@ -201,7 +201,7 @@ class ExecRunner : public Runner {
   }
 
   // A stopped child's database session may keep running. The run counts as ended only when none of its sessions remain.
-  RunEnd stopped(Child& child, const migration::RunInfo& info, Session::MustStop why) {
+  RunEnd stopped(Child& child, const history::RunInfo& info, Session::MustStop why) {
     const std::string reason = reason_of(why);
     context_.reporter.say(reason + ": stopping " + args_.child.front());
     child.stop(kGrace);
@@ -236,22 +236,22 @@ class ExecRunner : public Runner {
 
   const Context& context_;
   const ExecArgs& args_;
-  std::unique_ptr<migration::Target> target_;
+  std::unique_ptr<applier::Target> target_;
   Session* session_ = nullptr;
   std::optional<Error> barred_;
 };
 
 // Explains why the target's DDL guard does not satisfy --mode, or returns an empty string if it does.
-std::string guard_lacks(const ExecArgs& args, migration::Target& target) {
+std::string guard_lacks(const ExecArgs& args, applier::Target& target) {
   const auto fencing = target.fencing();
   if (!fencing) return fencing.error().message;
   const auto guard = target.ddl_guard();
   if (!guard) return guard.error().message;
   const std::string install = "; as a superuser, run: syzygy guard install --mode " + args.mode + " --database URL";
-  if (guard->mode == migration::DdlGuard::Mode::kNone)
+  if (guard->mode == db::DdlGuard::Mode::kNone)
     return target.describe() + " has no DDL guard, which --mode " + args.mode + " requires" + install;
   if (!guard->enabled) return "the DDL guard in " + target.describe() + " is disabled" + install;
-  if (args.mode == "require" && guard->mode != migration::DdlGuard::Mode::kRequire)
+  if (args.mode == "require" && guard->mode != db::DdlGuard::Mode::kRequire)
     return "the DDL guard in " + target.describe() + " allows DDL without a token" + install;
   if (!fencing->outside_transaction)
     return "a connection pooler is in front of " + target.describe() +
@@ -277,9 +277,9 @@ int run_command(const Context& context, const ExecArgs& args) {
     return fail(context, kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive; pass only one");
   if (args.lock_timeout.count() > std::numeric_limits<std::int32_t>::max())
     return fail(context, kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
-  std::unique_ptr<migration::Target> target;
+  std::unique_ptr<applier::Target> target;
   if (!s.database.empty()) {
-    auto opened = migration::open_target(s.database, target_options(context, Reach::kPatiently));
+    auto opened = applier::open_target(s.database, target_options(context, Reach::kPatiently));
     if (!opened) return fail(context, kExitDatabase, opened.error().message);
     target = std::move(*opened);
     if (auto prepared = target->prepare(); !prepared) return fail(context, kExitDatabase, prepared.error().message);

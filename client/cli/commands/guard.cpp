@@ -13,9 +13,9 @@
 namespace syzygy::cli {
 namespace {
 
-using migration::DdlGuard;
+using db::DdlGuard;
 
-int show(const Context& context, migration::Target& target) {
+int show(const Context& context, applier::Target& target) {
   const auto guard = target.ddl_guard();
   if (!guard) return fail(context, kExitDatabase, guard.error().message);
   const std::string mode(to_string(guard->mode));
@@ -27,16 +27,17 @@ int show(const Context& context, migration::Target& target) {
     return kExitOk;
   }
   fmt::print("{}: {}{}{}\n", target.describe(),
-             guard->mode == DdlGuard::Mode::kNone ? "no DDL guard" : "DDL guard, mode " + mode,
+             guard->mode == db::DdlGuard::Mode::kNone ? "no DDL guard" : "DDL guard, mode " + mode,
              guard->roles.empty() ? "" : ", except for " + joined(guard->roles),
              guard->enabled ? "" : " (DISABLED: all DDL is allowed)");
   return kExitOk;
 }
 
-int install(const Context& context, const GuardArgs& args, migration::Target& target) {
+int install(const Context& context, const GuardArgs& args, applier::Target& target) {
   const Settings& s = context.settings;
-  DdlGuard guard{args.mode == "require" ? DdlGuard::Mode::kRequire : DdlGuard::Mode::kReject, args.allow_roles, true};
-  if (guard.mode == DdlGuard::Mode::kReject && !guard.roles.empty()) {
+  db::DdlGuard guard{args.mode == "require" ? db::DdlGuard::Mode::kRequire : db::DdlGuard::Mode::kReject,
+                     args.allow_roles, true};
+  if (guard.mode == db::DdlGuard::Mode::kReject && !guard.roles.empty()) {
     return fail(context, kExitUsage,
                 "--allow-role needs --mode require, the only mode that refuses DDL without a token");
   }
@@ -61,7 +62,7 @@ int install(const Context& context, const GuardArgs& args, migration::Target& ta
   return show(context, target);
 }
 
-int remove(const Context& context, migration::Target& target) {
+int remove(const Context& context, applier::Target& target) {
   const auto removed = target.remove_ddl_guard(actor_of(context.settings), context.settings.reason);
   if (!removed) return fail(context, kExitDatabase, removed.error().message);
   print_result(context.settings, {{"removed", *removed}},
@@ -74,7 +75,7 @@ int remove(const Context& context, migration::Target& target) {
 int run_command(const Context& context, const GuardArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://postgres@db/orders")) return code;
-  auto target = migration::open_target(s.database, target_options(context));
+  auto target = applier::open_target(s.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error().message);
   if (s.subcommand == "install") return install(context, args, **target);
   if (s.subcommand == "remove") return remove(context, **target);

@@ -24,7 +24,7 @@ std::string instant_text(Instant at) {
 }
 
 int of_database(const Context& context) {
-  auto target = migration::open_target(context.settings.database, target_options(context));
+  auto target = applier::open_target(context.settings.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error());
   auto history = (*target)->history();
   if (!history) return fail(context, kExitDatabase, history.error());
@@ -32,7 +32,7 @@ int of_database(const Context& context) {
   if (!audit) return fail(context, kExitDatabase, audit.error());
   const auto snapshot = (*target)->snapshot();
   if (!snapshot) return fail(context, kExitDatabase, snapshot.error());
-  const std::string stays = migration::kept_table_stays(*snapshot);
+  const std::string stays = applier::kept_table_stays(*snapshot);
   if (context.settings.output == "json") {
     boost::json::array steps, acts, incomplete;
     for (const auto& backfill : snapshot->backfills) incomplete.push_back(backfill_json(backfill));
@@ -108,11 +108,11 @@ int of_daemon(const Context& context) {
 Result<bool> record_interrupted(const Settings& settings, Migrations& migrations, const StepId& at) {
   const auto current = migrations.look();
   if (!current || current->snapshot.applied.empty()) return false;
-  const migration::BegunStep* mark = migration::unfinished(current->snapshot, at);
+  const history::BegunStep* mark = applier::unfinished(current->snapshot, at);
   const std::vector<Step>& pending = current->plan.plan.steps;
   const auto step = std::ranges::find_if(pending, [&](const Step& one) { return same_id(one.id, at); });
   if (mark == nullptr || step == pending.end() || mark->direction != step->direction) return false;
-  migration::RunInfo run;
+  history::RunInfo run;
   run.round = mark->round;
   run.token = mark->token;
   run.who = actor_of(settings);
@@ -122,7 +122,7 @@ Result<bool> record_interrupted(const Settings& settings, Migrations& migrations
   return true;
 }
 
-void show_adoption(const Settings& settings, const migration::Adoption& adoption) {
+void show_adoption(const Settings& settings, const applier::Adoption& adoption) {
   const auto count = [](std::size_t n) { return fmt::format("{} migration{}", n, n == 1 ? "" : "s"); };
   std::string what = adoption.adopted.empty() && !adoption.reverted.empty() ? "" : count(adoption.adopted.size());
   if (!adoption.reverted.empty()) {
@@ -143,11 +143,11 @@ void show_adoption(const Settings& settings, const migration::Adoption& adoption
 }
 
 // Best effort, because the adoption is committed.
-void warn_of_empty_tables(const Context& context, migration::Target& target) {
+void warn_of_empty_tables(const Context& context, applier::Target& target) {
   const auto snapshot = target.snapshot();
   if (!snapshot) return;
-  for (const migration::ForeignHistory& theirs : snapshot->foreign) {
-    if (theirs.kept || !theirs.refuses || !migration::records_nothing(theirs)) continue;
+  for (const history::ForeignHistory& theirs : snapshot->foreign) {
+    if (theirs.kept || !theirs.refuses || !history::records_nothing(theirs)) continue;
     context.reporter.warn(theirs.tool + "'s " + theirs.table + " stays empty. Do not run " + theirs.tool +
                           " with these migrations on this database, because it would apply them again");
   }
@@ -177,20 +177,20 @@ int adopt(const Context& context, const HistoryArgs& args) {
 
 // The history tells migrations with one number apart by their checksums. After an edit it cannot, and accepting the
 // wrong one would skip it and run the applied one again.
-Result<void> check_unambiguous(Migrations& migrations, const Migration& edited) {
+Result<void> check_unambiguous(Migrations& migrations, const migration::Migration& edited) {
   if (edited.number.empty() || edited.id.value != edited.number) return {};
-  const auto shares = [&](const Migration& one) {
+  const auto shares = [&](const migration::Migration& one) {
     return &one != &edited && !one.number.empty() && same_id(StepId{one.number}, edited.id);
   };
   if (std::ranges::none_of(migrations.directory(), shares)) return {};
   const auto snapshot = migrations.target().snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
-  const std::vector<AppliedStep> applied = migration::applied_steps(*snapshot);
+  const std::vector<migration::AppliedStep> applied = history::applied_steps(*snapshot);
   const auto row_of = [&](const StepId& id) {
-    return std::ranges::find_if(applied, [&](const AppliedStep& step) { return same_id(step.id, id); });
+    return std::ranges::find_if(applied, [&](const migration::AppliedStep& step) { return same_id(step.id, id); });
   };
   if (const auto row = row_of(edited.id); row == applied.end() || row->content == edited.up.content) return {};
-  for (const Migration& other : migrations.directory()) {
+  for (const migration::Migration& other : migrations.directory()) {
     if (!shares(other) || row_of(other.id) != applied.end()) continue;
     return failure(ErrorCode::kFailedPrecondition, "STEP_AMBIGUOUS",
                    edited.up.path + " and " + other.up.path + " share the number " + edited.number +
@@ -208,7 +208,7 @@ int accept(const Context& context, const HistoryArgs& args) {
   if (const int code = require(context, s.reason, "--reason", "only a comment changed")) return code;
   auto opened = Migrations::open(context);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
-  for (const Migration& migration : opened->directory()) {
+  for (const migration::Migration& migration : opened->directory()) {
     if (!same_id(migration.id, StepId{args.step})) continue;
     if (migration.up.cannot_run) return fail(context, kExitPlan, migration.up.cannot_run->message);
     if (const auto clear = check_unambiguous(*opened, migration); !clear)
@@ -229,7 +229,7 @@ int repair(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.reason, "--reason", "dropped the INVALID index")) return code;
-  auto target = migration::open_target(s.database, target_options(context));
+  auto target = applier::open_target(s.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error());
   const auto mark = (*target)->repair(StepId{args.step}, actor_of(s), s.reason);
   if (!mark) return fail(context, plan_exit_code(mark.error()), mark.error());

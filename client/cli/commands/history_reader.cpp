@@ -9,7 +9,8 @@
 
 namespace syzygy::cli {
 
-HistoryReader::HistoryReader(const Context& context, std::vector<Migration>& directory, PlanRequest request)
+HistoryReader::HistoryReader(const Context& context, std::vector<migration::Migration>& directory,
+                             migration::PlanRequest request)
     : context_(context), directory_(directory), request_(std::move(request)), options_(target_options(context)) {
   request_.allow_out_of_order = true;
 }
@@ -17,41 +18,40 @@ HistoryReader::HistoryReader(const Context& context, std::vector<Migration>& dir
 Result<Lack> HistoryReader::look() {
   history_.reset();
   if (target_ == nullptr) {
-    auto opened = migration::open_target(context_.settings.database, options_);
+    auto opened = applier::open_target(context_.settings.database, options_);
     if (!opened) return std::unexpected(opened.error());
     target_ = std::move(*opened);
   }
   const auto snapshot = target_->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
-  if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot->target))
+  if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot->target))
     return std::unexpected(*refusal);
   // An application may read the schema without having it first on its path.
   if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->outlived_in.empty())) {
-    if (auto refusal = migration::refuses_other_schema(target_->describe(), options_, *snapshot))
+    if (auto refusal = applier::refuses_other_schema(target_->describe(), options_, *snapshot))
       return std::unexpected(*refusal);
   }
-  match_history(directory_, migration::applied_steps(*snapshot));
-  if (auto refusal =
-          migration::refuses_unadopted(*snapshot, migration::known_steps(directory_), options_.command_flags))
+  migration::match_history(directory_, history::applied_steps(*snapshot));
+  if (auto refusal = applier::refuses_unadopted(*snapshot, history::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
   history_ = applied_steps_for(directory_, *snapshot, *target_);
-  PlanRequest request = request_;
+  migration::PlanRequest request = request_;
   request.first_deployment = snapshot->first_deployment;
-  const auto plan = make_plan(directory_, *history_, request);
+  const auto plan = migration::make_plan(directory_, *history_, request);
   if (!plan) return std::unexpected(plan.error());
   return lack_of(*plan);
 }
 
-std::vector<AppliedStep> HistoryReader::history_to_compare() {
-  std::vector<AppliedStep> history = history_.value_or(std::vector<AppliedStep>{});
-  const auto is_lacked = [&](const AppliedStep& step) {
+std::vector<migration::AppliedStep> HistoryReader::history_to_compare() {
+  std::vector<migration::AppliedStep> history = history_.value_or(std::vector<migration::AppliedStep>{});
+  const auto is_lacked = [&](const migration::AppliedStep& step) {
     return step.stage.value_or(Stage::kPreDeploy) != Stage::kPreDeploy &&
-           find_migration(directory_, step.id) == nullptr;
+           migration::find_migration(directory_, step.id) == nullptr;
   };
   if (std::ranges::none_of(history, is_lacked)) return history;
-  for (const migration::BackfillRecord& backfill :
-       target_->backfills().value_or(std::vector<migration::BackfillRecord>{})) {
-    for (AppliedStep& step : history) {
+  for (const history::BackfillRecord& backfill :
+       target_->backfills().value_or(std::vector<history::BackfillRecord>{})) {
+    for (migration::AppliedStep& step : history) {
       if (same_id(step.id, backfill.step.id) && !backfill.key.empty()) step.stage = Stage::kPreDeploy;
     }
   }

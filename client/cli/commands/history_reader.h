@@ -15,24 +15,24 @@ namespace syzygy::cli {
 class HistoryReader {
  public:
   // `context` and `directory` must outlive it. look() calls match_history() on the directory.
-  HistoryReader(const Context& context, std::vector<Migration>& directory, PlanRequest request);
+  HistoryReader(const Context& context, std::vector<migration::Migration>& directory, migration::PlanRequest request);
 
   // Connects if necessary, and reads the history. Errors: those of the database and of make_plan().
   Result<Lack> look();
 
   // The history from the last look(), even if planning then failed. nullopt if it could not be read.
-  [[nodiscard]] const std::optional<std::vector<AppliedStep>>& history() const { return history_; }
+  [[nodiscard]] const std::optional<std::vector<migration::AppliedStep>>& history() const { return history_; }
   // The same with each backfill as pre-deploy: it only changes rows, so a release can run without it.
   // REQUIRES: history().
-  std::vector<AppliedStep> history_to_compare();
+  std::vector<migration::AppliedStep> history_to_compare();
 
  private:
   const Context& context_;
-  std::vector<Migration>& directory_;
-  PlanRequest request_;
-  const migration::TargetOptions options_;
-  std::unique_ptr<migration::Target> target_;
-  std::optional<std::vector<AppliedStep>> history_;
+  std::vector<migration::Migration>& directory_;
+  migration::PlanRequest request_;
+  const db::TargetOptions options_;
+  std::unique_ptr<applier::Target> target_;
+  std::optional<std::vector<migration::AppliedStep>> history_;
 };
 
 }  // namespace syzygy::cli

@@ -42,7 +42,7 @@ int skip_image_check(const Context& context, const WaitArgs& args, const std::st
 }
 
 int check_image(const Context& context, const WaitArgs& args, const v1::Manifest& manifest,
-                const std::optional<std::vector<AppliedStep>>& history, std::shared_ptr<Client> client) {
+                const std::optional<std::vector<migration::AppliedStep>>& history, std::shared_ptr<Client> client) {
   const std::string& release = context.settings.release;
   int code = 0;
   if (client == nullptr && (!history || !release.empty())) client = open_client(context, code);

@@ -19,7 +19,7 @@ namespace {
 constexpr const char* kConfigurationFile = "syzygy.toml";
 
 // It names no database and does not set `local`, because pipelines read the same file.
-std::string configuration_text(const DetectedProject& project, const Settings& settings) {
+std::string configuration_text(const migration::DetectedProject& project, const Settings& settings) {
   // A JSON string without control characters is also a TOML string.
   const auto line = [](const std::string& key, const std::string& value) {
     return key + " = " + boost::json::serialize(boost::json::value(value)) + "\n";
@@ -48,7 +48,7 @@ int run_command(const Context& context, const InitArgs&) {
   if (std::filesystem::exists(kConfigurationFile, error)) {
     return fail(context, kExitUsage, "syzygy.toml already exists and was not changed; edit it, or remove it first");
   }
-  const auto project = detect_project(".", s.dir, source_options(s));
+  const auto project = migration::detect_project(".", s.dir, source_options(s));
   if (!project && project.error().reason == "MIGRATIONS_WHICH") {
     return fail(context, kExitUsage,
                 project.error().message + "\nName the directory, for example: syzygy init --dir " +

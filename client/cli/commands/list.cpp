@@ -28,44 +28,44 @@ struct ListedMigration {
 };
 
 // The stage of every migration that a run would apply, by step_key(). Changed files and the order do not matter here.
-Result<std::map<std::string, Stage>> pending_stages(const Migrations& migrations, const migration::Snapshot& snapshot,
-                                                    PlanRequest request) {
+Result<std::map<std::string, Stage>> pending_stages(const Migrations& migrations, const history::Snapshot& snapshot,
+                                                    migration::PlanRequest request) {
   request.allow_out_of_order = true;
-  std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
-  for (AppliedStep& step : applied) step.content.clear();
-  const auto plan = make_plan(migrations.directory(), applied, request);
+  std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
+  for (migration::AppliedStep& step : applied) step.content.clear();
+  const auto plan = migration::make_plan(migrations.directory(), applied, request);
   if (!plan) return std::unexpected(plan.error());
   std::map<std::string, Stage> stages;
-  for (const Step& step : plan->plan.steps) stages.emplace(migration::step_key(step.id), step.stage);
+  for (const Step& step : plan->plan.steps) stages.emplace(history::step_key(step.id), step.stage);
   return stages;
 }
 
 // Applied migrations without a file, then the directory in its order. `pending` is null if it is unknown.
-std::vector<ListedMigration> list_migrations(const std::vector<Migration>& directory,
-                                             const migration::Snapshot& snapshot,
+std::vector<ListedMigration> list_migrations(const std::vector<migration::Migration>& directory,
+                                             const history::Snapshot& snapshot,
                                              const std::map<std::string, Stage>* pending) {
-  const DirectoryOrder order(directory);
+  const migration::DirectoryOrder order(directory);
   std::vector<ListedMigration> listed;
-  std::map<std::string, const migration::AppliedRow*> applied;
-  for (const migration::AppliedRow& row : snapshot.applied) {
-    applied.emplace(migration::step_key(row.step.id), &row);
-    if (order.find(row.step.id) != nullptr || migration::is_repeatable(row.step.id)) continue;
+  std::map<std::string, const history::AppliedRow*> applied;
+  for (const history::AppliedRow& row : snapshot.applied) {
+    applied.emplace(history::step_key(row.step.id), &row);
+    if (order.find(row.step.id) != nullptr || history::is_repeatable(row.step.id)) continue;
     listed.push_back({row.step.id.value, "", "", "missing", row.step.stage, row.at});
   }
   std::set<std::string> begun;
-  for (const migration::BegunStep& mark : snapshot.begun) {
-    if (mark.ended.empty()) begun.insert(migration::step_key(mark.id));
+  for (const history::BegunStep& mark : snapshot.begun) {
+    if (mark.ended.empty()) begun.insert(history::step_key(mark.id));
   }
   std::map<std::string, Stage> incomplete;
-  for (const migration::BackfillRecord& backfill : snapshot.backfills) {
-    incomplete.emplace(migration::step_key(backfill.step.id), backfill.step.stage);
+  for (const history::BackfillRecord& backfill : snapshot.backfills) {
+    incomplete.emplace(history::step_key(backfill.step.id), backfill.step.stage);
   }
-  for (const Migration& one : directory) {
-    const std::string key = migration::step_key(one.id);
+  for (const migration::Migration& one : directory) {
+    const std::string key = history::step_key(one.id);
     ListedMigration line{one.id.value, one.name, one.up.path, "pending"};
     if (const auto found = applied.find(key); found != applied.end()) {
-      const AppliedStep& step = found->second->step;
-      const bool same = step.content.empty() || one.up.cannot_run || same_file(step.content, one.up.content);
+      const migration::AppliedStep& step = found->second->step;
+      const bool same = step.content.empty() || one.up.cannot_run || migration::same_file(step.content, one.up.content);
       line.state = same ? "applied" : "changed";
       line.stage = step.stage;
       line.applied_at = found->second->at;

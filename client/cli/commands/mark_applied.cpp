@@ -20,22 +20,22 @@ int run_mark_applied(const Context& context, const HistoryArgs& args) {
   if (!opened) return refused(opened.error());
   const auto snapshot = opened->read_history();
   if (!snapshot) return refused(snapshot.error());
-  std::vector<AppliedStep> applied = migration::applied_steps(*snapshot);
-  for (const migration::BackfillRecord& backfill : snapshot->backfills) {  // a queued one can be marked as complete
+  std::vector<migration::AppliedStep> applied = history::applied_steps(*snapshot);
+  for (const history::BackfillRecord& backfill : snapshot->backfills) {  // a queued one can be marked as complete
     if (!same_id(backfill.step.id, StepId{args.step})) continue;
-    std::erase_if(applied, [&](const AppliedStep& one) { return same_id(one.id, backfill.step.id); });
+    std::erase_if(applied, [&](const migration::AppliedStep& one) { return same_id(one.id, backfill.step.id); });
   }
-  const auto is_required = [&](const AppliedStep& step) { return same_id(step.id, StepId{args.required}); };
+  const auto is_required = [&](const migration::AppliedStep& step) { return same_id(step.id, StepId{args.required}); };
   if (!args.required.empty() && std::ranges::none_of(applied, is_required)) {
     return fail(context, kExitPlan,
                 "migration " + args.required + " is not applied in " + opened->describe() + ", so " + args.step +
                     " was not marked. Migrate this database from a release that contains " + args.required +
                     ", then rerun this command");
   }
-  const auto step = step_to_mark(opened->directory(), applied, StepId{args.step}, plan_request(s));
+  const auto step = migration::step_to_mark(opened->directory(), applied, StepId{args.step}, plan_request(s));
   if (!step) return refused(step.error());
   if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
-  migration::RunInfo run;
+  history::RunInfo run;
   run.who = actor_of(s);
   run.directory = opened->known();
   if (auto marked = opened->target().mark_applied(run, *step, s.reason); !marked) return refused(marked.error());

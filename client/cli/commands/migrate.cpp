@@ -31,7 +31,7 @@
 namespace syzygy::cli {
 namespace {
 
-bool is_first_deployment(const MigrationPlan& plan) {
+bool is_first_deployment(const migration::MigrationPlan& plan) {
   return !plan.first_deployment_reason.empty() && plan.plan.stage == PlanStage::kAll;
 }
 
@@ -62,7 +62,7 @@ class NativeRunner : public Runner {
   [[nodiscard]] const std::string& needed_first() const { return needed_first_; }
 
   // That error again, with other flags in the command that it suggests. nullopt if it no longer occurs.
-  std::optional<std::string> refusal_with(const CommandFlags& flags) {
+  std::optional<std::string> refusal_with(const migration::CommandFlags& flags) {
     const auto snapshot = migrations_.target().snapshot();
     if (!snapshot) return std::nullopt;
     const auto plan = migrations_.plan(*snapshot, flags);
@@ -99,7 +99,7 @@ class NativeRunner : public Runner {
     }
     Pending pending;
     if (!current->plan.plan.steps.empty()) pending.plan = to_proto(current->plan.plan);
-    for (int i = 0; const PlannedStep& step : current->plan.steps)
+    for (int i = 0; const migration::PlannedStep& step : current->plan.steps)
       pending.plan->mutable_steps(i++)->set_name(whole_name(step));
     pending.binding = binding_of(*identity, context_.settings.application);
     pending.snapshot = snapshot_of(current->snapshot, current->snapshot.recent, current->plan.last_known);
@@ -118,7 +118,7 @@ class NativeRunner : public Runner {
     const auto snapshot = migrations_.target().snapshot();
     if (!snapshot) return std::unexpected(snapshot.error());
     if (auto refusal = migrations_.refuses_other_schema(*snapshot)) return std::unexpected(*refusal);
-    const auto missing = migration::first_missing(from_proto(TargetName{context_.settings.target}, plan), *snapshot);
+    const auto missing = applier::first_missing(from_proto(TargetName{context_.settings.target}, plan), *snapshot);
     if (!missing) return Arrival{};
     const auto identity = migrations_.target().identity(*snapshot);
     return Arrival{missing->value, identity && identity->standby};
@@ -188,39 +188,39 @@ class NativeRunner : public Runner {
       context_.reporter.warn("non-transactional steps will run without the fence: " + fencing->why_not +
                              ". To fence them, set --database to the server's own address");
 
-    migration::ClaimRequest request;
+    applier::ClaimRequest request;
     request.token = elected.token;
     request.incarnation = session_->incarnation();
     request.round = RoundId{elected.round.id()};
     request.fenced = fenced_;
     request.policy =
-        args_.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
+        args_.on_blocked == "terminate" ? applier::BlockedPolicy::kTerminate : applier::BlockedPolicy::kWait;
     request.wait_max = std::min(database_wait_limit(context_.settings), time_left(*session_));
     const Cancellation stop(*session_, Duration{0}, stops_unfenced_run);
-    const auto on_progress = [this](const migration::Progress& progress) { report({}, 0, progress); };
+    const auto on_progress = [this](const applier::Progress& progress) { report({}, 0, progress); };
     auto result = migrations_.target().claim(request, on_progress, stop.token());
     if (const Error* error = std::get_if<Error>(&result)) {
       if (error->reason == "TARGET_NAME_DIFFERS" || error->metadata.contains("read_only")) barred_ = *error;
       return decline(error->message);
     }
-    if (const auto* refused = std::get_if<migration::ClaimRefused>(&result)) {
+    if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
       claimed.claim = v1::ConfirmRequest::CLAIM_REFUSED;
       claimed.row_token = refused->row.token;
       return claimed;
     }
-    if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&result))
+    if (const auto* blocked = std::get_if<applier::ClaimBlocked>(&result))
       return decline("blocked by " + blocked->blocker.session);
-    if (std::holds_alternative<migration::ClaimCancelled>(result)) return decline("stopped while claiming the fence");
+    if (std::holds_alternative<applier::ClaimCancelled>(result)) return decline("stopped while claiming the fence");
 
     SYZYGY_KILL_POINT("applier.claimed");
-    const auto& complete = std::get<migration::Claimed>(result);
+    const auto& complete = std::get<applier::Claimed>(result);
     claimed.claim = v1::ConfirmRequest::CLAIM_COMPLETE;
     claimed.fenced = fenced_;
     const Plan plan = from_proto(TargetName{context_.settings.target}, elected.round.plan());
-    claimed.finding = finding_of(migration::compare(plan, request.round, complete.snapshot, complete.previous),
+    claimed.finding = finding_of(applier::compare(plan, request.round, complete.snapshot, complete.previous),
                                  request.round, complete.snapshot);
     // Recompute the plan from the claim's snapshot, so that only steps that are still pending are applied.
-    auto again = migrations_.plan(complete.snapshot, CommandFlags{});  // an error goes to the daemon
+    auto again = migrations_.plan(complete.snapshot, migration::CommandFlags{});  // an error goes to the daemon
     if (!again) return decline("could not recompute the plan: " + again.error().message);
     if (auto watched = veto_.watch(again->steps, complete.snapshot, migrations_.directory()); !watched)
       return decline(watched.error().message);
@@ -235,8 +235,8 @@ class NativeRunner : public Runner {
 
   RunEnd run(const v1::Round& round, Token token, std::size_t from_step) override {
     const Plan plan = from_proto(TargetName{context_.settings.target}, round.plan());
-    migration::RunRequest request;
-    migration::RunInfo& info = request.run;
+    applier::RunRequest request;
+    history::RunInfo& info = request.run;
     info.round = RoundId{round.id()};
     info.token = token;
     info.incarnation = session_->incarnation();
@@ -249,17 +249,17 @@ class NativeRunner : public Runner {
     ran_prefix_ = from_step + steps_.size() > plan.steps.size();
     request.settle_max = database_wait_limit(context_.settings);
 
-    migration::RunObserver observer = printing_observer(context_.reporter, plan);
+    applier::RunObserver observer = printing_observer(context_.reporter, plan);
     observer.on_step = [&](std::size_t index) {
-      session_->progress(to_proto(plan.steps[index].id.value, index, migration::Progress{}));
+      session_->progress(to_proto(plan.steps[index].id.value, index, applier::Progress{}));
     };
-    observer.on_progress = [&](std::size_t index, const migration::Progress& progress) {
+    observer.on_progress = [&](std::size_t index, const applier::Progress& progress) {
       report(plan.steps[index].id.value, index, progress);
     };
     const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
     GatedTarget gated(migrations_.target(), context_, *session_, plan.steps, migrations_.directory());
     VetoedTarget target(gated, veto_);  // the veto may wait for a long time, so the gate is asked after it
-    const migration::RunSummary summary = migration::apply_steps(target, request, observer, stop.token());
+    const applier::RunSummary summary = applier::apply_steps(target, request, observer, stop.token());
     const Stopping at{info, plan, summary.index, stop};
     if (gated.end()) {
       ended_by_itself(info);
@@ -273,7 +273,7 @@ class NativeRunner : public Runner {
  private:
   // Where a run has ended.
   struct Stopping {
-    const migration::RunInfo& info;
+    const history::RunInfo& info;
     const Plan& plan;
     std::size_t index;
     const Cancellation& stop;
@@ -283,7 +283,7 @@ class NativeRunner : public Runner {
 
   // Each of its batches is a fenced transaction, so it needs no session lock.
   [[nodiscard]] bool is_backfill(const v1::Step& step) const {
-    const Migration* file = find_migration(migrations_.directory(), StepId{step.id()});
+    const migration::Migration* file = migration::find_migration(migrations_.directory(), StepId{step.id()});
     if (file == nullptr) return false;
     return step.direction() == v1::DIRECTION_DOWN ? file->down && file->down->backfill : file->up.backfill.has_value();
   }
@@ -294,7 +294,7 @@ class NativeRunner : public Runner {
     done_.clear();
     if (current.plan.plan.steps == first_steps_) return;
     for (const Step& step : first_steps_) {
-      if (migration::is_done(current.snapshot, step)) done_.insert(step.id);
+      if (history::is_done(current.snapshot, step)) done_.insert(step.id);
     }
   }
 
@@ -320,11 +320,11 @@ class NativeRunner : public Runner {
   }
 
   // Records that every statement of an unfenced run completed, so that the next claim need not check its sessions.
-  void ended_by_itself(const migration::RunInfo& info) {
+  void ended_by_itself(const history::RunInfo& info) {
     if (!fenced_) static_cast<void>(migrations_.target().mark_ended(info.token, info.incarnation));
   }
 
-  RunEnd end_of(const migration::Completed& completed, const Stopping& at) {
+  RunEnd end_of(const applier::Completed& completed, const Stopping& at) {
     ended_by_itself(at.info);
     completed_under_ = at.info.token;
     for (const Step& step : at.plan.steps) done_.insert(step.id);
@@ -338,7 +338,7 @@ class NativeRunner : public Runner {
   }
 
   // The daemon elects again, and the next claim compares the whole plan with the history.
-  RunEnd end_of(const migration::Changed& changed, const Stopping&) {
+  RunEnd end_of(const applier::Changed& changed, const Stopping&) {
     context_.reporter.warn(changed.detail + "; comparing the plan with the history again");
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_CHANGED;
@@ -347,7 +347,7 @@ class NativeRunner : public Runner {
     return report;
   }
 
-  static RunEnd end_of(const migration::FencedOut& out, const Stopping&) {
+  static RunEnd end_of(const applier::FencedOut& out, const Stopping&) {
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_FENCED_OUT;
     report.result.message = "fenced out by token " + std::to_string(out.by.value);
@@ -356,7 +356,7 @@ class NativeRunner : public Runner {
     return report;
   }
 
-  RunEnd end_of(const migration::StepFailed& failure, const Stopping& at) {
+  RunEnd end_of(const applier::StepFailed& failure, const Stopping& at) {
     ended_by_itself(at.info);
     RunReported report = failed(at, migrations_.in_tool_syntax(failure.unfinished ? failure.report : failure.message));
     report.local_message = migrations_.failure_text(at.plan.steps[at.index].id, failure);
@@ -367,7 +367,7 @@ class NativeRunner : public Runner {
     return report;
   }
 
-  RunEnd end_of(const migration::Cancelled& cancelled, const Stopping& at) {
+  RunEnd end_of(const applier::Cancelled& cancelled, const Stopping& at) {
     if (at.stop.timed_out()) {
       return failed(at, "stopped after --apply-timeout " + duration_text(args_.apply_timeout) + ", rolled back",
                     "; raise --apply-timeout and rerun this command");
@@ -379,28 +379,28 @@ class NativeRunner : public Runner {
     // After a signal no new connection is opened. Without a finding, the next claim reads the history instead.
     if (const auto snapshot = migrations_.target().snapshot(at.info.round)) {
       left.finding =
-          finding_of(migration::compare(at.plan, at.info.round, *snapshot, snapshot->claim), at.info.round, *snapshot);
+          finding_of(applier::compare(at.plan, at.info.round, *snapshot, snapshot->claim), at.info.round, *snapshot);
     } else if (severed && !cancelled.nothing_left) {
       // A severed round has no next claim, and leaving would record it as failed.
       return RunLost{"aborted during non-transactional step " + at.step() + ", and its state cannot be read: " +
                          snapshot.error().message + " (inspect the database, then see " +
-                         suggest(suggested::kStatus, command_flags(context_.settings)) + ")",
+                         migration::suggest(migration::suggested::kStatus, command_flags(context_.settings)) + ")",
                      std::nullopt};
     }
     return left;
   }
 
-  static RunEnd end_of(const migration::NotPending&, const Stopping& at) {
+  static RunEnd end_of(const applier::NotPending&, const Stopping& at) {
     return failed(at, "step " + at.step() + " is no longer pending in this database, and was not run",
                   "; rerun this command to recompute the plan");
   }
 
-  RunEnd end_of(const migration::ConnectionUnstable& unstable, const Stopping& at) {
+  RunEnd end_of(const applier::ConnectionUnstable& unstable, const Stopping& at) {
     ended_by_itself(at.info);
     return failed(at, unstable_text(at.step(), unstable));
   }
 
-  static RunEnd end_of(const migration::PartlyApplied&, const Stopping& at) {
+  static RunEnd end_of(const applier::PartlyApplied&, const Stopping& at) {
     RunReported report = failed(at, partly_applied_text(at.step()));
     report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
     report.result.session_ended = false;
@@ -408,7 +408,7 @@ class NativeRunner : public Runner {
     return report;
   }
 
-  RunEnd end_of(const migration::Unsettled& unsettled, const Stopping& at) {
+  RunEnd end_of(const applier::Unsettled& unsettled, const Stopping& at) {
     if (context_.stop.signal() != 0) {
       // The fence makes this recoverable: the next claim waits for the old session and then reads the history.
       return RunLost{
@@ -445,8 +445,8 @@ class NativeRunner : public Runner {
   }
 
   // To the terminal and to the daemon. `step` is empty during the claim.
-  void report(const std::string& step, std::size_t index, const migration::Progress& progress) {
-    using Kind = migration::Progress::Kind;
+  void report(const std::string& step, std::size_t index, const applier::Progress& progress) {
+    using Kind = applier::Progress::Kind;
     print_progress(context_.reporter, step, progress);
     if (progress.kind == Kind::kBackfill) return activity_.backfill(to_activity(*progress.backfill));
     if (progress.kind == Kind::kWarning) return;
@@ -480,7 +480,7 @@ class NativeRunner : public Runner {
   bool admitted_ = false;  // by admit_release()
   StepId last_unknown_;    // the last step read whose stage is unknown
   std::optional<Error> barred_;
-  std::vector<PlannedStep> steps_;
+  std::vector<migration::PlannedStep> steps_;
   std::string needed_first_;
   std::vector<Step> first_steps_;  // the plan when this process started
   std::set<StepId> done_;          // those of them that are known to be applied now
@@ -496,7 +496,8 @@ void suggest_waiting_round(const Context& context, Client& client, NativeRunner&
   request.set_target(context.settings.target);
   const auto seen = client.get_target(request, Bound{BootClock::now() + kAdviceWithin, &context.stop});
   if (!seen) return;
-  const CommandFlags flags = command_flags(settings_to_apply(context.settings, seen->target(), runner.needed_first()));
+  const migration::CommandFlags flags =
+      command_flags(settings_to_apply(context.settings, seen->target(), runner.needed_first()));
   if (flags.round == command_flags(context.settings).round) return;
   if (auto message = runner.refusal_with(flags)) ended.message = std::move(*message);
 }

@@ -19,7 +19,7 @@ int run_command(const Context& context, const NewArgs& args) {
   if (const int code = require_directory(context)) return code;
   const Instant now{std::chrono::duration_cast<Duration>(std::chrono::system_clock::now().time_since_epoch()).count()};
   const std::filesystem::path directory = s.dir;
-  const auto created = new_migration(directory, source_options(s), args.name, now);
+  const auto created = migration::new_migration(directory, source_options(s), args.name, now);
   if (!created) return fail(context, kExitPlan, created.error());
   std::error_code error;
   std::filesystem::create_directories(directory, error);
@@ -27,18 +27,20 @@ int run_command(const Context& context, const NewArgs& args) {
     return fail(context, kExitUsage,
                 "cannot create " + s.dir + ": " + error.message() + "; check --dir and its permissions");
   }
-  std::vector<StagedFile> files;
+  std::vector<migration::StagedFile> files;
   boost::json::array added;
   boost::json::array updated;
   std::string text;
-  for (const LaidFile& file : created->files) {
+  for (const migration::LaidFile& file : created->files) {
     files.push_back({file.name, file.bytes, file.replaces});
     const std::string path = shown((directory / file.name).string());
     (file.replaces ? updated : added).emplace_back(path);
     text += std::string(text.empty() ? "" : "\n") + (file.replaces ? "updated " : "created ") + path;
   }
-  if (auto written = write_staged(directory, files); !written) return fail(context, kExitUsage, written.error());
-  if (created->format == kAtlas.name) context.reporter.say("after you edit the file, run: atlas migrate hash");
+  if (auto written = migration::write_staged(directory, files); !written)
+    return fail(context, kExitUsage, written.error());
+  if (created->format == migration::kAtlas.name)
+    context.reporter.say("after you edit the file, run: atlas migrate hash");
   print_result(s, {{"id", created->id.value}, {"format", created->format}, {"created", added}, {"updated", updated}},
                text);
   return kExitOk;

@@ -33,7 +33,7 @@ const v1::Round* indeterminate(const v1::Target& target, const std::string& id) 
 }
 
 // Checks that this is the database bound to the target. No other database can show the round's outcome.
-Result<void> is_the_targets(const Context& context, migration::Target& target, const v1::Target& seen) {
+Result<void> is_the_targets(const Context& context, applier::Target& target, const v1::Target& seen) {
   const auto identity = target.identity();
   if (!identity) return std::unexpected(identity.error());
   const v1::Binding mine = binding_of(*identity, context.settings.application);
@@ -55,28 +55,28 @@ Result<void> is_the_targets(const Context& context, migration::Target& target, c
 }
 
 // Claims the fence with the operator's token, and reads the round's outcome if the database has recorded it.
-Result<void> claim_and_read(const Context& context, migration::Target& target, const std::string& round,
+Result<void> claim_and_read(const Context& context, applier::Target& target, const std::string& round,
                             v1::ResolveRequest& finish) {
-  migration::ClaimRequest request;
+  applier::ClaimRequest request;
   request.token = Token{finish.token()};
   request.incarnation = IncarnationId{finish.request().incarnation()};
   request.round = RoundId{round};
   request.wait_max = Duration{60'000};
-  const auto result = target.claim(
-      request, [&](const migration::Progress& p) { print_progress(context.reporter, "", p); }, context.quit);
+  const auto result =
+      target.claim(request, [&](const applier::Progress& p) { print_progress(context.reporter, "", p); }, context.quit);
   if (const Error* error = std::get_if<Error>(&result)) return std::unexpected(*error);
-  if (const auto* refused = std::get_if<migration::ClaimRefused>(&result)) {
+  if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
     return failure(ErrorCode::kAborted, "CLAIM_REFUSED",
                    "the fence row has token " + std::to_string(refused->row.token.value) +
                        ", which is newer than this command's token " + std::to_string(finish.token()) +
                        "; run syzygy resolve again");
   }
-  if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&result)) {
+  if (const auto* blocked = std::get_if<applier::ClaimBlocked>(&result)) {
     return failure(ErrorCode::kUnavailable, "CLAIM_BLOCKED",
                    "a session is still running in the database (" + blocked->blocker.session +
                        "); end it, then run syzygy resolve again");
   }
-  const auto* claimed = std::get_if<migration::Claimed>(&result);
+  const auto* claimed = std::get_if<applier::Claimed>(&result);
   if (claimed == nullptr)
     return failure(ErrorCode::kCancelled, "STOPPED", "stopped while claiming the fence; rerun this command");
   finish.set_claimed(true);
@@ -84,14 +84,14 @@ Result<void> claim_and_read(const Context& context, migration::Target& target, c
     auto& found = *finish.mutable_found();
     found.set_round_id(round);
     found.set_token(claimed->snapshot.outcome->token.value);
-    found.set_state(claimed->snapshot.outcome->outcome == migration::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED
-                                                                                         : v1::ROUND_STATE_FAILED);
+    found.set_state(claimed->snapshot.outcome->outcome == history::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED
+                                                                                       : v1::ROUND_STATE_FAILED);
   }
   return {};
 }
 
-migration::RunInfo run_of(const v1::ResolveRequest& finish) {
-  migration::RunInfo run;
+history::RunInfo run_of(const v1::ResolveRequest& finish) {
+  history::RunInfo run;
   run.round = RoundId{finish.round_id()};
   run.token = Token{finish.token()};
   run.incarnation = IncarnationId{finish.request().incarnation()};
@@ -101,23 +101,23 @@ migration::RunInfo run_of(const v1::ResolveRequest& finish) {
 
 // Allows this round's interrupted steps to run again, and those of any round that the store has lost. REQUIRES: claimed
 // and attested.
-Result<void> settle_begun(const Context& context, migration::Target& target, const Plan& plan,
+Result<void> settle_begun(const Context& context, applier::Target& target, const Plan& plan,
                           const v1::ResolveRequest& finish) {
   std::vector<StepId> steps;
   steps.reserve(plan.steps.size());
   for (const Step& step : plan.steps) steps.push_back(step.id);
   const auto settled = target.settle_begun(run_of(finish), steps, finish.reason());
   if (!settled) return std::unexpected(settled.error());
-  for (const migration::BegunStep& mark : *settled) {
+  for (const history::BegunStep& mark : *settled) {
     context.reporter.say("step " + mark.id.value + " is not in the history, and will run again");
   }
   return {};
 }
 
 // Another tool's history table, if Syzygy keeps one in step, needs the names and checksums of the files.
-Result<std::vector<migration::KnownStep>> directory_for(const Settings& settings, const migration::Snapshot& snapshot,
-                                                        const Step& step) {
-  const auto kept = std::ranges::find_if(snapshot.foreign, &migration::ForeignHistory::kept);
+Result<std::vector<history::KnownStep>> directory_for(const Settings& settings, const history::Snapshot& snapshot,
+                                                      const Step& step) {
+  const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);
   if (kept == snapshot.foreign.end()) return {};
   const auto needs_directory = [&] {
     return failure(ErrorCode::kInvalidArgument, "DIRECTORY_REQUIRED",
@@ -125,23 +125,23 @@ Result<std::vector<migration::KnownStep>> directory_for(const Settings& settings
                        "; rerun this command with --dir and the directory that contains that migration");
   };
   if (settings.dir.empty()) return needs_directory();
-  auto directory = read_directory(settings.dir, source_options(settings));
+  auto directory = migration::read_directory(settings.dir, source_options(settings));
   if (!directory) return std::unexpected(directory.error());
-  match_history(*directory, migration::applied_steps(snapshot));
-  if (find_migration(*directory, step.id) == nullptr) return needs_directory();
-  return migration::known_steps(*directory);
+  migration::match_history(*directory, history::applied_steps(snapshot));
+  if (migration::find_migration(*directory, step.id) == nullptr) return needs_directory();
+  return history::known_steps(*directory);
 }
 
 // The operator has verified that the interrupted step is complete. If later steps never began, the round becomes
 // FAILED instead, because a success would tell `wait` that they are applied. REQUIRES: claimed and attested.
-Result<void> record_interrupted(const Context& context, migration::Target& target, const Plan& plan,
+Result<void> record_interrupted(const Context& context, applier::Target& target, const Plan& plan,
                                 v1::ResolveRequest& finish) {
   if (plan.opaque) return {};
-  migration::RunInfo run = run_of(finish);
+  history::RunInfo run = run_of(finish);
   auto snapshot = target.snapshot();
   for (const Step& step : plan.steps) {
     if (!snapshot) break;
-    const migration::BegunStep* mark = migration::unfinished(*snapshot, step.id);
+    const history::BegunStep* mark = applier::unfinished(*snapshot, step.id);
     if (mark == nullptr || mark->direction != step.direction) continue;
     auto directory = directory_for(context.settings, *snapshot, step);
     if (!directory) return std::unexpected(directory.error());
@@ -153,7 +153,7 @@ Result<void> record_interrupted(const Context& context, migration::Target& targe
     snapshot = target.snapshot();
   }
   if (!snapshot) return std::unexpected(snapshot.error());
-  if (const auto missing = migration::first_missing(plan, *snapshot)) {
+  if (const auto missing = applier::first_missing(plan, *snapshot)) {
     context.reporter.say("step " + missing->value + " of this round is still pending, so the round ends as failed");
     finish.set_verdict(v1::ROUND_STATE_FAILED);
   }
@@ -161,7 +161,8 @@ Result<void> record_interrupted(const Context& context, migration::Target& targe
 }
 
 std::string resolve_as_failed(const Settings& settings) {
-  return suggest(suggested::kResolve, command_flags(settings), {"--attest-stopped", "--as", "failed"});
+  return migration::suggest(migration::suggested::kResolve, command_flags(settings),
+                            {"--attest-stopped", "--as", "failed"});
 }
 
 bool in_a_round(const v1::Target& target, const std::string& incarnation) {
@@ -208,8 +209,8 @@ int run_command(const Context& context, const LeaveArgs& args) {
   if (!in_a_round(answer->target(), args.incarnation)) {
     return fail(context, kExitUsage,
                 "no process " + shown(args.incarnation) + " is in a round of " + context.settings.target + "; " +
-                    suggest(suggested::kStatus, command_flags(context.settings),
-                            {"--target", context.settings.target, "--output", "json"}) +
+                    migration::suggest(migration::suggested::kStatus, command_flags(context.settings),
+                                       {"--target", context.settings.target, "--output", "json"}) +
                     " lists the incarnation IDs");
   }
   show(context, answer->target());
@@ -236,14 +237,15 @@ int run_command(const Context& context, const ResolveArgs& args) {
   const v1::Round* round = indeterminate(seen->target(), args.round);
   if (round == nullptr)
     return fail(context, kExitUsage,
-                "no round of " + s.target + " is INDETERMINATE; see " + suggest(suggested::kStatus, command_flags(s)));
+                "no round of " + s.target + " is INDETERMINATE; see " +
+                    migration::suggest(migration::suggested::kStatus, command_flags(s)));
 
   const auto refused = [&](const Error& error) {
     return fail(context, error.reason.starts_with("DATABASE_") ? kExitDatabase : exit_code(error), error.message);
   };
-  std::unique_ptr<migration::Target> target;
+  std::unique_ptr<applier::Target> target;
   if (!s.database.empty()) {
-    auto opened = migration::open_target(s.database, target_options(context));
+    auto opened = applier::open_target(s.database, target_options(context));
     if (!opened) return refused(opened.error());
     target = std::move(*opened);
     if (auto own = is_the_targets(context, *target, seen->target()); !own) return refused(own.error());

@@ -24,7 +24,7 @@ namespace {
 namespace fs = std::filesystem;
 namespace json = boost::json;
 
-json::object as_json(const PlannedStep& step) {
+json::object as_json(const migration::PlannedStep& step) {
   return {{"id", step.step.id.value},
           {"name", step.name},
           {"file", step.file},
@@ -39,12 +39,12 @@ json::object as_json(const PlannedStep& step) {
           {"content", step.step.content}};
 }
 
-std::string_view how_it_runs(const PlannedStep& step) {
+std::string_view how_it_runs(const migration::PlannedStep& step) {
   if (step.backfill) return step.backfill->background ? "in the background" : "in batches";
   return step.step.atomic ? "in a transaction" : "outside a transaction";
 }
 
-json::object as_json(const HeldBack& back) {
+json::object as_json(const migration::HeldBack& back) {
   return {{"id", back.id.value},
           {"file", back.file},
           {"stage", to_string(back.decision.stage)},
@@ -55,12 +55,12 @@ json::object as_json(const HeldBack& back) {
 int refuse(const Context& context, const Error& error) { return fail(context, plan_exit_code(error), error); }
 
 // Treats the migrations in the git revision as applied.
-Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const PlanArgs& args,
-                                            const std::vector<Migration>& migrations) {
+Result<std::vector<migration::AppliedStep>> applied_on(const Settings& settings, const PlanArgs& args,
+                                                       const std::vector<migration::Migration>& migrations) {
   auto changed = changed_since(settings.dir, args.since);
   if (!changed) return std::unexpected(changed.error());
-  std::vector<AppliedStep> applied;
-  for (const Migration& migration : migrations) {
+  std::vector<migration::AppliedStep> applied;
+  for (const migration::Migration& migration : migrations) {
     const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
     if (!changed->contains(name)) applied.push_back({migration.id, migration.up.content, std::nullopt});
   }
@@ -69,18 +69,18 @@ Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const Plan
 
 }  // namespace
 
-std::string why_everything(const Settings& settings, const MigrationPlan& plan) {
+std::string why_everything(const Settings& settings, const migration::MigrationPlan& plan) {
   if (!settings.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
   return "--pre-deploy applies both stages: " + plan.first_deployment_reason + ", so no old code is running";
 }
 
-std::string deferred_text(const MigrationPlan& plan) {
+std::string deferred_text(const migration::MigrationPlan& plan) {
   if (plan.held_back.empty()) return "";
   return fmt::format(", {} deferred to {}", plan.held_back.size(),
                      plan.plan.stage == PlanStage::kPreDeploy ? "post-deploy" : "pre-deploy");
 }
 
-int show_plan(const Context& context, const std::string& where, const MigrationPlan& plan) {
+int show_plan(const Context& context, const std::string& where, const migration::MigrationPlan& plan) {
   const std::string& target = context.settings.target;
   const std::string hash = plan.plan.steps.empty() || target.empty() ? "" : plan_hash(plan.plan).value;
   if (context.settings.output == "json") {
@@ -88,11 +88,11 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
     json::array held;
     json::array unknown;
     json::array waiting;
-    for (const WaitingStep& one : plan.waiting) {
+    for (const migration::WaitingStep& one : plan.waiting) {
       waiting.push_back(json::object{{"id", one.id.value}, {"backfill", one.backfill.value}, {"why", one.why}});
     }
-    for (const PlannedStep& step : plan.steps) steps.push_back(as_json(step));
-    for (const HeldBack& back : plan.held_back) held.push_back(as_json(back));
+    for (const migration::PlannedStep& step : plan.steps) steps.push_back(as_json(step));
+    for (const migration::HeldBack& back : plan.held_back) held.push_back(as_json(back));
     for (const StepId& id : plan.not_in_directory) unknown.emplace_back(id.value);
     fmt::print("{}\n", json::serialize(json::object{{"target", target},
                                                     {"stage", to_string(plan.plan.stage)},
@@ -111,22 +111,24 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
                plan.held_back.empty() && plan.waiting.empty() ? "nothing is pending" : "nothing to run in this stage");
   }
   std::size_t width = 24;
-  const auto named = [](const PlannedStep& step) {
+  const auto named = [](const migration::PlannedStep& step) {
     return shown(step.step.id.value + (step.name.empty() ? "" : "_" + step.name));
   };
-  for (const PlannedStep& step : plan.steps) width = std::min<std::size_t>(60, std::max(width, named(step).size()));
-  for (const PlannedStep& step : plan.steps) {
+  for (const migration::PlannedStep& step : plan.steps)
+    width = std::min<std::size_t>(60, std::max(width, named(step).size()));
+  for (const migration::PlannedStep& step : plan.steps) {
     fmt::print("  {:<5} {:<{}} {:<12} {:<21}  {}\n", to_string(step.step.direction), named(step), width,
                to_string(step.decision.stage), how_it_runs(step), shown(step.decision.why));
   }
-  for (const HeldBack& back : plan.held_back) fmt::print("  deferred {}: {}\n", shown(back.id.value), shown(back.why));
-  for (const WaitingStep& one : plan.waiting) {
+  for (const migration::HeldBack& back : plan.held_back)
+    fmt::print("  deferred {}: {}\n", shown(back.id.value), shown(back.why));
+  for (const migration::WaitingStep& one : plan.waiting) {
     fmt::print("  {} waits for backfill {}: {}\n", shown(one.id.value), shown(one.backfill.value), shown(one.why));
   }
   for (const StepId& id : plan.not_in_directory)
     fmt::print("  applied, but not in this directory (an older image?): {}\n", shown(id.value));
   if (!hash.empty()) fmt::print("plan hash {}\n", hash);
-  if (const auto ordered = check_stage_order(plan); !ordered) {
+  if (const auto ordered = migration::check_stage_order(plan); !ordered) {
     fmt::print("migrate refuses this plan until {} is applied\n", shown(ordered.error().metadata.at("pending")));
   }
   return kExitOk;
@@ -161,30 +163,30 @@ int run_command(const Context& context, const PlanArgs& args) {
     }
     return code;
   }
-  const PlanRequest request = plan_request(settings);
+  const migration::PlanRequest request = plan_request(settings);
   std::vector<std::string> notes;
-  const SourceOptions source = source_options(settings, &notes);
-  auto listing = list_directory(settings.dir, source);
-  const auto migrations = listing ? read_listing(*listing, source) : std::unexpected(listing.error());
-  const std::string format = listing ? project_of(*listing, source).format : "";
-  listing = Listing{};  // its texts may be large
+  const migration::SourceOptions source = source_options(settings, &notes);
+  auto listing = migration::list_directory(settings.dir, source);
+  const auto migrations = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
+  const std::string format = listing ? migration::project_of(*listing, source).format : "";
+  listing = migration::Listing{};  // its texts may be large
   for (const std::string& note : notes) context.reporter.say(note);
   if (!migrations) return refuse(context, migrations.error());
-  for (const std::string& why : unmatched(settings.stages, *migrations)) context.reporter.warn(why);
-  std::vector<AppliedStep> applied;
+  for (const std::string& why : migration::unmatched(settings.stages, *migrations)) context.reporter.warn(why);
+  std::vector<migration::AppliedStep> applied;
   if (!args.since.empty()) {
     auto on_revision = applied_on(settings, args, *migrations);
     if (!on_revision) return fail(context, kExitUsage, on_revision.error().message);
     applied = std::move(*on_revision);
   } else if (!settings.revert_to.empty()) {
     // Without a history, assume that the whole directory is applied.
-    for (const Migration& migration : *migrations) {
+    for (const migration::Migration& migration : *migrations) {
       applied.push_back({migration.id, migration.up.content, std::nullopt});
     }
   }
-  auto plan = make_plan(*migrations, applied, request);
+  auto plan = migration::make_plan(*migrations, applied, request);
   if (!plan) {
-    plan.error().message = in_words_of(format, plan.error().message);
+    plan.error().message = migration::in_words_of(format, plan.error().message);
     return refuse(context, plan.error());
   }
   if (!args.since.empty()) preview_release(context, *migrations, *plan);

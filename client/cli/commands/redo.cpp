@@ -13,28 +13,30 @@ int run_command(const Context& context, const RedoArgs&) {
   auto opened = Migrations::open(context);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
   end_on_signal(false);
-  return run_direct(context, *opened, MigrateArgs{}, [&](const migration::Snapshot& snapshot) -> Result<MigrationPlan> {
-    if (!snapshot.backfills.empty()) {
-      return failure(ErrorCode::kFailedPrecondition, "BACKFILL_INCOMPLETE",
-                     "the backfill of migration " + snapshot.backfills.front().step.id.value +
-                         " is incomplete, so nothing was reverted. To see how to complete it, run: " +
-                         suggest(suggested::kMigrate, command_flags(context.settings)));
-    }
-    std::optional<StepId> just_reverted;
-    if (!snapshot.recent.empty() && snapshot.recent.front().direction == Direction::kDown) {
-      just_reverted = snapshot.recent.front().id;
-    }
-    const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
-    const AppliedStep* last = last_applied(applied);
-    const auto then = last != nullptr ? opened->target().local_step(*last) : std::nullopt;
-    if (!then) return std::unexpected(then.error());
-    auto plan = make_redo_plan(opened->directory(), applied, *then, just_reverted, plan_request(context.settings));
-    if (!plan) plan.error().message = opened->in_tool_syntax(plan.error().message);
-    if (auto runs = plan ? opened->default_schema().check(*plan) : Result<void>{}; !runs) {
-      return std::unexpected(runs.error());
-    }
-    return plan;
-  });
+  return run_direct(
+      context, *opened, MigrateArgs{}, [&](const history::Snapshot& snapshot) -> Result<migration::MigrationPlan> {
+        if (!snapshot.backfills.empty()) {
+          return failure(ErrorCode::kFailedPrecondition, "BACKFILL_INCOMPLETE",
+                         "the backfill of migration " + snapshot.backfills.front().step.id.value +
+                             " is incomplete, so nothing was reverted. To see how to complete it, run: " +
+                             migration::suggest(migration::suggested::kMigrate, command_flags(context.settings)));
+        }
+        std::optional<StepId> just_reverted;
+        if (!snapshot.recent.empty() && snapshot.recent.front().direction == Direction::kDown) {
+          just_reverted = snapshot.recent.front().id;
+        }
+        const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
+        const migration::AppliedStep* last = migration::last_applied(applied);
+        const auto then = last != nullptr ? opened->target().local_step(*last) : std::nullopt;
+        if (!then) return std::unexpected(then.error());
+        auto plan = migration::make_redo_plan(opened->directory(), applied, *then, just_reverted,
+                                              plan_request(context.settings));
+        if (!plan) plan.error().message = opened->in_tool_syntax(plan.error().message);
+        if (auto runs = plan ? opened->default_schema().check(*plan) : Result<void>{}; !runs) {
+          return std::unexpected(runs.error());
+        }
+        return plan;
+      });
 }
 
 }  // namespace syzygy::cli

@@ -14,11 +14,11 @@ namespace syzygy::cli {
 namespace {
 
 // nullopt without --dir.
-Result<std::optional<std::vector<Migration>>> read_release(const Context& context) {
+Result<std::optional<std::vector<migration::Migration>>> read_release(const Context& context) {
   const Settings& s = context.settings;
   if (s.dir.empty()) return std::nullopt;
   std::vector<std::string> notes;
-  auto directory = read_directory(s.dir, source_options(s, &notes));
+  auto directory = migration::read_directory(s.dir, source_options(s, &notes));
   for (const std::string& note : notes) context.reporter.say(note);
   if (directory) return std::move(*directory);
   directory.error().message += "\nIf this instance does not ship its migrations, pass --dir \"\".";

@@ -43,7 +43,7 @@ int finish(const Context& context, const SplitArgs& args) {
     return fail(context, kExitUsage,
                 args.finish + " is not a directory; pass the migrations directory of the interrupted split");
   }
-  const auto moved = finish_staged_write(args.finish);
+  const auto moved = migration::finish_staged_write(args.finish);
   if (!moved) return fail(context, kExitPlan, moved.error().message);
   if (moved->empty()) context.reporter.say("no split was interrupted in " + args.finish);
   for (const std::string& name : *moved) context.reporter.say("moved " + name + " into place");
@@ -61,17 +61,17 @@ fs::path directory_of(const fs::path& file) {
 }
 
 // The migration whose up or down script is this file.
-const Migration* migration_of(const std::vector<Migration>& migrations, const fs::path& file) {
+const migration::Migration* migration_of(const std::vector<migration::Migration>& migrations, const fs::path& file) {
   std::error_code error;
   const auto same = [&](const std::string& path) { return fs::equivalent(path, file, error) && !error; };
-  const auto found = std::ranges::find_if(migrations, [&](const Migration& migration) {
+  const auto found = std::ranges::find_if(migrations, [&](const migration::Migration& migration) {
     return same(migration.up.path) || (migration.down && same(migration.down->path));
   });
   return found == migrations.end() ? nullptr : &*found;
 }
 
-Result<SplitOptions> options_of(const Settings& settings, const SplitArgs& args) {
-  SplitOptions options;
+Result<migration::SplitOptions> options_of(const Settings& settings, const SplitArgs& args) {
+  migration::SplitOptions options;
   options.dialect = dialect_of(settings);
   options.organize = args.organize;
   options.bridge_renames = args.bridge_renames;
@@ -100,29 +100,29 @@ Result<SplitOptions> options_of(const Settings& settings, const SplitArgs& args)
 }
 
 // Replays the files to get SQLite's tables before the migration, and the migration's net effects.
-Schema sqlite_before(const std::vector<Migration>& migrations, const Migration& migration,
-                     std::vector<Analysis>& effects) {
-  SqliteReplay replay;
-  Schema schema;
-  for (const Migration* one = migrations.data(); one <= &migration; ++one) {
+migration::Schema sqlite_before(const std::vector<migration::Migration>& migrations,
+                                const migration::Migration& migration, std::vector<migration::Analysis>& effects) {
+  migration::SqliteReplay replay;
+  migration::Schema schema;
+  for (const migration::Migration* one = migrations.data(); one <= &migration; ++one) {
     if (one == &migration) {
-      for (const SqliteReplay::Table& table : replay.tables()) {
-        KnownTable known;
-        known.name = {ObjectKind::kTable, "", table.name};
-        for (const SqliteReplay::Column& column : table.columns) {
-          known.add(KnownColumn{.name = column.name,
-                                .type = column.type,
-                                .not_null = column.not_null,
-                                .has_default = column.fallback.has_value()});
+      for (const migration::SqliteReplay::Table& table : replay.tables()) {
+        migration::KnownTable known;
+        known.name = {migration::ObjectKind::kTable, "", table.name};
+        for (const migration::SqliteReplay::Column& column : table.columns) {
+          known.add(migration::KnownColumn{.name = column.name,
+                                           .type = column.type,
+                                           .not_null = column.not_null,
+                                           .has_default = column.fallback.has_value()});
         }
         schema.add(std::move(known));
       }
     }
-    const auto statements = statements_of(Dialect::kSqlite, one->up);
+    const auto statements = migration::statements_of(migration::Dialect::kSqlite, one->up);
     if (!statements) continue;  // reported when that migration is applied
-    std::vector<Analysis> analyses;
-    for (const Statement& statement : *statements)
-      analyses.push_back(analyze_statement(Dialect::kSqlite, statement.text));
+    std::vector<migration::Analysis> analyses;
+    for (const migration::Statement& statement : *statements)
+      analyses.push_back(migration::analyze_statement(migration::Dialect::kSqlite, statement.text));
     effects = replay.effect(*statements, std::move(analyses));
   }
   return schema;
@@ -131,35 +131,35 @@ Schema sqlite_before(const std::vector<Migration>& migrations, const Migration& 
 // The schema before the migration: from the earlier migrations, which determines stages, and from the database, if one
 // is given.
 struct Before {
-  Schema directory;
-  std::optional<Schema> database;
+  migration::Schema directory;
+  std::optional<migration::Schema> database;
 };
 
-Result<Before> schema_before(const Context& context, const std::vector<Migration>& migrations,
-                             const Migration& migration, std::vector<Analysis>& effects) {
+Result<Before> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
+                             const migration::Migration& migration, std::vector<migration::Analysis>& effects) {
   const Settings& settings = context.settings;
-  const Dialect dialect = dialect_of(settings);
+  const migration::Dialect dialect = dialect_of(settings);
   Before before;
   std::set<std::string> applied;  // the files
   if (!settings.database.empty()) {
-    auto target = migration::open_target(settings.database, target_options(context));
+    auto target = applier::open_target(settings.database, target_options(context));
     if (!target) return std::unexpected(target.error());
     const auto snapshot = (*target)->snapshot();
     if (!snapshot) return std::unexpected(snapshot.error());
-    const std::vector<AppliedStep> history = migration::applied_steps(*snapshot);
-    std::vector<Migration> matched = migrations;
-    match_history(matched, history);
-    const DirectoryOrder order(matched);
-    for (const AppliedStep& step : history) {
-      if (const Migration* found = order.find(step.id)) applied.insert(found->up.path);
+    const std::vector<migration::AppliedStep> history = history::applied_steps(*snapshot);
+    std::vector<migration::Migration> matched = migrations;
+    migration::match_history(matched, history);
+    const migration::DirectoryOrder order(matched);
+    for (const migration::AppliedStep& step : history) {
+      if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
     }
-    if (dialect == Dialect::kPostgres) {
+    if (dialect == migration::Dialect::kPostgres) {
       auto catalogue = read_catalogue(settings.database, settings.password_command);
       if (!catalogue) return std::unexpected(catalogue.error());
       before.database = std::move(catalogue->schema);
     }
   }
-  const auto is_applied = [&](const Migration& one) { return applied.contains(one.up.path); };
+  const auto is_applied = [&](const migration::Migration& one) { return applied.contains(one.up.path); };
   if (is_applied(migration)) {
     return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
                    migration.up.path + ": migration " + migration.id.value +
@@ -167,24 +167,25 @@ Result<Before> schema_before(const Context& context, const std::vector<Migration
                        "change in a new migration",
                    {{"file", migration.up.path}});
   }
-  if (dialect == Dialect::kSqlite) {
+  if (dialect == migration::Dialect::kSqlite) {
     before.directory = sqlite_before(migrations, migration, effects);
     return before;
   }
-  for (const Migration* one = migrations.data(); one != &migration; ++one) {
-    const std::vector<Analysis> analyses =
-        replay(dialect, statements_of(dialect, one->up), before.directory, one->schema);
+  for (const migration::Migration* one = migrations.data(); one != &migration; ++one) {
+    const std::vector<migration::Analysis> analyses =
+        migration::replay(dialect, migration::statements_of(dialect, one->up), before.directory, one->schema);
     if (!before.database || is_applied(*one)) continue;
     before.database->begin_migration();
-    for (const Analysis& analysis : analyses) before.database->apply(analysis);
+    for (const migration::Analysis& analysis : analyses) before.database->apply(analysis);
   }
   return before;
 }
 
 // Prompts for a missing default when run on a terminal.
-Result<SplitResult> split_asking(const Migration& migration, const Schema& schema, SplitOptions& options) {
+Result<migration::SplitResult> split_asking(const migration::Migration& migration, const migration::Schema& schema,
+                                            migration::SplitOptions& options) {
   while (true) {
-    auto split = split_migration(migration, schema, options);
+    auto split = migration::split_migration(migration, schema, options);
     if (split || split.error().reason != "SPLIT_DEFAULT_NEEDED") return split;
     if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0) return split;
     const std::string column = split.error().metadata.at("table") + "." + split.error().metadata.at("column");
@@ -196,58 +197,59 @@ Result<SplitResult> split_asking(const Migration& migration, const Schema& schem
   }
 }
 
-std::string stages_of(const SplitResult& split) {
+std::string stages_of(const migration::SplitResult& split) {
   std::size_t pre = 0;
-  for (const SplitPart& part : split.parts) pre += part.stage == Stage::kPreDeploy ? 1 : 0;
+  for (const migration::SplitPart& part : split.parts) pre += part.stage == Stage::kPreDeploy ? 1 : 0;
   const std::size_t post = split.parts.size() - pre;
   return fmt::format("{} pre_deploy, {} post_deploy", pre, post);
 }
 
-void add_to_listing(const LaidFile& laid, Listing& listing) {
+void add_to_listing(const migration::LaidFile& laid, migration::Listing& listing) {
   if (!laid.name.ends_with(".sql")) {
     listing.others[laid.name] = laid.bytes;
     return;
   }
-  auto place = std::ranges::lower_bound(listing.files, laid.name, {}, &SourceFile::name);
+  auto place = std::ranges::lower_bound(listing.files, laid.name, {}, &migration::SourceFile::name);
   if (place == listing.files.end() || place->name != laid.name) {
     place = listing.files.insert(place, {laid.name, listing.path / laid.name, {}, {}});
   }
-  place->text = clean_text(laid.bytes, laid.name).value_or(laid.bytes);
+  place->text = migration::clean_text(laid.bytes, laid.name).value_or(laid.bytes);
   place->bytes = place->text == laid.bytes ? "" : laid.bytes;
 }
 
 // A split that is not written yet.
 struct Draft {
-  SplitResult split;
-  std::vector<LaidFile> files;
-  SplitVerdict verdict;
+  migration::SplitResult split;
+  std::vector<migration::LaidFile> files;
+  migration::SplitVerdict verdict;
 };
 
 // Splits migrations one after another in memory, so that each sees the files of the previous ones.
 class Splits {
  public:
-  Splits(const Context& context, const Settings& settings, const SplitArgs& args, SplitOptions options, Listing listing)
+  Splits(const Context& context, const Settings& settings, const SplitArgs& args, migration::SplitOptions options,
+         migration::Listing listing)
       : context_(context),
         settings_(settings),
         args_(args),
         options_(std::move(options)),
         listing_(std::move(listing)) {}
 
-  [[nodiscard]] const std::vector<LaidFile>& files() const { return files_; }
+  [[nodiscard]] const std::vector<migration::LaidFile>& files() const { return files_; }
 
   // Reports what it finds, and returns an exit code.
   int add(const fs::path& file) {
-    const auto format = choose_format(listing_, settings_.format);
+    const auto format = migration::choose_format(listing_, settings_.format);
     if (!format) return fail(context_, plan_exit_code(format.error()), format.error().message);
-    const auto migrations = read_listing(listing_, source_options(settings_));
+    const auto migrations = migration::read_listing(listing_, source_options(settings_));
     if (!migrations) return fail(context_, plan_exit_code(migrations.error()), migrations.error().message);
-    const Migration* migration = migration_of(*migrations, file);
+    const migration::Migration* migration = migration_of(*migrations, file);
     if (migration == nullptr) {
       return fail(context_, kExitPlan,
                   printable(file.string(), 4096) + " is not a migration of directory " + settings_.dir +
                       " (read in format " + std::string((*format)->name) + "); check --dir and --format");
     }
-    SplitOptions options = options_;
+    migration::SplitOptions options = options_;
     const auto schema = schema_before(context_, *migrations, *migration, options.effects);
     if (!schema) return fail(context_, plan_exit_code(schema.error()), schema.error().message);
     if (schema->database) options.catalogue = &*schema->database;
@@ -263,27 +265,30 @@ class Splits {
       return fail(context_, kExitPlan, fmt::format("{}", fmt::join(draft->verdict.refusals, "\n")));
     }
     report(*draft, file, migration->up.path);
-    for (LaidFile& one : draft->files) keep_file(std::move(one));
+    for (migration::LaidFile& one : draft->files) keep_file(std::move(one));
     return kExitOk;
   }
 
  private:
-  [[nodiscard]] Result<Draft> draft_of(const Format& format, const std::vector<Migration>& migrations,
-                                       const Migration& migration, const Schema& before, SplitOptions& options) const {
+  [[nodiscard]] Result<Draft> draft_of(const migration::Format& format,
+                                       const std::vector<migration::Migration>& migrations,
+                                       const migration::Migration& migration, const migration::Schema& before,
+                                       migration::SplitOptions& options) const {
     auto split = split_asking(migration, before, options);
     if (!split) return std::unexpected(split.error());
     std::set<std::string> paths{migration.up.path};
-    if (split->parts.empty()) return Draft{std::move(*split), {}, judge_split(migration, migrations, paths, options)};
-    auto laid = lay_out(listing_, format.name, options.dialect, migrations, migration, *split);
+    if (split->parts.empty())
+      return Draft{std::move(*split), {}, migration::judge_split(migration, migrations, paths, options)};
+    auto laid = migration::lay_out(listing_, format.name, options.dialect, migrations, migration, *split);
     if (!laid) return std::unexpected(laid.error());
-    Listing listing = listing_;
-    for (const LaidFile& one : *laid) {
+    migration::Listing listing = listing_;
+    for (const migration::LaidFile& one : *laid) {
       add_to_listing(one, listing);
       paths.insert((listing.path / one.name).string());
     }
-    const auto after = read_listing(listing, source_options(settings_));
+    const auto after = migration::read_listing(listing, source_options(settings_));
     if (!after) return std::unexpected(after.error());
-    return Draft{std::move(*split), std::move(*laid), judge_split(migration, *after, paths, options)};
+    return Draft{std::move(*split), std::move(*laid), migration::judge_split(migration, *after, paths, options)};
   }
 
   void report(const Draft& draft, const fs::path& file, const std::string& path) const {
@@ -299,10 +304,10 @@ class Splits {
     }
   }
 
-  void keep_file(LaidFile laid) {
+  void keep_file(migration::LaidFile laid) {
     add_to_listing(laid, listing_);
     // A journal or a list of checksums is rewritten for each migration.
-    const auto earlier = std::ranges::find(files_, laid.name, &LaidFile::name);
+    const auto earlier = std::ranges::find(files_, laid.name, &migration::LaidFile::name);
     if (earlier == files_.end()) {
       files_.push_back(std::move(laid));
     } else {
@@ -313,19 +318,19 @@ class Splits {
   const Context& context_;
   const Settings& settings_;
   const SplitArgs& args_;
-  SplitOptions options_;
-  Listing listing_;  // as it will be
-  std::vector<LaidFile> files_;
+  migration::SplitOptions options_;
+  migration::Listing listing_;  // as it will be
+  std::vector<migration::LaidFile> files_;
 };
 
 // The files of the branch's new migrations, in order. A stage marker is the author's decision, or that of an earlier
 // split.
-Result<std::vector<fs::path>> unmarked_files(const Settings& settings, const Listing& listing,
+Result<std::vector<fs::path>> unmarked_files(const Settings& settings, const migration::Listing& listing,
                                              const BranchFiles& branch) {
-  const auto migrations = read_listing(listing, source_options(settings));
+  const auto migrations = migration::read_listing(listing, source_options(settings));
   if (!migrations) return std::unexpected(migrations.error());
   std::vector<fs::path> files;
-  for (const Migration& migration : *migrations) {
+  for (const migration::Migration& migration : *migrations) {
     const fs::path path(migration.up.path);
     if (!migration.up.stage && branch.added.contains(path.lexically_relative(settings.dir).string()))
       files.push_back(path);
@@ -333,9 +338,9 @@ Result<std::vector<fs::path>> unmarked_files(const Settings& settings, const Lis
   return files;
 }
 
-int show_diff(const Context& context, const fs::path& directory, const std::vector<LaidFile>& files) {
+int show_diff(const Context& context, const fs::path& directory, const std::vector<migration::LaidFile>& files) {
   const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // only terminal output is escaped
-  for (const LaidFile& laid : files) {
+  for (const migration::LaidFile& laid : files) {
     std::string text = unified_diff((directory / laid.name).string(), laid.was, laid.bytes, laid.replaces);
     if (terminal) text = shown_lines(text);
     if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
@@ -345,13 +350,14 @@ int show_diff(const Context& context, const fs::path& directory, const std::vect
   return kExitOk;
 }
 
-int write_split_files(const Context& context, const fs::path& directory, const std::vector<LaidFile>& files) {
+int write_split_files(const Context& context, const fs::path& directory,
+                      const std::vector<migration::LaidFile>& files) {
   end_on_signal(false);
-  std::vector<StagedFile> staged;
-  for (const LaidFile& laid : files) staged.push_back({laid.name, laid.bytes, laid.replaces});
-  if (auto written = write_staged(directory, staged); !written)
+  std::vector<migration::StagedFile> staged;
+  for (const migration::LaidFile& laid : files) staged.push_back({laid.name, laid.bytes, laid.replaces});
+  if (auto written = migration::write_staged(directory, staged); !written)
     return fail(context, kExitPlan, written.error().message);
-  for (const LaidFile& laid : files) {
+  for (const migration::LaidFile& laid : files) {
     context.reporter.say((laid.replaces ? "rewrote " : "wrote ") + (directory / laid.name).string());
   }
   return kExitOk;
@@ -394,7 +400,7 @@ int run_command(const Context& context, const SplitArgs& args) {
   if (const int code = choose_directory(context, args, settings)) return code;
   const auto options = options_of(settings, args);
   if (!options) return fail(context, kExitUsage, options.error().message);
-  const auto listing = list_directory(settings.dir, source_options(settings));
+  const auto listing = migration::list_directory(settings.dir, source_options(settings));
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
 
   std::vector<fs::path> files{args.file};

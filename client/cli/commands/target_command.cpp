@@ -70,9 +70,9 @@ int rebind(const Context& context) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.reason, "--reason", "restored from backup")) return code;
-  migration::TargetOptions options = target_options(context);
+  db::TargetOptions options = target_options(context);
   options.lock_attempts = kRebindAttempts;
-  auto target = migration::open_target(s.database, options);
+  auto target = applier::open_target(s.database, options);
   if (!target) return fail(context, kExitDatabase, target.error().message);
   if (auto prepared = (*target)->prepare(); !prepared) return fail(context, kExitDatabase, prepared.error().message);
   auto identity = (*target)->identity();

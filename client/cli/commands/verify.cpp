@@ -29,7 +29,7 @@ namespace {
 constexpr std::size_t kUncheckedShownMax = 10;  // on standard error; the JSON report has all
 
 // Reads to the end instead of asking for the size, so that the dump can come from a pipe.
-Result<PlannedStep> read_schema_file(const std::string& path) {
+Result<migration::PlannedStep> read_schema_file(const std::string& path) {
   const auto unreadable = [&](const std::string& why) {
     return failure(ErrorCode::kInvalidArgument, "SCHEMA_UNREADABLE",
                    "--schema " + shown(path) + " " + why + ". Pass the plain output of pg_dump --schema-only");
@@ -37,11 +37,11 @@ Result<PlannedStep> read_schema_file(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::string bytes;
   std::array<char, 1 << 16> chunk{};
-  while (file && bytes.size() <= kMigrationFileBytesMax) {
+  while (file && bytes.size() <= migration::kMigrationFileBytesMax) {
     file.read(chunk.data(), chunk.size());
     bytes.append(chunk.data(), static_cast<std::size_t>(file.gcount()));
   }
-  if (bytes.size() > kMigrationFileBytesMax) return unreadable("exceeds the limit of 256 MiB");
+  if (bytes.size() > migration::kMigrationFileBytesMax) return unreadable("exceeds the limit of 256 MiB");
   if (!file.eof()) return unreadable("cannot be read");
   auto text = decode_text(bytes);
   if (!text) return unreadable("is not a text file");
@@ -49,7 +49,7 @@ Result<PlannedStep> read_schema_file(const std::string& path) {
 }
 
 Result<std::vector<std::string>> applied_for_verification(const VerifyArgs& args, const workload::Workload& workload,
-                                                          const std::vector<Migration>& directory) {
+                                                          const std::vector<migration::Migration>& directory) {
   if (!args.from.empty()) return verify::ids_up_to(directory, args.from);
   if (workload.history_known) return workload.applied;
   return failure(ErrorCode::kInvalidArgument, "HISTORY_UNKNOWN",
@@ -61,22 +61,22 @@ Result<std::vector<std::string>> applied_for_verification(const VerifyArgs& args
 struct VerificationInput {
   workload::Workload workload;
   verify::Steps steps;
-  ProjectSchemas schemas;
+  migration::ProjectSchemas schemas;
 };
 
 Result<VerificationInput> read_verification_input(const Context& context, const VerifyArgs& args) {
   auto workload = workload::read_workload(args.workload);
   if (!workload) return std::unexpected(workload.error());
   std::vector<std::string> notes;
-  const SourceOptions source = source_options(context.settings, &notes);
-  const auto listing = list_directory(context.settings.dir, source);
+  const migration::SourceOptions source = source_options(context.settings, &notes);
+  const auto listing = migration::list_directory(context.settings.dir, source);
   if (!listing) return std::unexpected(listing.error());
-  auto directory = read_listing(*listing, source);
+  auto directory = migration::read_listing(*listing, source);
   for (const std::string& note : notes) context.reporter.say(note);
   if (!directory) return std::unexpected(directory.error());
   const auto applied = applied_for_verification(args, *workload, *directory);
   if (!applied) return std::unexpected(applied.error());
-  std::optional<PlannedStep> dump;
+  std::optional<migration::PlannedStep> dump;
   if (!args.schema.empty()) {
     auto read = read_schema_file(args.schema);
     if (!read) return std::unexpected(read.error());
@@ -87,7 +87,7 @@ Result<VerificationInput> read_verification_input(const Context& context, const 
   if (const std::size_t left_out = verify::leave_out_migrations(*steps, *workload); left_out > 0) {
     context.reporter.say(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
   }
-  return VerificationInput{std::move(*workload), std::move(*steps), project_of(*listing, source).schemas};
+  return VerificationInput{std::move(*workload), std::move(*steps), migration::project_of(*listing, source).schemas};
 }
 
 boost::json::object query_fields(const workload::WorkloadStatement& statement) {
@@ -103,7 +103,7 @@ boost::json::object query_fields(const workload::WorkloadStatement& statement) {
 long double telling_calls(const workload::WorkloadStatement& statement) {
   if (statement.calls == 0) return 0;
   const workload::Mentions mentions = workload::mentions_of(statement.text);
-  const auto is_own = [](const std::string& routine) { return !volatility_of(routine); };
+  const auto is_own = [](const std::string& routine) { return !migration::volatility_of(routine); };
   return mentions.relations.empty() && std::ranges::none_of(mentions.routines, is_own) ? 0 : statement.calls;
 }
 
@@ -118,7 +118,7 @@ std::uint64_t call_coverage(const verify::Verification& verification, const work
 }
 
 Presentation presentation_of(const verify::Verification& verification, const workload::Workload& workload,
-                             const LintReport& report) {
+                             const migration::LintReport& report) {
   const std::size_t unchecked = report.statements - verification.checked;
   Presentation presentation;
   presentation.command = "verify";
@@ -189,7 +189,7 @@ int run_command(const Context& context, const VerifyArgs& args) {
     return fail(context, kExitUsage, error);
   }
 
-  LintReport report = verify::report_of(*verification, input->steps, input->workload, args.workload);
+  migration::LintReport report = verify::report_of(*verification, input->steps, input->workload, args.workload);
   const Presentation presentation = presentation_of(*verification, input->workload, report);
   say_unchecked(context, *verification, input->workload);
   if (verification->checked == 0) {

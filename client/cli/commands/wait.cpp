@@ -61,7 +61,7 @@ class StepsWait {
  public:
   // `directory` is null unless it is what is awaited. `reader` is null without a database.
   StepsWait(const Context& context, const WaitArgs& args, Awaited& awaited,
-            const std::vector<Migration>* directory = nullptr, HistoryReader* reader = nullptr)
+            const std::vector<migration::Migration>* directory = nullptr, HistoryReader* reader = nullptr)
       : context_(context),
         args_(args),
         awaited_(awaited),
@@ -279,8 +279,7 @@ class StepsWait {
   }
 
   void rest(Duration pause) const {
-    static_cast<void>(
-        migration::pause(std::min(pause, std::max(until_ - BootClock::now(), Duration{1})), context_.quit));
+    static_cast<void>(db::pause(std::min(pause, std::max(until_ - BootClock::now(), Duration{1})), context_.quit));
   }
   static Duration jittered(Duration most) {
     return most / 2 + Duration(static_cast<Duration::rep>(static_cast<double>(most.count()) / 2 * chance_of_wait()));
@@ -289,7 +288,7 @@ class StepsWait {
   const Context& context_;
   const WaitArgs& args_;
   Awaited& awaited_;
-  const std::vector<Migration>* const directory_;
+  const std::vector<migration::Migration>* const directory_;
   HistoryReader* const reader_;
   const BootTime until_;
   std::shared_ptr<Client> client_;  // null until the daemon is needed
@@ -340,7 +339,7 @@ int run_command(const Context& context, const WaitArgs& args) {
   if (!args.plan_hash.empty() || !args.steps_file.empty()) {
     if (const int code = skip_image_check(context, args, "only --dir lists its migrations")) return code;
   }
-  const PlanRequest request = plan_request(s);
+  const migration::PlanRequest request = plan_request(s);
   if (!args.plan_hash.empty()) {
     const auto awaited = awaited_of(TargetName{s.target}, request.stage, args.plan_hash);
     return StepsWait(context, args, *awaited).run();
@@ -364,10 +363,10 @@ int run_command(const Context& context, const WaitArgs& args) {
   }
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   std::vector<std::string> notes;
-  auto directory = read_directory(s.dir, source_options(s, &notes));
+  auto directory = migration::read_directory(s.dir, source_options(s, &notes));
   for (const std::string& note : notes) context.reporter.say(note);
   if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
-  for (const std::string& why : unmatched(s.stages, *directory)) context.reporter.warn(why);
+  for (const std::string& why : migration::unmatched(s.stages, *directory)) context.reporter.warn(why);
   const auto awaited = awaited_of(*directory, request);
   if (s.database.empty()) return StepsWait(context, args, *awaited, &*directory).run();
   HistoryReader reader(context, *directory, request);

@@ -12,14 +12,14 @@ namespace syzygy::cli {
 int run_command(const Context& context, const WorkloadArgs&) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://monitor@db/orders")) return code;
-  if (dialect_of(s.database) == Dialect::kSqlite) {
+  if (dialect_of(s.database) == migration::Dialect::kSqlite) {
     return fail(context, kExitUsage, "SQLite keeps no statistics of statements; set --database to a PostgreSQL URL");
   }
   const auto failed = [&](const Error& error) {
     return fail(context, context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : kExitDatabase, error);
   };
-  const migration::TargetOptions options = target_options(context);
-  const auto target = migration::open_target(s.database, options);  // also checks that the replicas follow it
+  const db::TargetOptions options = target_options(context);
+  const auto target = applier::open_target(s.database, options);  // also checks that the replicas follow it
   if (!target) return failed(target.error());
   auto exported = workload::export_workload(s.database, options);
   if (!exported) return failed(exported.error());
@@ -27,15 +27,15 @@ int run_command(const Context& context, const WorkloadArgs&) {
   if (!snapshot) return failed(snapshot.error());
 
   workload::Workload& found = exported->workload;
-  for (const AppliedStep& step : migration::applied_steps(*snapshot)) found.applied.push_back(step.id.value);
+  for (const migration::AppliedStep& step : history::applied_steps(*snapshot)) found.applied.push_back(step.id.value);
   found.history_known = !found.applied.empty();
   fmt::print("{}", workload::workload_json(found));
 
   context.reporter.say(
       fmt::format("exported {} statements of the last {}; left out {} utility statements, and withheld {} that cannot "
                   "be prepared or scrubbed",
-                  found.statements.size(), migration::in_words(std::chrono::seconds(found.period_seconds)),
-                  found.utility, found.withheld));
+                  found.statements.size(), applier::in_words(std::chrono::seconds(found.period_seconds)), found.utility,
+                  found.withheld));
   if (found.evictions > 0) {
     context.reporter.warn(
         fmt::format("pg_stat_statements has evicted its rarest entries {} times, so statements may be missing; raise "

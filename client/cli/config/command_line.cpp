@@ -25,8 +25,9 @@ namespace {
 
 // Scripts read the first line, so it has only the name and the version.
 std::string version_text() {
-  return "syzygy " + std::string(kVersion) + "\nPostgreSQL parser " + parser_version(Dialect::kPostgres) + "\nlibpq " +
-         address::libpq_version() + "\nSQLite " + parser_version(Dialect::kSqlite);
+  return "syzygy " + std::string(kVersion) + "\nPostgreSQL parser " +
+         migration::parser_version(migration::Dialect::kPostgres) + "\nlibpq " + address::libpq_version() +
+         "\nSQLite " + migration::parser_version(migration::Dialect::kSqlite);
 }
 
 // Lists the commands that have no heading yet under this one.

@@ -17,7 +17,7 @@ std::optional<Stage> stage_of(const toml::node& value) {
 }
 
 // [stages.group.NAME]: file patterns, and their override or fallback stage.
-std::string read_stage_group(const std::string& name, const toml::node& node, StageGroup& group) {
+std::string read_stage_group(const std::string& name, const toml::node& node, migration::StageGroup& group) {
   const std::string where = "[stages.group." + name + "]";
   const toml::table* table = node.as_table();
   if (table == nullptr) return where + " in syzygy.toml is not a table";
@@ -69,7 +69,7 @@ std::string read_function_stages(const toml::node& node, std::map<std::string, S
 }
 
 // [stages] of syzygy.toml: new_constraint, data, and the tables function, override, fallback and group.NAME.
-std::string read_stages(const toml::table& file, StageRules& rules) {
+std::string read_stages(const toml::table& file, migration::StageRules& rules) {
   const toml::node* node = file.get("stages");
   if (node == nullptr) return {};
   const toml::table* stages = node->as_table();

@@ -78,7 +78,7 @@ struct Settings {
   std::string to;
   std::string revert_to;
   bool allow_out_of_order = false;
-  StageRules stages;
+  migration::StageRules stages;
   std::vector<std::pair<std::string, std::string>> lint_severities;  // [lint.severity] of syzygy.toml
 
   // For the audit log.

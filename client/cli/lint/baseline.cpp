@@ -50,13 +50,14 @@ Result<Fingerprints> parse_baseline(std::string_view text, const std::string& pa
   return known;
 }
 
-std::string baseline_of(const LintReport& report) {
+std::string baseline_of(const migration::LintReport& report) {
   std::ostringstream text;
   text << "# Findings that syzygy lint --baseline suppresses: fingerprint, rule, and location when the baseline was "
           "written.\n";
-  for (const Finding& finding : report.findings) {
-    if (finding.ignored_because || finding.severity == Severity::kNote) continue;
-    text << finding.fingerprint << ' ' << finding.rule->id << ' ' << shown(at(finding.file, finding.place)) << '\n';
+  for (const migration::Finding& finding : report.findings) {
+    if (finding.ignored_because || finding.severity == migration::Severity::kNote) continue;
+    text << finding.fingerprint << ' ' << finding.rule->id << ' ' << shown(migration::at(finding.file, finding.place))
+         << '\n';
   }
   return text.str();
 }

@@ -18,7 +18,7 @@ using Fingerprints = std::set<std::string, std::less<>>;
 // `path` is for messages. Errors: kFailedPrecondition BASELINE_INVALID, metadata "path", "line".
 Result<Fingerprints> parse_baseline(std::string_view text, const std::string& path);
 // The baseline file for a report. Notes and ignored findings are omitted.
-std::string baseline_of(const LintReport& report);
+std::string baseline_of(const migration::LintReport& report);
 
 // Errors: also BASELINE_MISSING (no such file, or one that cannot be read).
 Result<Fingerprints> read_baseline(const std::string& path);

@@ -20,8 +20,10 @@ struct Close {
 };
 using Rows = std::unique_ptr<PGresult, Close>;
 
-Action default_of(const ObjectName& domain, const std::string& expression) {
-  Action set = analyze_statement(Dialect::kPostgres, "ALTER DOMAIN d SET DEFAULT " + expression).actions.front();
+migration::Action default_of(const migration::ObjectName& domain, const std::string& expression) {
+  migration::Action set =
+      migration::analyze_statement(migration::Dialect::kPostgres, "ALTER DOMAIN d SET DEFAULT " + expression)
+          .actions.front();
   set.object = domain;
   return set;
 }
@@ -125,32 +127,32 @@ std::vector<std::string> split(std::string_view text) {
   return parts;
 }
 
-ConstraintKind kind_of(char type) {
+migration::ConstraintKind kind_of(char type) {
   switch (type) {
     case 'c':
-      return ConstraintKind::kCheck;
+      return migration::ConstraintKind::kCheck;
     case 'f':
-      return ConstraintKind::kForeignKey;
+      return migration::ConstraintKind::kForeignKey;
     case 'u':
-      return ConstraintKind::kUnique;
+      return migration::ConstraintKind::kUnique;
     case 'p':
-      return ConstraintKind::kPrimaryKey;
+      return migration::ConstraintKind::kPrimaryKey;
     case 'x':
-      return ConstraintKind::kExclude;
+      return migration::ConstraintKind::kExclude;
     default:
-      return ConstraintKind::kTrigger;
+      return migration::ConstraintKind::kTrigger;
   }
 }
 
 }  // namespace
 
 Result<Catalogue> read_catalogue(const std::string& database_url, const std::string& password_command) {
-  auto address = migration::read_postgres_url(database_url, kConnectMax);
+  auto address = db::read_postgres_url(database_url, kConnectMax);
   if (!address) return std::unexpected(address.error());
   address->password_command = password_command;
-  const auto connected = migration::connect_postgres(*address, {});
+  const auto connected = db::connect_postgres(*address, {});
   if (!connected) return unreachable(connected.error().words);
-  const migration::PostgresConnection& connection = connected->connection;
+  const db::PostgresConnection& connection = connected->connection;
   Catalogue catalogue;
   catalogue.server = PQserverVersion(connection.get()) / 10'000;
   std::string wrong;
@@ -177,10 +179,10 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
   const Rows grants = query(kViewGrants);
   if (!wrong.empty()) return unreachable(wrong);
 
-  std::map<std::string, KnownTable> tables;  // by oid
+  std::map<std::string, migration::KnownTable> tables;  // by oid
   for (int row = 0; row < PQntuples(columns.get()); ++row) {
-    KnownTable& table = tables[text(columns, row, 0)];
-    table.name = {ObjectKind::kTable, text(columns, row, 1), text(columns, row, 2)};
+    migration::KnownTable& table = tables[text(columns, row, 0)];
+    table.name = {migration::ObjectKind::kTable, text(columns, row, 1), text(columns, row, 2)};
     table.partitioned = yes(columns, row, 3);
     // A partitioned table is as large as its partitions, which are not added up here.
     if (!table.partitioned) table.bytes = std::strtoll(text(columns, row, 4).c_str(), nullptr, 10);
@@ -188,12 +190,12 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
     table.forces_row_security = yes(columns, row, 13);
     if (yes(columns, row, 9)) table.placed_by.push_back(text(columns, row, 5));
     if (PQgetisnull(columns.get(), row, 5) == 0) {
-      table.add(KnownColumn{.name = text(columns, row, 5),
-                            .type = text(columns, row, 6),
-                            .not_null = yes(columns, row, 7),
-                            .has_default = yes(columns, row, 8),
-                            .generated = yes(columns, row, 10),
-                            .owns_sequence = yes(columns, row, 11)});
+      table.add(migration::KnownColumn{.name = text(columns, row, 5),
+                                       .type = text(columns, row, 6),
+                                       .not_null = yes(columns, row, 7),
+                                       .has_default = yes(columns, row, 8),
+                                       .generated = yes(columns, row, 10),
+                                       .owns_sequence = yes(columns, row, 11)});
     }
   }
   for (int row = 0; row < PQntuples(triggers.get()); ++row) {
@@ -203,46 +205,47 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
   for (int row = 0; row < PQntuples(children.get()); ++row) {
     const auto table = tables.find(text(children, row, 0));
     if (table == tables.end()) continue;
-    table->second.children.push_back({ObjectKind::kTable, text(children, row, 1), text(children, row, 2)});
+    table->second.children.push_back({migration::ObjectKind::kTable, text(children, row, 1), text(children, row, 2)});
   }
   for (int row = 0; row < PQntuples(constraints.get()); ++row) {
     const auto table = tables.find(text(constraints, row, 0));
     if (table == tables.end()) continue;
-    KnownConstraint constraint{.name = text(constraints, row, 1),
-                               .kind = kind_of(text(constraints, row, 2).front()),
-                               .columns = split(text(constraints, row, 4)),
-                               .only_not_null = {},
-                               .other = {},
-                               .valid = yes(constraints, row, 3)};
+    migration::KnownConstraint constraint{.name = text(constraints, row, 1),
+                                          .kind = kind_of(text(constraints, row, 2).front()),
+                                          .columns = split(text(constraints, row, 4)),
+                                          .only_not_null = {},
+                                          .other = {},
+                                          .valid = yes(constraints, row, 3)};
     const std::string definition = text(constraints, row, 5);
-    if (constraint.kind == ConstraintKind::kCheck && constraint.columns.size() == 1 &&
+    if (constraint.kind == migration::ConstraintKind::kCheck && constraint.columns.size() == 1 &&
         definition.starts_with("CHECK ((" + constraint.columns.front() + " IS NOT NULL))")) {
       constraint.only_not_null = constraint.columns.front();
     }
-    if (constraint.kind == ConstraintKind::kForeignKey) {
-      constraint.other = {ObjectKind::kTable, text(constraints, row, 6), text(constraints, row, 7)};
+    if (constraint.kind == migration::ConstraintKind::kForeignKey) {
+      constraint.other = {migration::ObjectKind::kTable, text(constraints, row, 6), text(constraints, row, 7)};
     }
     table->second.add(std::move(constraint));
   }
   for (auto& [oid, table] : tables) catalogue.schema.add(std::move(table));
   for (int row = 0; row < PQntuples(indexes.get()); ++row) {
-    catalogue.schema.add(KnownIndex{.name = {ObjectKind::kIndex, text(indexes, row, 0), text(indexes, row, 1)},
-                                    .table = {ObjectKind::kTable, text(indexes, row, 2), text(indexes, row, 3)},
-                                    .columns = split(text(indexes, row, 5)),
-                                    .unique = yes(indexes, row, 4),
-                                    .computed_from = split(text(indexes, row, 6))});
+    catalogue.schema.add(
+        migration::KnownIndex{.name = {migration::ObjectKind::kIndex, text(indexes, row, 0), text(indexes, row, 1)},
+                              .table = {migration::ObjectKind::kTable, text(indexes, row, 2), text(indexes, row, 3)},
+                              .columns = split(text(indexes, row, 5)),
+                              .unique = yes(indexes, row, 4),
+                              .computed_from = split(text(indexes, row, 6))});
   }
   for (int row = 0; row < PQntuples(domains.get()); ++row) {
-    const ObjectName domain{ObjectKind::kDomain, text(domains, row, 0), text(domains, row, 1)};
+    const migration::ObjectName domain{migration::ObjectKind::kDomain, text(domains, row, 0), text(domains, row, 1)};
     catalogue.schema.add_domain(domain, text(domains, row, 2), yes(domains, row, 3));
     if (const std::string value = text(domains, row, 4); !value.empty())
       catalogue.schema.apply(default_of(domain, value));
   }
   for (int row = 0; row < PQntuples(grants.get()); ++row) {
-    Action grant;
-    grant.on = {ObjectKind::kTable, text(grants, row, 0), text(grants, row, 1)};
-    grant.kind = grant.on.name.empty() ? ActionKind::kAlterOther : ActionKind::kGrant;
-    if (grant.on.name.empty()) grant.detail = ActionDetail::kDefaultPrivileges;
+    migration::Action grant;
+    grant.on = {migration::ObjectKind::kTable, text(grants, row, 0), text(grants, row, 1)};
+    grant.kind = grant.on.name.empty() ? migration::ActionKind::kAlterOther : migration::ActionKind::kGrant;
+    if (grant.on.name.empty()) grant.detail = migration::ActionDetail::kDefaultPrivileges;
     grant.roles = {text(grants, row, 2)};
     grant.columns = {text(grants, row, 3)};
     catalogue.schema.apply(grant);

@@ -9,7 +9,7 @@
 namespace syzygy::cli {
 
 struct Catalogue {
-  Schema schema;
+  migration::Schema schema;
   int server = 0;  // major version
 };
 

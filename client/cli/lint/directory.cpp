@@ -29,17 +29,17 @@ std::string culprit(const Error& error) {
 
 }  // namespace
 
-Result<LintedDirectory> read_what_can_be_read(const std::string& directory, SourceOptions options) {
+Result<LintedDirectory> read_what_can_be_read(const std::string& directory, migration::SourceOptions options) {
   LintedDirectory read;
   std::set<std::string> numbers;          // duplicate numbers
   std::set<std::string> firsts, seconds;  // their files
   const std::size_t refused_max = 200;    // each retry rereads the directory
   while (true) {
-    const auto listing = list_directory(directory, options);
-    auto migrations = listing ? read_listing(*listing, options) : std::unexpected(listing.error());
+    const auto listing = migration::list_directory(directory, options);
+    auto migrations = listing ? migration::read_listing(*listing, options) : std::unexpected(listing.error());
     if (migrations) {
       read.migrations = std::move(*migrations);
-      if (const auto format = choose_format(*listing, options.format)) read.format = (*format)->name;
+      if (const auto format = migration::choose_format(*listing, options.format)) read.format = (*format)->name;
       break;
     }
     const Error& error = migrations.error();
@@ -59,25 +59,27 @@ Result<LintedDirectory> read_what_can_be_read(const std::string& directory, Sour
     std::erase_if(options.leave_out, [&](const std::string& path) { return seconds.contains(path); });
     options.leave_out.insert(firsts.begin(), firsts.end());
     seconds.clear();
-    auto others = read_directory(directory, options);
-    for (; !others && others.error().reason == kTwins; others = read_directory(directory, options)) {
+    auto others = migration::read_directory(directory, options);
+    for (; !others && others.error().reason == kTwins; others = migration::read_directory(directory, options)) {
       const std::string path = culprit(others.error());
       if (!options.leave_out.insert(path).second) break;
       firsts.insert(value_of(others.error(), "path"));
       seconds.insert(path);
     }
     if (!others) break;
-    for (Migration& other : *others) {
+    for (migration::Migration& other : *others) {
       if (!numbers.contains(other.id.value)) continue;
       firsts.insert(other.up.path);
-      const auto is_twin = [&](const Migration& one) { return same_id(one.id, other.id); };
+      const auto is_twin = [&](const migration::Migration& one) { return same_id(one.id, other.id); };
       const auto after = std::find_if(read.migrations.rbegin(), read.migrations.rend(), is_twin).base();
       read.migrations.insert(after, std::move(other));
     }
   }
   // A baseline migration repeats earlier ones, so every object would appear to be created twice.
-  const auto first = std::ranges::find_if(read.migrations, [](const Migration& one) { return !one.baseline; });
-  const auto repeated = std::remove_if(first, read.migrations.end(), [](const Migration& one) { return one.baseline; });
+  const auto first =
+      std::ranges::find_if(read.migrations, [](const migration::Migration& one) { return !one.baseline; });
+  const auto repeated =
+      std::remove_if(first, read.migrations.end(), [](const migration::Migration& one) { return one.baseline; });
   read.migrations.erase(repeated, read.migrations.end());
 
   return read;

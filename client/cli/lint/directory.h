@@ -12,12 +12,12 @@
 namespace syzygy::cli {
 
 struct LintedDirectory {
-  std::vector<Migration> migrations;  // in read_directory()'s order; duplicates are adjacent
-  std::vector<Error> refused;         // one per unreadable file; metadata "path"
-  std::string format;                 // the format's name
+  std::vector<migration::Migration> migrations;  // in read_directory()'s order; duplicates are adjacent
+  std::vector<Error> refused;                    // one per unreadable file; metadata "path"
+  std::string format;                            // the format's name
 };
 
 // Fails if the directory itself cannot be read, or contains no readable migration.
-Result<LintedDirectory> read_what_can_be_read(const std::string& directory, SourceOptions options);
+Result<LintedDirectory> read_what_can_be_read(const std::string& directory, migration::SourceOptions options);
 
 }  // namespace syzygy::cli

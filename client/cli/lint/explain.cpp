@@ -15,22 +15,22 @@ namespace syzygy::cli {
 int run_command(const Context& context, const ExplainArgs& args) {
   const std::string& wanted = args.rule;
   if (wanted.empty()) {
-    std::fputs(list_of_rules().c_str(), stdout);
+    std::fputs(migration::list_of_rules().c_str(), stdout);
     return kExitOk;
   }
-  for (const Rule* known : verify::verification_rules()) {
+  for (const migration::Rule* known : verify::verification_rules()) {
     if (known->id != wanted) continue;
     const std::string text = fmt::format("{}: {}\n  {}\n  syzygy verify reports it; see docs/verify.md.\n", known->id,
                                          known->title, known->triggers);
     std::fputs(text.c_str(), stdout);
     return kExitOk;
   }
-  const Rule* rule = wanted == kExposedDown.id ? &kExposedDown : find_rule(wanted);
+  const migration::Rule* rule = wanted == kExposedDown.id ? &kExposedDown : migration::find_rule(wanted);
   if (rule == nullptr) {
     return fail(context, kExitUsage,
                 "unknown rule \"" + printable(wanted) + "\"; run syzygy explain without arguments to list the rules");
   }
-  std::fputs(explain(*rule).c_str(), stdout);
+  std::fputs(migration::explain(*rule).c_str(), stdout);
   return kExitOk;
 }
 

@@ -7,25 +7,26 @@
 
 namespace syzygy::cli {
 
-const Rule kExposedDown{
+const migration::Rule kExposedDown{
     .id = "exposed-down",
     .title = "The directory's tool would run the down migration",
-    .group = HazardGroup::kLosesData,
-    .severity = Severity::kWarning,
+    .group = migration::HazardGroup::kLosesData,
+    .severity = migration::Severity::kWarning,
     .triggers = "A down section in a Drizzle or Supabase directory, or a .down.sql file in a Supabase directory.",
     .why = "These tools have no down migrations. They run its statements too, which undoes the migration at once.",
     .safe = "For Drizzle, move it to a file NAME.down.sql beside the migration. For Supabase, remove it.",
 };
 
-std::optional<Finding> find_exposed_down(std::string_view format, const Migration& migration) {
+std::optional<migration::Finding> find_exposed_down(std::string_view format, const migration::Migration& migration) {
   if (!migration.down) return std::nullopt;
-  const Script& down = *migration.down;
-  const bool exposed = format == kSupabase.name || (format == kDrizzle.name && down.path == migration.up.path);
+  const migration::Script& down = *migration.down;
+  const bool exposed =
+      format == migration::kSupabase.name || (format == migration::kDrizzle.name && down.path == migration.up.path);
   if (!exposed) return std::nullopt;
-  const auto statements = statements_of(Dialect::kPostgres, down);
+  const auto statements = migration::statements_of(migration::Dialect::kPostgres, down);
   if (statements && statements->empty()) return std::nullopt;
 
-  Finding finding;
+  migration::Finding finding;
   finding.rule = &kExposedDown;
   finding.severity = kExposedDown.severity;
   finding.id = migration.id;

@@ -11,8 +11,8 @@
 
 namespace syzygy::cli {
 
-extern const Rule kExposedDown;
+extern const migration::Rule kExposedDown;
 
-std::optional<Finding> find_exposed_down(std::string_view format, const Migration& migration);
+std::optional<migration::Finding> find_exposed_down(std::string_view format, const migration::Migration& migration);
 
 }  // namespace syzygy::cli

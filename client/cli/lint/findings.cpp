@@ -8,12 +8,12 @@
 
 namespace syzygy::cli {
 
-Result<std::map<std::string, Severity>> chosen_severities(const Settings& settings,
-                                                          const std::vector<std::string>& flags) {
-  std::map<std::string, Severity> chosen;
+Result<std::map<std::string, migration::Severity>> chosen_severities(const Settings& settings,
+                                                                     const std::vector<std::string>& flags) {
+  std::map<std::string, migration::Severity> chosen;
   const auto set = [&](const std::string& name, const std::string& level) -> Result<void> {
-    const Rule* rule = find_rule(name);
-    const auto severity = severity_of(level);
+    const migration::Rule* rule = migration::find_rule(name);
+    const auto severity = migration::severity_of(level);
     if (rule == nullptr) {
       return failure(
           ErrorCode::kInvalidArgument, "RULE_UNKNOWN",
@@ -38,17 +38,17 @@ Result<std::map<std::string, Severity>> chosen_severities(const Settings& settin
   return chosen;
 }
 
-Presentation adapt_to_format(const std::string& format, const std::vector<Migration>& migrations,
-                             const std::vector<bool>& selected, LintReport& report) {
+Presentation adapt_to_format(const std::string& format, const std::vector<migration::Migration>& migrations,
+                             const std::vector<bool>& selected, migration::LintReport& report) {
   for (std::size_t i = 0; i < migrations.size(); ++i) {
     auto finding = selected[i] ? find_exposed_down(format, migrations[i]) : std::nullopt;
     if (finding) report.findings.push_back(std::move(*finding));
   }
   Presentation presentation;
-  for (Finding& finding : report.findings) {
-    if (!finding.safe.contains(kOutsideMark) && !finding.safe.contains(kDownMark)) continue;
+  for (migration::Finding& finding : report.findings) {
+    if (!finding.safe.contains(migration::kOutsideMark) && !finding.safe.contains(migration::kDownMark)) continue;
     presentation.format = format;
-    finding.safe = in_words_of(format, finding.safe);
+    finding.safe = migration::in_words_of(format, finding.safe);
   }
   return presentation;
 }

@@ -28,7 +28,7 @@ namespace fs = std::filesystem;
 int refuse(const Context& context, const std::string& why) { return fail(context, kExitUsage, why); }
 
 bool matches(const std::vector<std::string>& globs, const std::string& path) {
-  return std::ranges::any_of(globs, [&](const std::string& glob) { return names_file(glob, path); });
+  return std::ranges::any_of(globs, [&](const std::string& glob) { return migration::names_file(glob, path); });
 }
 
 std::string canonical(const std::string& path) {
@@ -88,14 +88,14 @@ Result<Scope> scope_of(const Settings& settings, const LintArgs& args) {
 }
 
 // The migrations that the database's history lists as applied.
-Result<std::vector<AppliedStep>> applied_in(const Context& context) {
-  auto target = migration::open_target(context.settings.database, target_options(context));
+Result<std::vector<migration::AppliedStep>> applied_in(const Context& context) {
+  auto target = applier::open_target(context.settings.database, target_options(context));
   if (!target) return std::unexpected(target.error());
   const auto snapshot = (*target)->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
-  if (const auto refusal = migration::refuses_unadopted(*snapshot, {}, command_flags(context.settings)))
+  if (const auto refusal = applier::refuses_unadopted(*snapshot, {}, command_flags(context.settings)))
     return std::unexpected(*refusal);
-  return migration::applied_steps(*snapshot);
+  return history::applied_steps(*snapshot);
 }
 
 }  // namespace
@@ -112,9 +112,9 @@ int run_command(const Context& context, const LintArgs& args) {
   const auto scope = scope_of(settings, args);
   if (!scope) return refuse(context, scope.error().message);
   const std::string& directory = scope->directory;
-  LintOptions options;
-  options.dialect = settings.dialect == "sqlite"       ? Dialect::kSqlite
-                    : settings.dialect == "postgresql" ? Dialect::kPostgres
+  migration::LintOptions options;
+  options.dialect = settings.dialect == "sqlite"       ? migration::Dialect::kSqlite
+                    : settings.dialect == "postgresql" ? migration::Dialect::kPostgres
                                                        : dialect_of(settings.database);
   options.stages = settings.stages;
   options.one_phase = args.one_phase;
@@ -133,25 +133,25 @@ int run_command(const Context& context, const LintArgs& args) {
   cli::keep(current);  // like the report below: freeing them would take 5% of the run time
   const Result<LintedDirectory>& listing = *current;
   if (!listing) return refuse(context, listing.error().message);
-  const std::vector<Migration>& migrations = listing->migrations;
+  const std::vector<migration::Migration>& migrations = listing->migrations;
 
   std::vector<bool> selected(migrations.size(), true);
   const auto keep = [&](auto&& wanted) {
     for (std::size_t i = 0; i < migrations.size(); ++i) selected[i] = selected[i] && wanted(migrations[i]);
   };
   if (!scope->files.empty()) {
-    keep([&](const Migration& migration) { return scope->files.contains(canonical(migration.up.path)); });
+    keep([&](const migration::Migration& migration) { return scope->files.contains(canonical(migration.up.path)); });
   }
   if (!args.include.empty()) {
-    keep([&](const Migration& migration) { return matches(args.include, migration.up.path); });
+    keep([&](const migration::Migration& migration) { return matches(args.include, migration.up.path); });
   }
-  keep([&](const Migration& migration) { return !matches(args.exclude, migration.up.path); });
+  keep([&](const migration::Migration& migration) { return !matches(args.exclude, migration.up.path); });
   std::optional<std::set<std::string>> changed;
   if (!args.since.empty()) {
     auto since = changed_since(directory, args.since);
     if (!since) return refuse(context, since.error().message);
     changed = std::move(*since);
-    keep([&](const Migration& migration) {
+    keep([&](const migration::Migration& migration) {
       return changed->contains(fs::path(migration.up.path).lexically_relative(directory).string());
     });
     options.one_plan = true;
@@ -160,12 +160,13 @@ int run_command(const Context& context, const LintArgs& args) {
   if (!settings.database.empty()) {
     const auto applied = applied_in(context);
     if (!applied) return refuse(context, applied.error().message);
-    match_history((*current)->migrations, *applied);
-    keep([&](const Migration& migration) {
-      return std::ranges::none_of(*applied, [&](const AppliedStep& step) { return same_id(step.id, migration.id); });
+    migration::match_history((*current)->migrations, *applied);
+    keep([&](const migration::Migration& migration) {
+      return std::ranges::none_of(*applied,
+                                  [&](const migration::AppliedStep& step) { return same_id(step.id, migration.id); });
     });
     options.one_plan = true;
-    if (options.dialect == Dialect::kPostgres) {
+    if (options.dialect == migration::Dialect::kPostgres) {
       auto read = read_catalogue(settings.database, settings.password_command);
       if (!read) return refuse(context, read.error().message);
       catalogue = std::move(*read);
@@ -176,11 +177,11 @@ int run_command(const Context& context, const LintArgs& args) {
   }
 
   options.unseen = !listing->refused.empty();
-  const auto reported = std::make_shared<LintReport>(lint(migrations, selected, options));
+  const auto reported = std::make_shared<migration::LintReport>(migration::lint(migrations, selected, options));
   cli::keep(reported);
-  LintReport& report = *reported;
+  migration::LintReport& report = *reported;
   for (const Error& error : listing->refused) {
-    auto finding = refused_file(error, options);
+    auto finding = migration::refused_file(error, options);
     if (!finding || matches(args.exclude, finding->file)) continue;
     if (!args.include.empty() && !matches(args.include, finding->file)) continue;
     if (!scope->files.empty() && !scope->files.contains(canonical(finding->file))) continue;

@@ -31,7 +31,7 @@ std::size_t byte_of(std::string_view line, std::size_t column) {
   return i;
 }
 
-std::size_t end_column(const Finding& finding) {
+std::size_t end_column(const migration::Finding& finding) {
   const std::size_t start = byte_of(finding.line, finding.place.column - finding.line_column + 1);
   return finding.place.column + characters(std::string_view(finding.line).substr(start, finding.length));
 }
@@ -42,7 +42,7 @@ bool inside_character(std::string_view line, std::size_t at) {
 
 // The source line and a caret below it. Long lines are cut around the caret, since a file may be one huge line. Control
 // characters are escaped.
-std::string with_caret(const Finding& finding) {
+std::string with_caret(const migration::Finding& finding) {
   if (finding.line.empty()) return {};  // a finding on the whole file, or invalid text
   constexpr std::size_t kBytesMax = 240;
   constexpr std::size_t kBefore = 60;  // bytes kept before the caret
@@ -107,12 +107,12 @@ void hand_on(std::string& out, const Sink& sink) {
 
 struct RuleInFile {
   std::string_view file;
-  const Rule* rule = nullptr;
+  const migration::Rule* rule = nullptr;
 
   friend bool operator==(const RuleInFile&, const RuleInFile&) = default;
   struct Hash {
     std::size_t operator()(const RuleInFile& one) const {
-      return std::hash<std::string_view>()(one.file) ^ std::hash<const Rule*>()(one.rule);
+      return std::hash<std::string_view>()(one.file) ^ std::hash<const migration::Rule*>()(one.rule);
     }
   };
 };
@@ -121,14 +121,17 @@ std::string text(const LintView& view, const Sink& sink) {
   std::string out;
   out.reserve(2 * kPiece);
   std::unordered_set<RuleInFile, RuleInFile::Hash> explained;  // "why" is printed once per file
-  std::unordered_map<const Rule*, std::string> examples;
-  each_shown(view, [&](const Finding& finding) {
-    out.append(at(finding.file, finding.place)).append(": ").append(to_string(finding.severity)).append(": ");
+  std::unordered_map<const migration::Rule*, std::string> examples;
+  each_shown(view, [&](const migration::Finding& finding) {
+    out.append(migration::at(finding.file, finding.place))
+        .append(": ")
+        .append(to_string(finding.severity))
+        .append(": ");
     out.append(finding.message).append(" [").append(finding.rule->id).append("]\n");
     out.append(with_caret(finding));
     if (explained.insert({finding.file, finding.rule}).second) add_block(out, "why", finding.rule->why);
     const auto [example, first] = examples.try_emplace(finding.rule);
-    if (first) example->second = in_words_of(view.presentation.format, finding.rule->safe);
+    if (first) example->second = migration::in_words_of(view.presentation.format, finding.rule->safe);
     add_block(out, finding.safe == example->second ? "instead, for example" : "instead", finding.safe);
     out.push_back('\n');
     hand_on(out, sink);
@@ -143,7 +146,7 @@ std::string text(const LintView& view, const Sink& sink) {
   return out + summary(view) + "\n";
 }
 
-json::object as_json(const Finding& finding) {
+json::object as_json(const migration::Finding& finding) {
   json::object object;
   object["rule"] = std::string(finding.rule->id);
   object["group"] = std::string(to_string(finding.rule->group));
@@ -164,7 +167,7 @@ json::object as_json(const Finding& finding) {
 std::string as_json(const LintView& view) {
   json::array findings;
   for (std::size_t i = 0; i < view.report.findings.size(); ++i) {
-    const Finding& finding = view.report.findings[i];
+    const migration::Finding& finding = view.report.findings[i];
     if (!view.shown[i] && !finding.ignored_because) continue;
     json::object object = as_json(finding);
     if (const auto& more = view.presentation.finding_fields; !more.empty())
@@ -187,8 +190,10 @@ std::string as_json(const LintView& view) {
   return json::serialize(root) + "\n";
 }
 
-std::string_view sarif_level(Severity severity) {
-  return severity == Severity::kError ? "error" : severity == Severity::kWarning ? "warning" : "note";
+std::string_view sarif_level(migration::Severity severity) {
+  return severity == migration::Severity::kError     ? "error"
+         : severity == migration::Severity::kWarning ? "warning"
+                                                     : "note";
 }
 
 // A path as a URI reference: what is not plain is percent-encoded.
@@ -210,30 +215,30 @@ std::string uri(std::string_view path) {
 
 std::string sarif(const LintView& view) {
   json::array rules;
-  const std::span<const Rule* const> known = view.presentation.rules;
-  for (const Rule* rule : known) {
-    rules.push_back(
-        json::object{{"id", std::string(rule->id)},
-                     {"shortDescription", {{"text", std::string(rule->title)}}},
-                     {"fullDescription", {{"text", std::string(rule->why)}}},
-                     {"help", {{"text", std::string(rule->safe)}}},
-                     {"defaultConfiguration",
-                      {{"enabled", rule->severity != Severity::kOff && rule->group != HazardGroup::kQuality},
-                       {"level", std::string(sarif_level(rule->severity))}}},
-                     {"properties", {{"group", std::string(to_string(rule->group))}}}});
+  const std::span<const migration::Rule* const> known = view.presentation.rules;
+  for (const migration::Rule* rule : known) {
+    rules.push_back(json::object{
+        {"id", std::string(rule->id)},
+        {"shortDescription", {{"text", std::string(rule->title)}}},
+        {"fullDescription", {{"text", std::string(rule->why)}}},
+        {"help", {{"text", std::string(rule->safe)}}},
+        {"defaultConfiguration",
+         {{"enabled", rule->severity != migration::Severity::kOff && rule->group != migration::HazardGroup::kQuality},
+          {"level", std::string(sarif_level(rule->severity))}}},
+        {"properties", {{"group", std::string(to_string(rule->group))}}}});
   }
   json::array results;
   // Ignored findings are omitted: GitHub disregards suppressions and would open an alert for each.
-  std::vector<const Finding*> shown;
-  each_shown(view, [&](const Finding& finding) { shown.push_back(&finding); });
+  std::vector<const migration::Finding*> shown;
+  each_shown(view, [&](const migration::Finding& finding) { shown.push_back(&finding); });
   if (shown.size() > kCodeScanningMax) {
-    std::ranges::sort(shown, [](const Finding* a, const Finding* b) {  // stable within a severity
+    std::ranges::sort(shown, [](const migration::Finding* a, const migration::Finding* b) {  // stable within a severity
       return a->severity != b->severity ? a->severity > b->severity : a < b;
     });
     shown.resize(kCodeScanningMax);
   }
-  for (const Finding* const one : shown) {
-    const Finding& finding = *one;
+  for (const migration::Finding* const one : shown) {
+    const migration::Finding& finding = *one;
     const auto index = std::ranges::find(known, finding.rule) - known.begin();
     json::object result{{"ruleId", std::string(finding.rule->id)},
                         {"ruleIndex", index},
@@ -288,13 +293,14 @@ std::string escaped(std::string_view text, bool property) {
 // GitHub shows only the first ten annotations of each level. The tenth therefore counts the rest, which go to the log.
 std::string github(const LintView& view, const Sink& sink) {
   constexpr std::size_t kShownMax = 10;
-  const std::map<Severity, std::size_t> all = {{Severity::kError, view.counts.errors},
-                                               {Severity::kWarning, view.counts.warnings},
-                                               {Severity::kNote, view.counts.notes}};
-  std::map<Severity, std::size_t> so_far;
+  const std::map<migration::Severity, std::size_t> all = {{migration::Severity::kError, view.counts.errors},
+                                                          {migration::Severity::kWarning, view.counts.warnings},
+                                                          {migration::Severity::kNote, view.counts.notes}};
+  std::map<migration::Severity, std::size_t> so_far;
   std::string out;
-  each_shown(view, [&](const Finding& finding) {
-    const std::string_view level = finding.severity == Severity::kNote ? "notice" : to_string(finding.severity);
+  each_shown(view, [&](const migration::Finding& finding) {
+    const std::string_view level =
+        finding.severity == migration::Severity::kNote ? "notice" : to_string(finding.severity);
     const std::size_t count = all.at(finding.severity);
     const std::size_t number = ++so_far[finding.severity];
     if (count > kShownMax && number >= kShownMax) {
@@ -303,7 +309,10 @@ std::string github(const LintView& view, const Sink& sink) {
                "::" + plural(count - kShownMax + 1, std::string("more ") + std::string(to_string(finding.severity))) +
                " in this step's log: GitHub shows at most " + std::to_string(kShownMax) + " annotations per level\n";
       }
-      out.append(at(finding.file, finding.place)).append(": ").append(to_string(finding.severity)).append(": ");
+      out.append(migration::at(finding.file, finding.place))
+          .append(": ")
+          .append(to_string(finding.severity))
+          .append(": ");
       out.append(finding.message).append(" [").append(finding.rule->id).append("]\n");
       return hand_on(out, sink);
     }
@@ -318,10 +327,10 @@ std::string github(const LintView& view, const Sink& sink) {
 
 std::string gitlab(const LintView& view) {
   json::array issues;
-  each_shown(view, [&](const Finding& finding) {
-    const char* severity = finding.severity == Severity::kError     ? "major"
-                           : finding.severity == Severity::kWarning ? "minor"
-                                                                    : "info";
+  each_shown(view, [&](const migration::Finding& finding) {
+    const char* severity = finding.severity == migration::Severity::kError     ? "major"
+                           : finding.severity == migration::Severity::kWarning ? "minor"
+                                                                               : "info";
     issues.push_back(json::object{{"description", finding.message},
                                   {"check_name", std::string(finding.rule->id)},
                                   {"fingerprint", finding.fingerprint},
@@ -357,11 +366,11 @@ std::string xml(std::string_view text) {
 
 std::string junit(const LintView& view) {
   std::string cases;
-  each_shown(view, [&](const Finding& finding) {
-    const std::string where = at(finding.file, finding.place);
+  each_shown(view, [&](const migration::Finding& finding) {
+    const std::string where = migration::at(finding.file, finding.place);
     cases += "    <testcase classname=\"" + xml(finding.file) + "\" name=\"" +
              xml(where + " " + std::string(finding.rule->id)) + "\">";
-    if (finding.severity == Severity::kNote) {
+    if (finding.severity == migration::Severity::kNote) {
       cases += "<system-out>" + xml(finding.message) + "</system-out></testcase>\n";
       return;
     }

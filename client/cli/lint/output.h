@@ -23,7 +23,7 @@ struct LintCounts {
 // What depends on the command and the directory.
 struct Presentation {
   std::string command = "lint";
-  std::span<const Rule* const> rules = all_rules();
+  std::span<const migration::Rule* const> rules = migration::all_rules();
   std::string format;                               // of the directory; advice uses that tool's syntax
   std::string coverage;                             // replaces the number of statements in the summary
   boost::json::object fields;                       // added to the JSON report
@@ -31,7 +31,7 @@ struct Presentation {
 };
 
 struct LintView {
-  const LintReport& report;
+  const migration::LintReport& report;
   std::vector<bool> shown;  // by finding: neither ignored nor in the baseline
   LintCounts counts;
   const Presentation& presentation;

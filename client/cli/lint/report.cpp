@@ -13,9 +13,9 @@
 namespace syzygy::cli {
 namespace {
 
-void name_by_repository(std::vector<Finding>& findings, const std::string& directory) {
+void name_by_repository(std::vector<migration::Finding>& findings, const std::string& directory) {
   std::map<std::string, std::string> names;
-  for (Finding& finding : findings) {
+  for (migration::Finding& finding : findings) {
     const auto [name, added] = names.try_emplace(finding.file);
     if (added) name->second = path_in_repository(finding.file, directory);
     finding.file = name->second;
@@ -24,7 +24,7 @@ void name_by_repository(std::vector<Finding>& findings, const std::string& direc
 
 }  // namespace
 
-int report_findings(const Context& context, LintReport& report, const Presentation& presentation,
+int report_findings(const Context& context, migration::LintReport& report, const Presentation& presentation,
                     const ReportOptions& options) {
   const Settings& settings = context.settings;
   LintView view{report, std::vector<bool>(report.findings.size(), true), {}, presentation};
@@ -35,13 +35,13 @@ int report_findings(const Context& context, LintReport& report, const Presentati
     known = std::move(*read);
   }
   for (std::size_t i = 0; i < report.findings.size(); ++i) {
-    const Finding& finding = report.findings[i];
+    const migration::Finding& finding = report.findings[i];
     view.shown[i] = !finding.ignored_because && !known.contains(finding.fingerprint);
-    auto& count = finding.ignored_because                  ? view.counts.ignored
-                  : !view.shown[i]                         ? view.counts.known
-                  : finding.severity == Severity::kError   ? view.counts.errors
-                  : finding.severity == Severity::kWarning ? view.counts.warnings
-                                                           : view.counts.notes;
+    auto& count = finding.ignored_because                             ? view.counts.ignored
+                  : !view.shown[i]                                    ? view.counts.known
+                  : finding.severity == migration::Severity::kError   ? view.counts.errors
+                  : finding.severity == migration::Severity::kWarning ? view.counts.warnings
+                                                                      : view.counts.notes;
     ++count;
   }
   if (!options.write_baseline.empty()) {

@@ -16,7 +16,7 @@ struct ReportOptions {
 };
 
 // Returns kExitOk, kExitFindings, or kExitUsage after printing an error. May change the findings' file names.
-int report_findings(const Context& context, LintReport& report, const Presentation& presentation,
+int report_findings(const Context& context, migration::LintReport& report, const Presentation& presentation,
                     const ReportOptions& options);
 
 }  // namespace syzygy::cli

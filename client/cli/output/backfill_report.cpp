@@ -10,36 +10,36 @@
 namespace syzygy::cli {
 namespace {
 
-using migration::BackfillRecord;
-using migration::BackfillState;
+using history::BackfillRecord;
+using history::BackfillState;
 
-std::string rate_and_estimate(const BackfillRecord& backfill) {
+std::string rate_and_estimate(const history::BackfillRecord& backfill) {
   std::string text;
   if (backfill.has_worker() && backfill.rate > 0) text = fmt::format(", {} {}s/s", backfill.rate, backfill.unit());
   if (const auto left = backfill.time_left()) {
-    text += ", about " + migration::in_words(*left) + (backfill.has_worker() ? " left" : " of work left");
+    text += ", about " + applier::in_words(*left) + (backfill.has_worker() ? " left" : " of work left");
   }
   return text;
 }
 
-std::string by_operator(const BackfillRecord& backfill) {
+std::string by_operator(const history::BackfillRecord& backfill) {
   return " by " + shown(backfill.changed_by) + (backfill.reason.empty() ? "" : " (" + shown(backfill.reason) + ")");
 }
 
 }  // namespace
 
-std::string backfill_progress(const BackfillRecord& backfill) {
+std::string backfill_progress(const history::BackfillRecord& backfill) {
   if (backfill.complete) return "complete";
   return fmt::format("{}, {:.1f}% ({} of {} {}s){}", to_string(backfill.state()), backfill.percent(), backfill.done,
                      backfill.total, backfill.unit(), rate_and_estimate(backfill));
 }
 
-std::string backfill_line(const BackfillRecord& backfill) {
+std::string backfill_line(const history::BackfillRecord& backfill) {
   return shown(backfill.step.id.value + (backfill.name.empty() ? "" : "_" + backfill.name) + " on " + backfill.table) +
          ": " + backfill_progress(backfill);
 }
 
-std::string progress_bar(const BackfillRecord& backfill) {
+std::string progress_bar(const history::BackfillRecord& backfill) {
   constexpr std::size_t kWidth = 20;
   const std::string filled(static_cast<std::size_t>(backfill.percent() / 100 * kWidth), '#');
   const BackfillState state = backfill.state();
@@ -49,10 +49,11 @@ std::string progress_bar(const BackfillRecord& backfill) {
   return shown(fmt::format("{} [{:-<{}}] {:.1f}%{}", backfill.step.id.value, filled, kWidth, backfill.percent(), rest));
 }
 
-std::string backfill_cause(const BackfillRecord& backfill, const CommandFlags& flags) {
-  const std::string resume = suggest(suggested::kBackfillResume, flags, {backfill.step.id.value});
-  const std::string start = backfill.background ? "To work on it, run: " + suggest(suggested::kBackfillRun, flags)
-                                                : "The next syzygy migrate resumes it";
+std::string backfill_cause(const history::BackfillRecord& backfill, const migration::CommandFlags& flags) {
+  const std::string resume = migration::suggest(migration::suggested::kBackfillResume, flags, {backfill.step.id.value});
+  const std::string start = backfill.background
+                                ? "To work on it, run: " + migration::suggest(migration::suggested::kBackfillRun, flags)
+                                : "The next syzygy migrate resumes it";
   switch (backfill.state()) {
     case BackfillState::kQueued:
       return "No worker is running. " + start;
@@ -73,15 +74,16 @@ std::string backfill_cause(const BackfillRecord& backfill, const CommandFlags& f
   return "";
 }
 
-std::string removed_backfill_advice(const BackfillRecord& backfill, const CommandFlags& flags) {
+std::string removed_backfill_advice(const history::BackfillRecord& backfill, const migration::CommandFlags& flags) {
   const std::string& id = backfill.step.id.value;
   return "Its file is not in this directory. If it was removed on purpose, cancel it: " +
-         suggest(suggested::kBackfillCancel, flags, {id, "--reason", "..."}) +
-         (backfill.background ? "\nTo finish it without its file, run: " + suggest(suggested::kBackfillRun, flags, {id})
+         migration::suggest(migration::suggested::kBackfillCancel, flags, {id, "--reason", "..."}) +
+         (backfill.background ? "\nTo finish it without its file, run: " +
+                                    migration::suggest(migration::suggested::kBackfillRun, flags, {id})
                               : "\nTo finish it, migrate from a release that has the file");
 }
 
-boost::json::object backfill_json(const BackfillRecord& backfill) {
+boost::json::object backfill_json(const history::BackfillRecord& backfill) {
   using Seconds = std::chrono::duration<double>;
   const bool live = backfill.has_worker();
   const auto left = backfill.time_left();
@@ -99,7 +101,7 @@ boost::json::object backfill_json(const BackfillRecord& backfill) {
           {"seconds_left", left ? boost::json::value(Seconds(*left).count()) : boost::json::value(nullptr)},
           {"worker", live ? shown(backfill.worker) : ""},
           {"idle_seconds", Seconds(backfill.idle).count()},
-          {"throttle", live ? migration::throttle_name(backfill.throttle.by) : ""},
+          {"throttle", live ? history::throttle_name(backfill.throttle.by) : ""},
           {"detail", live ? shown(backfill.throttle.detail) : ""},
           {"warning", live ? shown(backfill.throttle.warning) : ""},
           {"error", shown(backfill.error)},
@@ -107,7 +109,7 @@ boost::json::object backfill_json(const BackfillRecord& backfill) {
           {"reason", shown(backfill.reason)}};
 }
 
-activity::Backfill to_activity(const BackfillRecord& backfill) {
+activity::Backfill to_activity(const history::BackfillRecord& backfill) {
   activity::Backfill out{.id = backfill.step.id.value,
                          .name = backfill.name.empty() ? "" : backfill.step.id.value + "_" + backfill.name,
                          .table = backfill.table};

@@ -19,9 +19,11 @@ constexpr std::size_t kCommentFilesMax = 25;  // of each stage
 constexpr std::size_t kCommentNotesMax = 10;  // problems, and findings
 constexpr std::size_t kCommentNoteBytesMax = 1'500;
 
-bool fails_strictly(const Finding& finding) {
-  const bool locks = finding.rule->group == HazardGroup::kBlocks || finding.rule->group == HazardGroup::kRewrites;
-  return finding.severity == Severity::kError || (locks && finding.severity == Severity::kWarning);
+bool fails_strictly(const migration::Finding& finding) {
+  const bool locks = finding.rule->group == migration::HazardGroup::kBlocks ||
+                     finding.rule->group == migration::HazardGroup::kRewrites;
+  return finding.severity == migration::Severity::kError ||
+         (locks && finding.severity == migration::Severity::kWarning);
 }
 
 std::string counted_noun(std::size_t count, std::string_view noun) {
@@ -49,10 +51,10 @@ std::string strict_verdict(const CheckReport& report) {
 
 std::string rendered_findings(const CheckReport& report, std::string_view format) {
   LintView view{report.lint, std::vector<bool>(report.lint.findings.size(), true), {}, report.presentation};
-  for (const Finding& finding : report.lint.findings) {
-    if (finding.severity == Severity::kError) ++view.counts.errors;
-    if (finding.severity == Severity::kWarning) ++view.counts.warnings;
-    if (finding.severity == Severity::kNote) ++view.counts.notes;
+  for (const migration::Finding& finding : report.lint.findings) {
+    if (finding.severity == migration::Severity::kError) ++view.counts.errors;
+    if (finding.severity == migration::Severity::kWarning) ++view.counts.warnings;
+    if (finding.severity == migration::Severity::kNote) ++view.counts.notes;
   }
   std::string text;
   render(view, format, [&](std::string_view piece) { text += piece; });
@@ -174,8 +176,9 @@ std::string notes_section(const std::string& title, const std::vector<std::strin
 // The most severe first, because a comment shows only a few.
 std::vector<std::string> finding_notes(const CheckReport& report) {
   std::vector<std::string> notes;
-  for (const Severity severity : {Severity::kError, Severity::kWarning, Severity::kNote}) {
-    for (const Finding& one : report.lint.findings) {
+  for (const migration::Severity severity :
+       {migration::Severity::kError, migration::Severity::kWarning, migration::Severity::kNote}) {
+    for (const migration::Finding& one : report.lint.findings) {
       if (one.severity != severity) continue;
       notes.push_back(fmt::format("{}:{}: {}: {} [{}]\ninstead: {}", one.file, one.place.line, to_string(severity),
                                   one.message, one.rule->id, one.safe));
@@ -217,10 +220,11 @@ std::size_t strict_failures(const CheckReport& report) {
 std::string render_check(CheckReport report, std::string_view format) {
   if (format == "json") return check_as_json(report);
   if (format == "text") return check_as_lines(report, format);
-  for (Finding& finding : report.lint.findings) {
+  for (migration::Finding& finding : report.lint.findings) {
     finding.file = path_in_repository(finding.file, report.directory);
     // An annotation must not be an error in a check that passes.
-    if (format == "github" && !report.strict) finding.severity = std::min(finding.severity, Severity::kWarning);
+    if (format == "github" && !report.strict)
+      finding.severity = std::min(finding.severity, migration::Severity::kWarning);
   }
   return format == "github" ? check_as_lines(report, format) : check_as_markdown(report);
 }

@@ -32,7 +32,7 @@ struct CheckReport {
   std::vector<CheckedFile> before;  // the deployment, in their order
   std::vector<CheckedFile> after;
   std::string first_irreversible;  // the first file that rules out a rollback; empty if none
-  LintReport lint;                 // without ignored findings, and without those that are problems
+  migration::LintReport lint;      // without ignored findings, and without those that are problems
   Presentation presentation;
 };
 

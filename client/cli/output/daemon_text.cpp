@@ -13,29 +13,30 @@ namespace syzygy::cli {
 namespace {
 
 struct KnownCommand {
-  suggested::Command command;
+  migration::suggested::Command command;
   bool takes_id = false;
 };
 
-constexpr unsigned kGateChange = suggested::kTarget | suggested::kDaemon | suggested::kReason;
+constexpr unsigned kGateChange =
+    migration::suggested::kTarget | migration::suggested::kDaemon | migration::suggested::kReason;
 
 // The first match wins, so "history adopt" must precede "history".
 constexpr KnownCommand kKnownCommands[] = {
-    {suggested::kHistoryAdopt},
-    {suggested::kHistoryAccept, true},
-    {suggested::kHistoryRepair, true},
-    {suggested::kGuardInstall},
-    {suggested::kHistory},
-    {suggested::kResolve},
-    {suggested::kStatus},
+    {migration::suggested::kHistoryAdopt},
+    {migration::suggested::kHistoryAccept, true},
+    {migration::suggested::kHistoryRepair, true},
+    {migration::suggested::kGuardInstall},
+    {migration::suggested::kHistory},
+    {migration::suggested::kResolve},
+    {migration::suggested::kStatus},
     {{"presence confirm-gone", kGateChange}, true},
     {{"presence forget", kGateChange}, true},
     {{"presence exempt", kGateChange}, true},
     {{"presence compatible", kGateChange}, true},
     {{"presence gate", kGateChange}},
-    {suggested::kPresence},
-    {suggested::kTargetList},
-    {suggested::kMigrate},
+    {migration::suggested::kPresence},
+    {migration::suggested::kTargetList},
+    {migration::suggested::kMigrate},
 };
 
 // Finds the end of the arguments that follow a command's name: flags, their values, and an id if it takes one.
@@ -84,20 +85,20 @@ std::string complete_daemon_text(const Settings& settings, const std::string& me
              (behind.size() == name.size() || std::string_view(" \n.;,)`").contains(behind[name.size()]));
     });
     if (known == std::end(kKnownCommands)) continue;
-    suggested::Command command = known->command;
+    migration::suggested::Command command = known->command;
     const std::size_t begin = at + kName.size() + command.name.size();
     const std::size_t end = end_of_arguments(message, begin, known->takes_id);
     const std::string given = message.substr(begin, end - begin);
     // "the next syzygy migrate" and "run syzygy resolve again" mention a command rather than suggest a new one.
     const bool alone = message.substr(0, at).ends_with("\n  ") && (end == message.size() || message[end] == '\n');
     if (given.empty() && !alone && (command.name == "migrate" || message.substr(end).starts_with(" again"))) continue;
-    if (command.name == "history" && given.contains("--target")) command = suggested::kHistoryOfRounds;
-    CommandFlags flags = command_flags(settings);
+    if (command.name == "history" && given.contains("--target")) command = migration::suggested::kHistoryOfRounds;
+    migration::CommandFlags flags = command_flags(settings);
     if (given.contains(flags.daemon)) flags.daemon.clear();
     std::vector<std::string> arguments;
     std::istringstream stream(given);
     for (std::string argument; stream >> argument;) arguments.push_back(argument);
-    whole += message.substr(copied, end - copied) + missing_flags(command, flags, arguments);
+    whole += message.substr(copied, end - copied) + migration::missing_flags(command, flags, arguments);
     copied = end;
   }
   return whole + message.substr(copied);

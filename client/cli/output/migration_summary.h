@@ -10,6 +10,6 @@ namespace syzygy::cli {
 
 // One line of at most kNameBytesMax bytes, which names objects but quotes no data. Empty if the migration is very
 // large, has no statements, or none that can be described.
-std::string migration_summary(Dialect dialect, const Migration& migration);
+std::string migration_summary(migration::Dialect dialect, const migration::Migration& migration);
 
 }  // namespace syzygy::cli

@@ -11,9 +11,9 @@
 namespace syzygy::cli {
 namespace {
 
-using ProgressKind = migration::Progress::Kind;
+using ProgressKind = applier::Progress::Kind;
 
-v1::StepProgress::Kind kind_of(const migration::Progress& progress) {
+v1::StepProgress::Kind kind_of(const applier::Progress& progress) {
   switch (progress.kind) {
     case ProgressKind::kLockTimeout:
     case ProgressKind::kBlocked:
@@ -43,11 +43,11 @@ void set_duration(Duration duration, google::protobuf::Duration* message) {
 
 }  // namespace
 
-std::string whole_name(const PlannedStep& step) {
+std::string whole_name(const migration::PlannedStep& step) {
   return step.step.id.value + (step.name.empty() ? "" : "_" + step.name);
 }
 
-v1::StepProgress to_proto(const std::string& step, std::size_t index, const migration::Progress& progress) {
+v1::StepProgress to_proto(const std::string& step, std::size_t index, const applier::Progress& progress) {
   v1::StepProgress message;
   message.set_step_id(step);
   message.set_step_index(static_cast<std::uint32_t>(index));
@@ -64,7 +64,7 @@ v1::StepProgress to_proto(const std::string& step, std::size_t index, const migr
   return message;
 }
 
-void print_progress(ProgressReporter& reporter, const std::string& step, const migration::Progress& progress) {
+void print_progress(ProgressReporter& reporter, const std::string& step, const applier::Progress& progress) {
   if (progress.kind == ProgressKind::kStatement || progress.kind == ProgressKind::kWorking) return;
   if (progress.kind == ProgressKind::kBackfill) {
     reporter.show(progress.backfill->has_worker() ? progress_bar(*progress.backfill) : "");
@@ -78,16 +78,16 @@ void print_progress(ProgressReporter& reporter, const std::string& step, const m
   }
 }
 
-migration::RunObserver printing_observer(ProgressReporter& reporter, const Plan& plan) {
-  migration::RunObserver observer;
-  observer.on_progress = [&reporter, &plan](std::size_t index, const migration::Progress& progress) {
+applier::RunObserver printing_observer(ProgressReporter& reporter, const Plan& plan) {
+  applier::RunObserver observer;
+  observer.on_progress = [&reporter, &plan](std::size_t index, const applier::Progress& progress) {
     print_progress(reporter, plan.steps[index].id.value, progress);
   };
   observer.on_connection_lost = [&reporter, &plan](std::size_t index, const Error& error) {
     reporter.warn("lost the database connection during " + plan.steps[index].id.value + " (" + error.message +
                   "); checking whether the step was committed");
   };
-  observer.on_applied = [&reporter](const PlannedStep& step, std::optional<Duration> took) {
+  observer.on_applied = [&reporter](const migration::PlannedStep& step, std::optional<Duration> took) {
     const bool background = step.backfill && step.backfill->background;
     const char* done = step.step.direction == Direction::kDown ? "reverted" : background ? "recorded" : "applied";
     reporter.say(fmt::format("{} {} ({})", done, whole_name(step),
@@ -96,7 +96,7 @@ migration::RunObserver printing_observer(ProgressReporter& reporter, const Plan&
   return observer;
 }
 
-std::string unstable_text(const std::string& step, const migration::ConnectionUnstable& unstable) {
+std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable) {
   return fmt::format(
       "the connection was lost {} times during step {}, and the step was rolled back each time ({}). Check the "
       "server's log for the cause, and whether the step closes its own connection",

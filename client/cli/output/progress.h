@@ -12,17 +12,17 @@
 
 namespace syzygy::cli {
 
-std::string whole_name(const PlannedStep& step);  // "0042_add_email"
+std::string whole_name(const migration::PlannedStep& step);  // "0042_add_email"
 
-v1::StepProgress to_proto(const std::string& step, std::size_t index, const migration::Progress& progress);
+v1::StepProgress to_proto(const std::string& step, std::size_t index, const applier::Progress& progress);
 
 // Prints the progress that belongs in a log. `step` may be empty.
-void print_progress(ProgressReporter& reporter, const std::string& step, const migration::Progress& progress);
+void print_progress(ProgressReporter& reporter, const std::string& step, const applier::Progress& progress);
 
 // Prints progress, lost connections and applied steps. The arguments must outlive the observer.
-migration::RunObserver printing_observer(ProgressReporter& reporter, const Plan& plan);
+applier::RunObserver printing_observer(ProgressReporter& reporter, const Plan& plan);
 
-std::string unstable_text(const std::string& step, const migration::ConnectionUnstable& unstable);
+std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable);
 std::string partly_applied_text(const std::string& step);
 std::string unsettled_text(const std::string& step, const std::string& why);
 

@@ -73,7 +73,7 @@ std::string error_text(const Settings& settings, const Error& error) {
   if (error.reason == "TARGET_UNKNOWN") {
     return "target " + legible(settings.target) + " not found: no " + party_term(settings) +
            " has joined it and it has no settings. List the known targets with: " +
-           suggest(suggested::kTargetList, command_flags(settings));
+           migration::suggest(migration::suggested::kTargetList, command_flags(settings));
   }
   if (error.reason != "UNAUTHENTICATED" || settings.token_file.empty())
     return complete_daemon_text(settings, in_region_terms(settings, error.message));
@@ -83,7 +83,7 @@ std::string error_text(const Settings& settings, const Error& error) {
 
 std::string connection_flags(const Settings& settings) { return database_flags(settings) + daemon_flags(settings); }
 
-CommandFlags command_flags(const Settings& settings) {
+migration::CommandFlags command_flags(const Settings& settings) {
   return {.target = flag_text("--target", settings.target, ""),
           .round = round_flags(settings),
           .database = settings.database.empty() ? "" : database_flags(settings),
@@ -101,7 +101,7 @@ std::string complete_command(const v1::NextCommand& next, const Settings& settin
       text += database_flags(settings);
       ++i;
     } else {
-      text += " " + shell_argument(words[i]);
+      text += " " + migration::shell_argument(words[i]);
     }
   }
   return text + daemon_flags(settings);

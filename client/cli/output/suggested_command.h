@@ -12,7 +12,7 @@
 namespace syzygy::cli {
 
 // The flags to pass to suggest().
-CommandFlags command_flags(const Settings& settings);
+migration::CommandFlags command_flags(const Settings& settings);
 
 // " --daemon db:7411 --token-file token": the daemon's connection flags that differ from their defaults.
 std::string daemon_flags(const Settings& settings);

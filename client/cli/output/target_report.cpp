@@ -109,8 +109,8 @@ std::string member_line(const v1::Member& member) {
   }
   const std::string standing =
       v1::Member::Standing_Name(member.standing()).substr(std::string_view("STANDING_").size());
-  return fmt::format("    {:<16} {:<9} {}{}\n", legible(member.party()), lower_case(standing), legible(member.host()),
-                     member.may_apply() ? "" : "  (voter only)");
+  return fmt::format("    {:<16} {:<9} {}{}\n", legible(member.party()), migration::lower_case(standing),
+                     legible(member.host()), member.may_apply() ? "" : "  (voter only)");
 }
 
 // The rounds that have not ended, and the one that the cause is about. Where instances report, the table of regions

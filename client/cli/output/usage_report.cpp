@@ -19,7 +19,7 @@ std::string removed_objects(const workload::StepRemovals& step) {
 }
 
 std::string shortened_statement(const workload::Use& use) {
-  return excerpt(Dialect::kPostgres, use.statement, activity::kStatementBytesMax - 3);
+  return migration::excerpt(migration::Dialect::kPostgres, use.statement, activity::kStatementBytesMax - 3);
 }
 
 std::string use_text(const workload::Obstacle& obstacle) {

@@ -17,14 +17,15 @@ struct ByIdValue {
 };
 
 // The applied steps whose file in the directory has another checksum.
-std::vector<std::pair<AppliedStep*, const Migration*>> edited_steps(std::vector<AppliedStep>& applied,
-                                                                    const std::vector<Migration>& directory) {
-  std::map<std::string_view, const Migration*, ByIdValue> files;
-  for (const Migration& file : directory) files.emplace(file.id.value, &file);
-  std::vector<std::pair<AppliedStep*, const Migration*>> edited;
-  for (AppliedStep& step : applied) {
+std::vector<std::pair<migration::AppliedStep*, const migration::Migration*>> edited_steps(
+    std::vector<migration::AppliedStep>& applied, const std::vector<migration::Migration>& directory) {
+  std::map<std::string_view, const migration::Migration*, ByIdValue> files;
+  for (const migration::Migration& file : directory) files.emplace(file.id.value, &file);
+  std::vector<std::pair<migration::AppliedStep*, const migration::Migration*>> edited;
+  for (migration::AppliedStep& step : applied) {
     const auto file = files.find(step.id.value);
-    if (file == files.end() || step.content.empty() || same_file(step.content, file->second->up.content)) continue;
+    if (file == files.end() || step.content.empty() || migration::same_file(step.content, file->second->up.content))
+      continue;
     edited.emplace_back(&step, file->second);
   }
   return edited;
@@ -32,12 +33,13 @@ std::vector<std::pair<AppliedStep*, const Migration*>> edited_steps(std::vector<
 
 // Follows the accepts back from the current checksum. One for a migration that was since reverted and replaced leads
 // nowhere.
-std::set<std::string> earlier_checksums(const AppliedStep& step, std::span<const migration::AuditEntry> audit) {
+std::set<std::string> earlier_checksums(const migration::AppliedStep& step,
+                                        std::span<const history::AuditEntry> audit) {
   std::set<std::string> equal{step.content};
   for (std::size_t before = 0; before != equal.size();) {
     before = equal.size();
-    for (const migration::AuditEntry& entry : audit) {
-      const auto change = same_id(entry.step, step.id) ? migration::accepted_change(entry) : std::nullopt;
+    for (const history::AuditEntry& entry : audit) {
+      const auto change = same_id(entry.step, step.id) ? history::accepted_change(entry) : std::nullopt;
       if (change && equal.contains(change->became)) equal.insert(change->was);
     }
   }
@@ -46,18 +48,21 @@ std::set<std::string> earlier_checksums(const AppliedStep& step, std::span<const
 
 }  // namespace
 
-void use_accepted_checksums(std::vector<AppliedStep>& applied, const std::vector<Migration>& directory,
-                            std::span<const migration::AuditEntry> audit) {
+void use_accepted_checksums(std::vector<migration::AppliedStep>& applied,
+                            const std::vector<migration::Migration>& directory,
+                            std::span<const history::AuditEntry> audit) {
   for (const auto& [step, file] : edited_steps(applied, directory)) {
     const std::string& own = file->up.content;
-    const auto is_own = [&](const std::string& checksum) { return !checksum.empty() && same_file(checksum, own); };
+    const auto is_own = [&](const std::string& checksum) {
+      return !checksum.empty() && migration::same_file(checksum, own);
+    };
     if (std::ranges::any_of(earlier_checksums(*step, audit), is_own)) step->content = own;
   }
 }
 
-std::vector<AppliedStep> applied_steps_for(const std::vector<Migration>& directory, const migration::Snapshot& snapshot,
-                                           migration::Target& target) {
-  std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+std::vector<migration::AppliedStep> applied_steps_for(const std::vector<migration::Migration>& directory,
+                                                      const history::Snapshot& snapshot, applier::Target& target) {
+  std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   if (edited_steps(applied, directory).empty()) return applied;
   if (const auto audit = target.audit()) use_accepted_checksums(applied, directory, *audit);
   return applied;

@@ -11,12 +11,13 @@ namespace syzygy::cli {
 
 // Gives each applied step the checksum of the directory's file, if `audit` shows that the two were accepted as equal.
 // Pure.
-void use_accepted_checksums(std::vector<AppliedStep>& applied, const std::vector<Migration>& directory,
-                            std::span<const migration::AuditEntry> audit);
+void use_accepted_checksums(std::vector<migration::AppliedStep>& applied,
+                            const std::vector<migration::Migration>& directory,
+                            std::span<const history::AuditEntry> audit);
 
 // The snapshot's applied steps as that function leaves them. It reads the audit log only if a checksum differs, and
 // changes nothing if it cannot.
-std::vector<AppliedStep> applied_steps_for(const std::vector<Migration>& directory, const migration::Snapshot& snapshot,
-                                           migration::Target& target);
+std::vector<migration::AppliedStep> applied_steps_for(const std::vector<migration::Migration>& directory,
+                                                      const history::Snapshot& snapshot, applier::Target& target);
 
 }  // namespace syzygy::cli

@@ -21,24 +21,24 @@ bool stop_waiting(Ended& ended, int code, std::string outcome, std::string messa
   return false;
 }
 
-std::string cause_of(const migration::BackfillRecord& backfill, const Migrations& migrations,
-                     const CommandFlags& flags) {
-  const bool removed = find_migration(migrations.directory(), backfill.step.id) == nullptr &&
-                       backfill.control != migration::BackfillControl::kCancel;
+std::string cause_of(const history::BackfillRecord& backfill, const Migrations& migrations,
+                     const migration::CommandFlags& flags) {
+  const bool removed = migration::find_migration(migrations.directory(), backfill.step.id) == nullptr &&
+                       backfill.control != history::BackfillControl::kCancel;
   return removed ? removed_backfill_advice(backfill, flags) : backfill_cause(backfill, flags);
 }
 
-std::string waiting_text(const MigrationPlan& plan, const migration::BackfillRecord& backfill,
+std::string waiting_text(const migration::MigrationPlan& plan, const history::BackfillRecord& backfill,
                          const std::string& cause) {
-  const WaitingStep& first = plan.waiting.front();
+  const migration::WaitingStep& first = plan.waiting.front();
   return "migration " + first.id.value + " (" + first.why + ")" +
          (plan.waiting.size() > 1 ? " and " + std::to_string(plan.waiting.size() - 1) + " more wait" : " waits") +
          " for backfill " + backfill_line(backfill) + (cause.empty() ? "" : "\n" + cause);
 }
 
-void name_incomplete(Ended& ended, const migration::Snapshot& snapshot, const Migrations& migrations,
-                     const CommandFlags& flags) {
-  for (const migration::BackfillRecord& backfill : snapshot.backfills) {
+void name_incomplete(Ended& ended, const history::Snapshot& snapshot, const Migrations& migrations,
+                     const migration::CommandFlags& flags) {
+  for (const history::BackfillRecord& backfill : snapshot.backfills) {
     const std::string cause = cause_of(backfill, migrations, flags);
     ended.message += "\nincomplete backfill " + backfill_line(backfill) + (cause.empty() ? "" : "\n" + cause);
   }
@@ -58,14 +58,14 @@ bool BackfillWait::runs_again(Ended& ended) {
 }
 
 bool BackfillWait::await(Ended& ended, bool left_out) {
-  const CommandFlags flags = command_flags(context_.settings);
+  const migration::CommandFlags flags = command_flags(context_.settings);
   if (!left_out) {
     if (const auto snapshot = migrations_.target().snapshot()) name_incomplete(ended, *snapshot, migrations_, flags);
     return false;
   }
-  std::optional<MigrationPlan> plan;
+  std::optional<migration::MigrationPlan> plan;
   std::pair<std::size_t, std::size_t> planned_for;  // the sizes of the history and of its incomplete backfills
-  std::optional<migration::BackfillState> told;
+  std::optional<history::BackfillState> told;
   BootTime tell_at{};
   for (;;) {
     if (const int signal = context_.stop.signal()) {
@@ -76,12 +76,12 @@ bool BackfillWait::await(Ended& ended, bool left_out) {
     if (!snapshot) {
       if (over) return stop_waiting(ended, kExitDatabase, "plan_failed", snapshot.error().message);
       context_.reporter.warn(snapshot.error().message);
-      static_cast<void>(migration::pause(kBackfillPollEvery, context_.quit));
+      static_cast<void>(db::pause(kBackfillPollEvery, context_.quit));
       continue;
     }
     const std::pair sizes(snapshot->applied.size(), snapshot->backfills.size());
     const auto awaited = [&] {
-      return std::ranges::find_if(snapshot->backfills, [&](const migration::BackfillRecord& one) {
+      return std::ranges::find_if(snapshot->backfills, [&](const history::BackfillRecord& one) {
         return same_id(one.step.id, plan->waiting.front().backfill);
       });
     };
@@ -97,12 +97,11 @@ bool BackfillWait::await(Ended& ended, bool left_out) {
       return false;
     }
     // Without steps, the plan waits only for backfills of this snapshot.
-    const migration::BackfillRecord& backfill = *awaited();
+    const history::BackfillRecord& backfill = *awaited();
     const std::string text = waiting_text(*plan, backfill, cause_of(backfill, migrations_, flags));
-    if (backfill.state() == migration::BackfillState::kCancelled)
-      return stop_waiting(ended, kExitGate, "timeout", text);
+    if (backfill.state() == history::BackfillState::kCancelled) return stop_waiting(ended, kExitGate, "timeout", text);
     if (context_.settings.exits_when_pending) {
-      for (const WaitingStep& step : plan->waiting) ended.pending.push_back(step.id.value);
+      for (const migration::WaitingStep& step : plan->waiting) ended.pending.push_back(step.id.value);
       return stop_waiting(ended, kExitOk, "pending",
                           text + "\nA later run applies the rest when the backfill is complete.");
     }
@@ -110,14 +109,14 @@ bool BackfillWait::await(Ended& ended, bool left_out) {
       return stop_waiting(ended, kExitGate, "timeout",
                           text + "\nRerun this command when the backfill is complete, or raise --timeout");
     }
-    const bool throttles = backfill.has_worker() && told == migration::BackfillState::kThrottled;
+    const bool throttles = backfill.has_worker() && told == history::BackfillState::kThrottled;
     if ((told != backfill.state() && !throttles) || BootClock::now() >= tell_at) {
       context_.reporter.say(text);
       told = backfill.state();
-      tell_at = BootClock::now() + migration::kTellEveryMost;
+      tell_at = BootClock::now() + applier::kTellEveryMost;
     }
     context_.reporter.show(progress_bar(backfill));
-    static_cast<void>(migration::pause(kBackfillPollEvery, context_.quit));
+    static_cast<void>(db::pause(kBackfillPollEvery, context_.quit));
   }
 }
 

@@ -36,7 +36,7 @@ std::vector<round::ListedStep> listed_steps_of(const google::protobuf::RepeatedP
 
 std::string presence_command(const Settings& settings, std::vector<std::string> arguments) {
   arguments.insert(arguments.end(), {"--reason", "..."});
-  return suggest(suggested::kPresence, command_flags(settings), arguments);
+  return migration::suggest(migration::suggested::kPresence, command_flags(settings), arguments);
 }
 
 std::string advice_for_lacking(const Settings& settings, const v1::Compatibility& answer) {

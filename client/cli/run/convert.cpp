@@ -8,11 +8,11 @@ Stage stage_from_proto(v1::Stage stage) {
   return stage == v1::STAGE_POST_DEPLOY ? Stage::kPostDeploy : Stage::kUnknown;
 }
 
-v1::TargetOutcome outcome_to_proto(const migration::OutcomeRow& row) {
+v1::TargetOutcome outcome_to_proto(const history::OutcomeRow& row) {
   v1::TargetOutcome out;
   out.set_round_id(row.round.value);
   out.set_token(row.token.value);
-  out.set_state(row.outcome == migration::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED : v1::ROUND_STATE_FAILED);
+  out.set_state(row.outcome == history::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED : v1::ROUND_STATE_FAILED);
   return out;
 }
 
@@ -90,7 +90,7 @@ std::optional<v1::Quorum> quorum_of(const Settings& settings) {
   return quorum;
 }
 
-v1::Binding binding_of(const migration::Identity& identity, const std::string& application) {
+v1::Binding binding_of(const db::Identity& identity, const std::string& application) {
   v1::Binding binding;
   binding.set_minted_id(identity.id);
   binding.set_system_id(identity.system);
@@ -99,7 +99,7 @@ v1::Binding binding_of(const migration::Identity& identity, const std::string& a
   return binding;
 }
 
-v1::Snapshot snapshot_of(const migration::Snapshot& snapshot, const std::vector<Step>& recent,
+v1::Snapshot snapshot_of(const history::Snapshot& snapshot, const std::vector<Step>& recent,
                          const std::optional<StepId>& last_known) {
   v1::Snapshot out;
   out.set_token(snapshot.claim.token.value);
@@ -115,38 +115,37 @@ v1::Snapshot snapshot_of(const migration::Snapshot& snapshot, const std::vector<
   }
   if (last_known) out.set_last_step(last_known->value);
   constexpr std::size_t kStandingMax = 256;
-  const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+  const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   const std::size_t all = applied.size();
   out.set_standing_all(all <= kStandingMax);
   for (std::size_t i = all > kStandingMax ? all - kStandingMax : 0; i < all; ++i) out.add_standing(applied[i].id.value);
   return out;
 }
 
-v1::Finding finding_of(const migration::Comparison& comparison, const RoundId& round,
-                       const migration::Snapshot& snapshot) {
+v1::Finding finding_of(const applier::Comparison& comparison, const RoundId& round, const history::Snapshot& snapshot) {
   v1::Finding finding;
   for (const auto& row : snapshot.applied) {
     if (row.round == round) finding.add_committed(row.step.id.value);
   }
   struct Visitor {
     v1::Finding& finding;
-    const migration::Snapshot& snapshot;
-    void operator()(const migration::OutcomeInTarget&) const {
+    const history::Snapshot& snapshot;
+    void operator()(const applier::OutcomeInTarget&) const {
       finding.set_kind(v1::Finding::KIND_OUTCOME);
       if (snapshot.outcome) *finding.mutable_outcome() = outcome_to_proto(*snapshot.outcome);
     }
-    void operator()(const migration::NothingLeft&) const { finding.set_kind(v1::Finding::KIND_NOTHING); }
-    void operator()(const migration::SuffixLeft& left) const {
+    void operator()(const applier::NothingLeft&) const { finding.set_kind(v1::Finding::KIND_NOTHING); }
+    void operator()(const applier::SuffixLeft& left) const {
       finding.set_kind(left.from == 0 ? v1::Finding::KIND_WHOLE : v1::Finding::KIND_SUFFIX);
       finding.set_from_step(static_cast<std::uint32_t>(left.from));
     }
-    void operator()(const migration::BegunUnfinished& begun) const {
+    void operator()(const applier::BegunUnfinished& begun) const {
       finding.set_kind(v1::Finding::KIND_BEGUN);
       finding.set_step_id(begun.step.value);
       finding.set_begun_by(begun.by.value);
     }
-    void operator()(const migration::CannotJudge&) const { finding.set_kind(v1::Finding::KIND_UNKNOWN); }
-    void operator()(const migration::OtherLeft&) const { finding.set_kind(v1::Finding::KIND_OTHER); }
+    void operator()(const applier::CannotJudge&) const { finding.set_kind(v1::Finding::KIND_UNKNOWN); }
+    void operator()(const applier::OtherLeft&) const { finding.set_kind(v1::Finding::KIND_OTHER); }
   };
   std::visit(Visitor{finding, snapshot}, comparison);
   return finding;

@@ -18,15 +18,14 @@ v1::Plan to_proto(const Plan& plan);
 Plan from_proto(const TargetName& target, const v1::Plan& plan);
 
 std::optional<v1::Quorum> quorum_of(const Settings& settings);
-v1::Binding binding_of(const migration::Identity& identity, const std::string& application);
+v1::Binding binding_of(const db::Identity& identity, const std::string& application);
 
 // The database state sent with a join: the fencing token, the latest outcome, and up to 256 of the newest applied
 // steps.
-v1::Snapshot snapshot_of(const migration::Snapshot& snapshot, const std::vector<Step>& recent,
+v1::Snapshot snapshot_of(const history::Snapshot& snapshot, const std::vector<Step>& recent,
                          const std::optional<StepId>& last_known);
 
 // What a completed claim found out about a round, for the Confirm request.
-v1::Finding finding_of(const migration::Comparison& comparison, const RoundId& round,
-                       const migration::Snapshot& snapshot);
+v1::Finding finding_of(const applier::Comparison& comparison, const RoundId& round, const history::Snapshot& snapshot);
 
 }  // namespace syzygy::cli

@@ -17,11 +17,12 @@ namespace syzygy::cli {
 class DefaultSchemaCheck {
  public:
   // `directory` was read with `source`. REQUIRES: it is in Flyway's format, and Flyway's settings name no schema.
-  static Result<DefaultSchemaCheck> read(migration::Target& target, const Settings& settings, SourceOptions source,
-                                         const std::vector<Migration>& directory);
+  static Result<DefaultSchemaCheck> read(applier::Target& target, const Settings& settings,
+                                         migration::SourceOptions source,
+                                         const std::vector<migration::Migration>& directory);
 
   // Error DEFAULT_SCHEMA_DIFFERS: a step uses the placeholder, and the connection has another schema.
-  [[nodiscard]] Result<void> check(const MigrationPlan& plan) const;
+  [[nodiscard]] Result<void> check(const migration::MigrationPlan& plan) const;
 
  private:
   std::string assumed_;

@@ -49,38 +49,39 @@ struct DirectEnding {
   const Migrations& migrations;
   std::string step;  // at which it ended
 
-  Ended operator()(const migration::Completed&) const { return direct_end(kExitOk, ""); }
-  Ended operator()(const migration::Changed& changed) const {
+  Ended operator()(const applier::Completed&) const { return direct_end(kExitOk, ""); }
+  Ended operator()(const applier::Changed& changed) const {
     return direct_end(kExitFailed, changed.detail + ". Rerun this command to recompute the plan");
   }
-  Ended operator()(const migration::FencedOut&) const {
+  Ended operator()(const applier::FencedOut&) const {
     return direct_end(kExitFailed, "another run claimed the target during step " + step + "; rerun this command");
   }
-  Ended operator()(const migration::StepFailed& failed) const {
+  Ended operator()(const applier::StepFailed& failed) const {
     return direct_end(kExitFailed, migrations.failure_text(StepId{step}, failed));
   }
-  Ended operator()(const migration::Cancelled&) const { return direct_interruption(context); }
-  Ended operator()(const migration::NotPending&) const {
+  Ended operator()(const applier::Cancelled&) const { return direct_interruption(context); }
+  Ended operator()(const applier::NotPending&) const {
     return direct_end(kExitFailed, "step " + step + " is no longer pending; rerun this command");
   }
-  Ended operator()(const migration::ConnectionUnstable& unstable) const {
+  Ended operator()(const applier::ConnectionUnstable& unstable) const {
     return direct_end(kExitFailed, unstable_text(step, unstable));
   }
-  Ended operator()(const migration::PartlyApplied&) const {
-    const CommandFlags flags = command_flags(context.settings);
+  Ended operator()(const applier::PartlyApplied&) const {
+    const migration::CommandFlags flags = command_flags(context.settings);
     return direct_end(kExitIndeterminate,
                       partly_applied_text(step) + ". Inspect the database. If the step is complete, run " +
-                          suggest(suggested::kHistoryAdopt, flags, {"--at", step}) + "; if it can run again, run " +
-                          suggest(suggested::kHistoryRepair, flags, {step}));
+                          migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", step}) +
+                          "; if it can run again, run " +
+                          migration::suggest(migration::suggested::kHistoryRepair, flags, {step}));
   }
-  Ended operator()(const migration::Unsettled& unsettled) const {
+  Ended operator()(const applier::Unsettled& unsettled) const {
     return direct_end(kExitIndeterminate,
                       unsettled_text(step, unsettled.why ? unsettled.why->message : "interrupted by a signal"));
   }
 };
 
 // "2 applied, 1 deferred to post-deploy", or "1 reverted, 1 applied".
-std::string direct_summary(const Settings& settings, const MigrationPlan& plan) {
+std::string direct_summary(const Settings& settings, const migration::MigrationPlan& plan) {
   const std::vector<Step>& steps = plan.plan.steps;
   const auto reverted = static_cast<std::size_t>(std::ranges::count(steps, Direction::kDown, &Step::direction));
   if (reverted > 0 && reverted < steps.size()) {
@@ -96,21 +97,21 @@ class DirectRun {
 
   Ended run() {
     if (auto over = look()) return std::move(*over);
-    const migration::BreakGlass request = claim_request();
+    const applier::BreakGlass request = claim_request();
     if (!s_.local) {
       context_.reporter.warn("break-glass run: applying without the daemon; other runs for this target must wait");
     }
-    const auto say = [&](const migration::Progress& progress) { print_progress(context_.reporter, "", progress); };
+    const auto say = [&](const applier::Progress& progress) { print_progress(context_.reporter, "", progress); };
     const auto begun = migrations_.target().break_glass_begin(request, say, context_.quit);
     if (const Error* error = std::get_if<Error>(&begun)) {
       return error->reason == "COORDINATED" ? direct_end(*error) : direct_end(kExitDatabase, error->message);
     }
-    if (std::holds_alternative<migration::ClaimCancelled>(begun)) return direct_interruption(context_);
-    if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&begun)) {
+    if (std::holds_alternative<applier::ClaimCancelled>(begun)) return direct_interruption(context_);
+    if (const auto* blocked = std::get_if<applier::ClaimBlocked>(&begun)) {
       return direct_end(kExitElsewhere,
                         "blocked by " + blocked->blocker.session + "; wait for it or end it, then rerun this command");
     }
-    const auto& started = std::get<migration::BreakGlassStarted>(begun);
+    const auto& started = std::get<applier::BreakGlassStarted>(begun);
     Ended ended = apply(request, started);
     ended.round_id = request.round.value;
     ended.token = started.token.value;
@@ -148,28 +149,29 @@ class DirectRun {
     return ended;
   }
 
-  [[nodiscard]] migration::BreakGlass claim_request() const {
-    migration::BreakGlass request;
+  [[nodiscard]] applier::BreakGlass claim_request() const {
+    applier::BreakGlass request;
     request.local = s_.local;
     request.incarnation = random_incarnation();
     request.round =
-        RoundId{std::string(s_.local ? migration::kLocalRoundPrefix : "break-glass-") + request.incarnation.value};
+        RoundId{std::string(s_.local ? history::kLocalRoundPrefix : "break-glass-") + request.incarnation.value};
     request.who = (s_.party.empty() ? "" : s_.party + " ") + actor_of(s_);
     request.reason = s_.reason;
     request.attest_stopped = args_.attest_stopped;
     request.policy =
-        args_.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
+        args_.on_blocked == "terminate" ? applier::BlockedPolicy::kTerminate : applier::BlockedPolicy::kWait;
     request.wait_max = database_wait_limit(s_);
     return request;
   }
 
-  [[nodiscard]] std::optional<Ended> refusal(const MigrationPlan& plan, const migration::Snapshot& snapshot) const {
+  [[nodiscard]] std::optional<Ended> refusal(const migration::MigrationPlan& plan,
+                                             const history::Snapshot& snapshot) const {
     // No old code runs against a development database, or before a first deployment.
     const bool gated = !s_.local && !args_.ignore_gate && plan.first_deployment_reason.empty();
     for (const Step& step : plan.plan.steps) {
-      if (const auto* mark = migration::unfinished(snapshot, step.id)) {
+      if (const auto* mark = applier::unfinished(snapshot, step.id)) {
         return direct_end(kExitIndeterminate,
-                          migration::left_unfinished(*mark, command_flags(s_)) + ". Nothing was applied.");
+                          applier::left_unfinished(*mark, command_flags(s_)) + ". Nothing was applied.");
       }
       if (!gated || step.stage == Stage::kPreDeploy) continue;
       const bool known = step.stage == Stage::kPostDeploy;
@@ -182,12 +184,12 @@ class DirectRun {
   }
 
   // REQUIRES: the claim.
-  Ended apply(const migration::BreakGlass& claim, const migration::BreakGlassStarted& started) {
+  Ended apply(const applier::BreakGlass& claim, const applier::BreakGlassStarted& started) {
     const auto plan = planner_(started.snapshot);
     if (!plan) return direct_end(plan.error());
     if (auto refused = refusal(*plan, started.snapshot)) return std::move(*refused);
     if (const std::string why = why_everything(s_, *plan); !why.empty()) context_.reporter.say(why);
-    migration::RunRequest request;
+    applier::RunRequest request;
     request.run.round = claim.round;
     request.run.token = started.token;
     request.run.incarnation = claim.incarnation;
@@ -197,7 +199,7 @@ class DirectRun {
     request.plan = plan->plan.steps;
     request.pending = plan->steps;
     request.settle_max = database_wait_limit(s_);
-    const migration::RunSummary summary = migration::apply_steps(
+    const applier::RunSummary summary = applier::apply_steps(
         migrations_.target(), request, printing_observer(context_.reporter, plan->plan), context_.quit);
     const std::string step = summary.index < plan->steps.size() ? plan->steps[summary.index].step.id.value : "";
     Ended ended = std::visit(DirectEnding{context_, migrations_, step}, summary.ending);
@@ -213,12 +215,12 @@ class DirectRun {
   }
 
   // The file that `syzygy new` has just created is easily applied before it is written.
-  void warn_if_unwritten(const PlannedStep& step) const {
-    const std::vector<Migration>& all = migrations_.directory();
+  void warn_if_unwritten(const migration::PlannedStep& step) const {
+    const std::vector<migration::Migration>& all = migrations_.directory();
     if (step.step.direction != Direction::kUp || !step.statements.empty() || step.step.id != all.back().id) return;
     context_.reporter.warn(step.file + " has no statements, and is now recorded as applied. Before you edit it, run: " +
-                           suggest(suggested::kMigrate, command_flags(s_),
-                                   {"--revert-to", all.size() > 1 ? all[all.size() - 2].id.value : "zero"}));
+                           migration::suggest(migration::suggested::kMigrate, command_flags(s_),
+                                              {"--revert-to", all.size() > 1 ? all[all.size() - 2].id.value : "zero"}));
   }
 
   const Context& context_;
@@ -229,14 +231,15 @@ class DirectRun {
 };
 
 // Whether the error is that the last applied migration was edited.
-bool is_edit_of_last(const Error& error, const migration::Snapshot& snapshot, Migrations& migrations) {
-  const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
-  const AppliedStep* last = last_applied(applied);
+bool is_edit_of_last(const Error& error, const history::Snapshot& snapshot, Migrations& migrations) {
+  const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
+  const migration::AppliedStep* last = migration::last_applied(applied);
   if (error.reason != "STEP_CHANGED" || last == nullptr || !same_id(StepId{error.metadata.at("id")}, last->id)) {
     return false;
   }
   const auto then = migrations.target().local_step(*last);
-  return then && !is_another_migration(*find_migration(migrations.directory(), last->id), *last, *then);
+  return then &&
+         !migration::is_another_migration(*migration::find_migration(migrations.directory(), last->id), *last, *then);
 }
 
 }  // namespace
@@ -260,21 +263,24 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
 }
 
 int run_direct(const Context& context, Migrations& migrations, const MigrateArgs& args) {
-  const CommandFlags flags = command_flags(context.settings);
+  const migration::CommandFlags flags = command_flags(context.settings);
   bool is_first_plan = true;
-  return run_direct(context, migrations, args, [&](const migration::Snapshot& snapshot) -> Result<MigrationPlan> {
-    auto plan = migrations.plan(snapshot, flags);
-    if (!plan && context.settings.local && is_edit_of_last(plan.error(), snapshot, migrations)) {
-      plan.error().message += "\nTo revert it and apply the new version, run: " + suggest(suggested::kRedo, flags);
-    }
-    if (!plan) return plan;
-    if (auto ordered = check_stage_order(*plan, flags); !ordered) return std::unexpected(ordered.error());
-    if (!std::exchange(is_first_plan, false)) return plan;
-    if (auto admitted = admit_release(context, migrations.directory(), *plan); !admitted) {
-      return std::unexpected(admitted.error());
-    }
-    return plan;
-  });
+  return run_direct(context, migrations, args,
+                    [&](const history::Snapshot& snapshot) -> Result<migration::MigrationPlan> {
+                      auto plan = migrations.plan(snapshot, flags);
+                      if (!plan && context.settings.local && is_edit_of_last(plan.error(), snapshot, migrations)) {
+                        plan.error().message += "\nTo revert it and apply the new version, run: " +
+                                                migration::suggest(migration::suggested::kRedo, flags);
+                      }
+                      if (!plan) return plan;
+                      if (auto ordered = migration::check_stage_order(*plan, flags); !ordered)
+                        return std::unexpected(ordered.error());
+                      if (!std::exchange(is_first_plan, false)) return plan;
+                      if (auto admitted = admit_release(context, migrations.directory(), *plan); !admitted) {
+                        return std::unexpected(admitted.error());
+                      }
+                      return plan;
+                    });
 }
 
 }  // namespace syzygy::cli

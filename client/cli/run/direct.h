@@ -13,7 +13,7 @@
 namespace syzygy::cli {
 
 // Called twice: for a first look, and with the history that was read under the fence.
-using DirectPlanner = std::function<Result<MigrationPlan>(const migration::Snapshot&)>;
+using DirectPlanner = std::function<Result<migration::MigrationPlan>(const history::Snapshot&)>;
 
 // Prints the progress and the result, and returns the exit code.
 int run_direct(const Context& context, Migrations& migrations, const MigrateArgs& args, const DirectPlanner& planner);

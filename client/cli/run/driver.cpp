@@ -41,7 +41,7 @@ constexpr std::chrono::seconds kReportWarnEvery{60};
 // calling thread does not use the reporter during that time.
 Result<v1::ReportResponse> deliver(Session& session, const RunResult& result, ProgressReporter& reporter) {
   const std::jthread warner([&reporter](const std::stop_token& done) {
-    for (Duration quiet = kReportQuiet; migration::pause(quiet, done); quiet = kReportWarnEvery) {
+    for (Duration quiet = kReportQuiet; db::pause(quiet, done); quiet = kReportWarnEvery) {
       reporter.warn("the run has ended, but the daemon is not responding; retrying the report for up to " +
                     duration_text(kReportBound));
     }
@@ -271,9 +271,9 @@ struct RoundLoop {
     } else {
       undelivered.exit_code = kExitIndeterminate;
       undelivered.outcome = "indeterminate";
-      undelivered.message =
-          own_message(how) + "; could not report that to the daemon: " + delivered.error().message +
-          " (once it responds, check the round with: " + suggest(suggested::kStatus, command_flags(settings)) + ")";
+      undelivered.message = own_message(how) + "; could not report that to the daemon: " + delivered.error().message +
+                            " (once it responds, check the round with: " +
+                            migration::suggest(migration::suggested::kStatus, command_flags(settings)) + ")";
     }
     ended = undelivered;
   }
@@ -343,7 +343,8 @@ struct RoundLoop {
           const bool attest = settings.database.empty();
           std::vector<std::string> arguments = {"--target", settings.target};
           if (attest) arguments.insert(arguments.end(), {"--attest-stopped", "--as", "failed"});
-          out.message += "; next: " + suggest(suggested::kResolve, command_flags(settings), arguments);
+          out.message +=
+              "; next: " + migration::suggest(migration::suggested::kResolve, command_flags(settings), arguments);
           if (attest) out.message += " (or --as succeeded, if the command completed)";
         }
       }
@@ -392,7 +393,7 @@ struct RoundLoop {
     }
     ended->exit_code = kExitSevered;
     ended->message = "an operator removed this process from its round; " +
-                     suggest(suggested::kHistoryOfRounds, command_flags(settings)) +
+                     migration::suggest(migration::suggested::kHistoryOfRounds, command_flags(settings)) +
                      " shows who and why. Rerun this command to rejoin";
   }
   void on(const happening::Unreachable& unreachable) { ended = of_error(unreachable.error, "unreachable"); }
@@ -428,8 +429,8 @@ struct RoundLoop {
     }
     if (reached.waits_for == WaitsFor::kOperator) {
       out.message += ": an INDETERMINATE round blocks this target. Inspect the database (see " +
-                     suggest(suggested::kStatus, command_flags(settings)) +
-                     "), then run: " + suggest(suggested::kResolve, command_flags(settings));
+                     migration::suggest(migration::suggested::kStatus, command_flags(settings)) +
+                     "), then run: " + migration::suggest(migration::suggested::kResolve, command_flags(settings));
     }
     if (settings.vote && (out.exit_code == kExitGate || out.exit_code == kExitNoQuorum)) {
       out.message += "\nThe vote is kept. The next run for this target applies the plan once nothing blocks it.";

@@ -8,8 +8,7 @@
 namespace syzygy::cli {
 
 // As open_target() with --database, but creates a PostgreSQL database that does not exist.
-Result<std::unique_ptr<migration::Target>> open_or_create(const Context& context,
-                                                          const migration::TargetOptions& options);
+Result<std::unique_ptr<applier::Target>> open_or_create(const Context& context, const db::TargetOptions& options);
 
 // If `split` has replaced a migration that the database has applied, records the new files as applied, because together
 // they make the same change. An interrupted call is completed by the next.

@@ -23,20 +23,20 @@ std::string listed_checksum(const std::string& content) {
 
 }  // namespace
 
-StageHints stage_hints(const MigrationPlan& plan) {
+StageHints stage_hints(const migration::MigrationPlan& plan) {
   StageHints hints;
   for (const Step& step : plan.plan.steps) hints[step.id] = step.stage;
   const Stage other = plan.plan.stage == PlanStage::kPreDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
-  for (const HeldBack& deferred : plan.held_back) hints[deferred.id] = other;
-  for (const WaitingStep& waiting : plan.waiting) hints[waiting.id] = waiting.stage;
+  for (const migration::HeldBack& deferred : plan.held_back) hints[deferred.id] = other;
+  for (const migration::WaitingStep& waiting : plan.waiting) hints[waiting.id] = waiting.stage;
   return hints;
 }
 
-std::optional<v1::Manifest> manifest_of(const std::vector<Migration>& directory, const StageHints& hints) {
+std::optional<v1::Manifest> manifest_of(const std::vector<migration::Migration>& directory, const StageHints& hints) {
   if (directory.size() > kPlanStepsMax) return std::nullopt;
   v1::Manifest manifest;
   bool lowest = true;  // no later migration has an id below the floor
-  for (const Migration& file : directory) {
+  for (const migration::Migration& file : directory) {
     if (!check_name("step", file.id.value)) return std::nullopt;
     if (file.baseline || (manifest.floor().empty() && !file.repeatable)) manifest.set_floor(file.id.value);
     if (file.baseline) lowest = true;
@@ -52,10 +52,10 @@ std::optional<v1::Manifest> manifest_of(const std::vector<Migration>& directory,
   return manifest;
 }
 
-std::optional<v1::AppliedSteps> applied_list_of(const std::vector<AppliedStep>& history) {
+std::optional<v1::AppliedSteps> applied_list_of(const std::vector<migration::AppliedStep>& history) {
   if (history.size() > kPlanStepsMax) return std::nullopt;
   v1::AppliedSteps applied;
-  for (const AppliedStep& row : history) {
+  for (const migration::AppliedStep& row : history) {
     const std::string& id = row.id.value;
     if (!check_name("step", id)) return std::nullopt;
     v1::ListedStep& step = *applied.add_steps();

@@ -20,10 +20,11 @@ namespace syzygy::cli {
 using StageHints = std::map<StepId, Stage>;
 
 // The stages of a plan's steps and deferred migrations. REQUIRES: the plan reverts nothing.
-StageHints stage_hints(const MigrationPlan& plan);
+StageHints stage_hints(const migration::MigrationPlan& plan);
 
 // Both return nullopt if the daemon would refuse the list: it has more than kPlanStepsMax steps, or an invalid ID.
-std::optional<v1::Manifest> manifest_of(const std::vector<Migration>& directory, const StageHints& hints = {});
-std::optional<v1::AppliedSteps> applied_list_of(const std::vector<AppliedStep>& history);
+std::optional<v1::Manifest> manifest_of(const std::vector<migration::Migration>& directory,
+                                        const StageHints& hints = {});
+std::optional<v1::AppliedSteps> applied_list_of(const std::vector<migration::AppliedStep>& history);
 
 }  // namespace syzygy::cli

@@ -24,13 +24,14 @@
 
 namespace syzygy::cli {
 
-Dialect dialect_of(const std::string& database_url) {
-  return address::kind_of(database_url) == address::Kind::kSqlite ? Dialect::kSqlite : Dialect::kPostgres;
+migration::Dialect dialect_of(const std::string& database_url) {
+  return address::kind_of(database_url) == address::Kind::kSqlite ? migration::Dialect::kSqlite
+                                                                  : migration::Dialect::kPostgres;
 }
 
-migration::TargetOptions target_options(const Context& context, Reach reach) {
+db::TargetOptions target_options(const Context& context, Reach reach) {
   const Settings& settings = context.settings;
-  migration::TargetOptions options;
+  db::TargetOptions options;
   options.application = settings.application;
   options.target = settings.target;
   options.rebind_command = rebind_command(settings, "renamed, or a copy");
@@ -61,19 +62,19 @@ Duration database_wait_limit(const Settings& settings) {
   return settings.lock_patience.count() > 0 ? std::min(settings.timeout, settings.lock_patience) : settings.timeout;
 }
 
-std::optional<Error> bind(migration::Target& target) {
+std::optional<Error> bind(applier::Target& target) {
   auto bound = target.bind();
   if (bound || bound.error().reason != "TARGET_NAME_DIFFERS") return std::nullopt;
   return bound.error();
 }
 
-Dialect dialect_of(const Settings& settings) {
+migration::Dialect dialect_of(const Settings& settings) {
   if (settings.dialect.empty()) return dialect_of(settings.database);
-  return settings.dialect == "sqlite" ? Dialect::kSqlite : Dialect::kPostgres;
+  return settings.dialect == "sqlite" ? migration::Dialect::kSqlite : migration::Dialect::kPostgres;
 }
 
-PlanRequest plan_request(const Settings& settings) {
-  PlanRequest request;
+migration::PlanRequest plan_request(const Settings& settings) {
+  migration::PlanRequest request;
   request.target = TargetName{settings.target.empty() ? "unnamed" : settings.target};
   request.dialect = dialect_of(settings);
   request.stage = settings.pre_deploy    ? PlanStage::kPreDeploy
@@ -90,7 +91,7 @@ PlanRequest plan_request(const Settings& settings) {
 namespace {
 
 // Files that match `exclude` are ignored by every command. They are listed, because they will never be applied.
-void leave_out(const Settings& settings, SourceOptions& options) {
+void leave_out(const Settings& settings, migration::SourceOptions& options) {
   namespace fs = std::filesystem;
   if (settings.left_out.empty()) return;
   std::error_code error;
@@ -98,7 +99,7 @@ void leave_out(const Settings& settings, SourceOptions& options) {
   for (fs::recursive_directory_iterator at(settings.dir, fs::directory_options::skip_permission_denied, error), end;
        !error && at != end; at.increment(error)) {
     const std::string path = at->path().string();
-    const auto names_it = [&](const std::string& pattern) { return names_file(pattern, path); };
+    const auto names_it = [&](const std::string& pattern) { return migration::names_file(pattern, path); };
     if (std::ranges::none_of(settings.left_out, names_it)) continue;
     if (options.leave_out.insert(path).second) named += (named.empty() ? "" : ", ") + at->path().filename().string();
   }
@@ -115,11 +116,11 @@ std::optional<std::string> schema_in_address(const Settings& settings) {
 }
 
 // An address that sets search_path wins over the project's settings.
-ProjectSchemas schemas_for(const Context& context, const Project& project) {
-  ProjectSchemas schemas = project.schemas;
+migration::ProjectSchemas schemas_for(const Context& context, const migration::Project& project) {
+  migration::ProjectSchemas schemas = project.schemas;
   const auto in_address = schema_in_address(context.settings);
   // Prisma creates the schema that its URL names.
-  if (project.format == kPrisma.name && in_address && !in_address->empty() && *in_address != "$user") {
+  if (project.format == migration::kPrisma.name && in_address && !in_address->empty() && *in_address != "$user") {
     schemas.all.push_back(*in_address);
   }
   if (!in_address || schemas.first.empty()) return schemas;
@@ -133,8 +134,8 @@ ProjectSchemas schemas_for(const Context& context, const Project& project) {
 
 }  // namespace
 
-SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes) {
-  SourceOptions options;
+migration::SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes) {
+  migration::SourceOptions options;
   options.dialect = dialect_of(settings);
   options.format = settings.format;
   options.notes = notes;
@@ -165,78 +166,82 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   migrations.request_ = plan_request(settings);
   migrations.request_.quit = context.quit;
   std::vector<std::string> notes;
-  const SourceOptions source = source_options(settings, &notes);
-  auto listing = list_directory(settings.dir, source);
-  auto directory = listing ? read_listing(*listing, source) : std::unexpected(listing.error());
+  const migration::SourceOptions source = source_options(settings, &notes);
+  auto listing = migration::list_directory(settings.dir, source);
+  auto directory = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
   for (const std::string& note : notes) context.reporter.say(note);
   if (!directory && directory.error().reason == "MIGRATIONS_EMPTY" && (settings.local || settings.database_from_url)) {
     directory.error().message += ", or create the first migration with syzygy new NAME";
   }
   if (!directory) return std::unexpected(directory.error());
   migrations.directory_ = std::move(*directory);
-  for (const std::string& why : unmatched(settings.stages, migrations.directory_)) context.reporter.warn(why);
-  Project project = project_of(*listing, source);
-  listing = Listing{};  // its texts may be large
+  for (const std::string& why : migration::unmatched(settings.stages, migrations.directory_))
+    context.reporter.warn(why);
+  migration::Project project = migration::project_of(*listing, source);
+  listing = migration::Listing{};  // its texts may be large
   migrations.format_ = project.format;
   migrations.options_ = target_options(context, reach);
   migrations.options_.schemas = schemas_for(context, project);
-  migrations.options_.new_table = migration::new_table_for(
-      project, migrations.directory_, dialect_of(settings.database), schema_in_address(settings).has_value());
+  migrations.options_.new_table = history::new_table_for(project, migrations.directory_, dialect_of(settings.database),
+                                                         schema_in_address(settings).has_value());
   const bool may_create = settings.local && reach == Reach::kPatiently && settings.revert_to.empty();
   auto target = may_create ? open_or_create(context, migrations.options_)
-                           : migration::open_target(settings.database, migrations.options_);
+                           : applier::open_target(settings.database, migrations.options_);
   if (!target) return std::unexpected(target.error());
   migrations.target_ = std::move(*target);
-  if (project.format == kFlyway.name && migrations.options_.schemas.first.empty()) {
+  if (project.format == migration::kFlyway.name && migrations.options_.schemas.first.empty()) {
     auto check = DefaultSchemaCheck::read(*migrations.target_, settings, source, migrations.directory_);
     if (!check) return std::unexpected(check.error());
     migrations.default_schema_ = std::move(*check);
   }
-  const auto shares = [](const Migration& one) { return !one.number.empty() && one.id.value != one.number; };
+  const auto shares = [](const migration::Migration& one) { return !one.number.empty() && one.id.value != one.number; };
   if (std::ranges::any_of(migrations.directory_, shares)) {  // not every command goes on to plan
     const auto snapshot = migrations.target_->snapshot();
     if (!snapshot) return std::unexpected(snapshot.error());
-    match_history(migrations.directory_, migration::applied_steps(*snapshot));
+    migration::match_history(migrations.directory_, history::applied_steps(*snapshot));
   }
   return migrations;
 }
 
-Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, const CommandFlags& flags) {
-  match_history(directory_, migration::applied_steps(snapshot));
-  const std::vector<AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
-  PlanRequest request = request_;
+Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snapshot,
+                                                  const migration::CommandFlags& flags) {
+  migration::match_history(directory_, history::applied_steps(snapshot));
+  const std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
+  migration::PlanRequest request = request_;
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;
-  request.backfills = migration::incomplete_backfills(snapshot);
-  if (may_wait_for_backfill(directory_, applied, *request.backfills)) {
+  request.backfills = history::incomplete_backfills(snapshot);
+  if (migration::may_wait_for_backfill(directory_, applied, *request.backfills)) {
     auto definitions = target_->definitions();
     if (!definitions) return std::unexpected(definitions.error());
     request.definitions = std::move(*definitions);
   }
-  auto plan = make_plan(directory_, applied, request);
+  auto plan = migration::make_plan(directory_, applied, request);
   if (auto runs = plan ? default_schema_.check(*plan) : Result<void>{}; !runs) return std::unexpected(runs.error());
-  const auto queues = [](const PlannedStep& step) { return step.backfill && step.backfill->background; };
+  const auto queues = [](const migration::PlannedStep& step) { return step.backfill && step.backfill->background; };
   seen_.incomplete |= !snapshot.backfills.empty() || (plan && std::ranges::any_of(plan->steps, queues));
   seen_.waiting |= plan && !plan->waiting.empty();
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
 }
 
-std::string Migrations::in_tool_syntax(const std::string& message) const { return in_words_of(format_, message); }
+std::string Migrations::in_tool_syntax(const std::string& message) const {
+  return migration::in_words_of(format_, message);
+}
 
-std::string Migrations::failure_text(const StepId& step, const migration::StepFailed& failed) const {
+std::string Migrations::failure_text(const StepId& step, const applier::StepFailed& failed) const {
   std::string text = in_tool_syntax(failed.message);
   if (!failed.exists) return text;
   text += "\nIf the database already has every change of this migration, record it without running it: " +
-          suggest(suggested::kHistoryMarkApplied, options_.command_flags, {step.value});
+          migration::suggest(migration::suggested::kHistoryMarkApplied, options_.command_flags, {step.value});
   if (history_empty_ && directory_.size() > 1 && same_id(step, directory_.front().id)) {
     text += "\nIf the database was loaded from a dump, name the last migration that it has: " +
-            suggest(suggested::kHistoryAdopt, options_.command_flags, {"--at", "ID"});
+            migration::suggest(migration::suggested::kHistoryAdopt, options_.command_flags, {"--at", "ID"});
   }
   return text;
 }
 
-Result<migration::Snapshot> Migrations::read_history() {
+Result<history::Snapshot> Migrations::read_history() {
   auto snapshot = target_->snapshot();
   if (!snapshot) return snapshot;
   if (auto accepted = accept_history(*snapshot); !accepted) return std::unexpected(accepted.error());
@@ -259,31 +264,31 @@ Result<CurrentPlan> Migrations::look_before_applying() {
   if (!snapshot) return std::unexpected(snapshot.error());
   auto current = plan_for(std::move(*snapshot));
   if (!current) return current;
-  if (auto ordered = check_stage_order(current->plan, options_.command_flags); !ordered)
+  if (auto ordered = migration::check_stage_order(current->plan, options_.command_flags); !ordered)
     return std::unexpected(ordered.error());
   return current;
 }
 
 Result<void> Migrations::await_replicas(const Context& context) {
-  return target_->await_replicas([&](const migration::Progress& progress) { context.reporter.say(progress.text); },
+  return target_->await_replicas([&](const applier::Progress& progress) { context.reporter.say(progress.text); },
                                  context.quit);
 }
 
-Result<void> Migrations::accept_history(const migration::Snapshot& snapshot) {
+Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
   history_empty_ = snapshot.applied.empty();
-  match_history(directory_, migration::applied_steps(snapshot));
-  if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot.target)) {
+  migration::match_history(directory_, history::applied_steps(snapshot));
+  if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
   }
   if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
-  if (auto refusal = migration::refuses_emptied_schema(target_->describe(), options_, snapshot, directory_))
+  if (auto refusal = applier::refuses_emptied_schema(target_->describe(), options_, snapshot, directory_))
     return std::unexpected(*refusal);
-  if (auto refusal = migration::refuses_unadopted(snapshot, known(), options_.command_flags))
+  if (auto refusal = applier::refuses_unadopted(snapshot, known(), options_.command_flags))
     return std::unexpected(*refusal);
   return {};
 }
 
-Result<CurrentPlan> Migrations::plan_for(migration::Snapshot snapshot) {
+Result<CurrentPlan> Migrations::plan_for(history::Snapshot snapshot) {
   if (auto accepted = accept_history(snapshot); !accepted) return std::unexpected(accepted.error());
   auto made = plan(snapshot, options_.command_flags);
   if (!made) return std::unexpected(made.error());

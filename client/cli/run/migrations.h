@@ -24,8 +24,8 @@ namespace syzygy::cli {
 enum class Reach : std::uint8_t { kOnce, kPatiently };
 
 struct CurrentPlan {
-  migration::Snapshot snapshot;
-  MigrationPlan plan;
+  history::Snapshot snapshot;
+  migration::MigrationPlan plan;
 };
 
 class Migrations {
@@ -35,19 +35,20 @@ class Migrations {
 
   // Fails, with a suggested command, if another tool's history has not been adopted, or if the history belongs to
   // another target or schema.
-  Result<migration::Snapshot> read_history();
+  Result<history::Snapshot> read_history();
   // The same, and computes the plan.
   Result<CurrentPlan> look();
   // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
   // that would overtake a pre-deploy migration.
   Result<CurrentPlan> look_before_applying();
-  [[nodiscard]] std::optional<Error> refuses_other_schema(const migration::Snapshot& snapshot) const {
-    return migration::refuses_other_schema(target_->describe(), options_, snapshot);
+  [[nodiscard]] std::optional<Error> refuses_other_schema(const history::Snapshot& snapshot) const {
+    return applier::refuses_other_schema(target_->describe(), options_, snapshot);
   }
   // Waits until each --replica has replayed what the primary has now.
   Result<void> await_replicas(const Context& context);
   // `flags` complete the commands that an error suggests.
-  [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot, const CommandFlags& flags);
+  [[nodiscard]] Result<migration::MigrationPlan> plan(const history::Snapshot& snapshot,
+                                                      const migration::CommandFlags& flags);
 
   // What the plans since the last call have shown of backfills.
   struct SeenBackfills {
@@ -56,43 +57,43 @@ class Migrations {
   };
   SeenBackfills take_seen_backfills() { return std::exchange(seen_, {}); }
 
-  [[nodiscard]] migration::Target& target() { return *target_; }
+  [[nodiscard]] applier::Target& target() { return *target_; }
   [[nodiscard]] std::string describe() const { return target_->describe(); }
-  [[nodiscard]] std::vector<migration::KnownStep> known() const { return migration::known_steps(directory_); }
-  [[nodiscard]] const std::vector<Migration>& directory() const { return directory_; }
+  [[nodiscard]] std::vector<history::KnownStep> known() const { return history::known_steps(directory_); }
+  [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
   [[nodiscard]] const DefaultSchemaCheck& default_schema() const { return default_schema_; }
   // Rewrites a message's advice in the terms of the tool that owns the directory.
   [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
   // The failure's message for this process's user, with the command that records a migration that was run by hand.
-  [[nodiscard]] std::string failure_text(const StepId& step, const migration::StepFailed& failed) const;
+  [[nodiscard]] std::string failure_text(const StepId& step, const applier::StepFailed& failed) const;
 
  private:
-  Result<void> accept_history(const migration::Snapshot& snapshot);
-  [[nodiscard]] Result<CurrentPlan> plan_for(migration::Snapshot snapshot);
+  Result<void> accept_history(const history::Snapshot& snapshot);
+  [[nodiscard]] Result<CurrentPlan> plan_for(history::Snapshot snapshot);
 
-  std::unique_ptr<migration::Target> target_;
-  std::vector<Migration> directory_;
-  PlanRequest request_;
-  migration::TargetOptions options_;
+  std::unique_ptr<applier::Target> target_;
+  std::vector<migration::Migration> directory_;
+  migration::PlanRequest request_;
+  db::TargetOptions options_;
   std::string format_;
   DefaultSchemaCheck default_schema_;
   SeenBackfills seen_;
   bool history_empty_ = false;  // when it was last read
 };
 
-Dialect dialect_of(const std::string& database_url);
+migration::Dialect dialect_of(const std::string& database_url);
 // From --dialect, else from --database, else PostgreSQL.
-Dialect dialect_of(const Settings& settings);
-PlanRequest plan_request(const Settings& settings);
+migration::Dialect dialect_of(const Settings& settings);
+migration::PlanRequest plan_request(const Settings& settings);
 // Options for reading the directory. `notes` receives a line for each skipped file.
-SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes = nullptr);
-migration::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);
+migration::SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes = nullptr);
+db::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);
 // How long to wait for the session of an earlier applier, or for a database that has gone away during a step: the
 // shorter of --timeout and --lock-patience.
 Duration database_wait_limit(const Settings& settings);
 
 // Records the target's name in the fence row. Fails only if the row has another name: a party that only votes may lack
 // write privileges, and the applier also records the name when it claims the fence.
-std::optional<Error> bind(migration::Target& target);
+std::optional<Error> bind(applier::Target& target);
 
 }  // namespace syzygy::cli

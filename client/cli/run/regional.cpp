@@ -41,7 +41,7 @@ std::string pending_count_text(std::vector<std::string> steps) {
 
 // nullopt if the release can be deployed.
 std::optional<Ended> deployment_obstacle(const Context& context, const MigrateArgs& args, Client& client,
-                                         const std::vector<Migration>& directory) {
+                                         const std::vector<migration::Migration>& directory) {
   const Settings& s = context.settings;
   const auto found = ReleaseReader(context, directory).read_database();
   if (!found || found->plan_error) {
@@ -77,8 +77,8 @@ Ended without_vote(Migrations& migrations, const std::string& obstacle) {
     return regional_end(plan_exit_code(error), "plan_failed", error.message, error.reason);
   }
   Ended ended = regional_end(kExitOk, "pending", "");
-  for (const PlannedStep& step : current->plan.steps) ended.pending.push_back(step.step.id.value);
-  for (const WaitingStep& step : current->plan.waiting) ended.pending.push_back(step.id.value);
+  for (const migration::PlannedStep& step : current->plan.steps) ended.pending.push_back(step.step.id.value);
+  for (const migration::WaitingStep& step : current->plan.waiting) ended.pending.push_back(step.id.value);
   if (ended.pending.empty()) ended.outcome = "nothing_pending";
   ended.message = (ended.pending.empty() ? "no migration is pending" : pending_count_text(ended.pending)) +
                   "; not voting, because " + obstacle;
@@ -106,7 +106,7 @@ std::string waiting_reason(const Settings& settings, const v1::Round& round) {
 }  // namespace
 
 void check_deployable(const Context& context, const MigrateArgs& args, Client& client,
-                      const std::vector<Migration>& directory, Ended& ended) {
+                      const std::vector<migration::Migration>& directory, Ended& ended) {
   if ((!args.checks_pending && !args.checks_compatibility) || ended.exit_code != kExitOk || ended.outcome == "voted") {
     return;
   }
@@ -139,8 +139,8 @@ Rollout rollout_of(const Settings& settings, const v1::Target& target) {
   if (!enforced || std::ranges::any_of(target.exempt(), is_own)) return {true, ""};
   return {true, "no instance in " + region + " is reporting.\nA later run votes once " + region + " is running " +
                     release + " under syzygy run or a sidecar. If it has no instances on purpose, first run: " +
-                    suggest(suggested::kPresence, command_flags(settings),
-                            {"exempt", settings.party, "--for", "24h", "--reason", "..."})};
+                    migration::suggest(migration::suggested::kPresence, command_flags(settings),
+                                       {"exempt", settings.party, "--for", "24h", "--reason", "..."})};
 }
 
 std::expected<Rollout, Ended> await_rollout(const Context& context, Client& client, Migrations& migrations) {
@@ -172,7 +172,7 @@ std::expected<Rollout, Ended> await_rollout(const Context& context, Client& clie
     }
     context.reporter.now("waiting until " + s.party + " is running " + s.release);
     context.reporter.tick();
-    static_cast<void>(migration::pause(kRolloutPollEvery, context.quit));
+    static_cast<void>(db::pause(kRolloutPollEvery, context.quit));
   }
 }
 

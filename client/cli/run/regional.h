@@ -14,7 +14,7 @@ namespace syzygy::cli {
 
 // Turns the success of --pre-deploy into a failure if the checks that `args` asks for show that the release cannot run.
 void check_deployable(const Context& context, const MigrateArgs& args, Client& client,
-                      const std::vector<Migration>& directory, Ended& ended);
+                      const std::vector<migration::Migration>& directory, Ended& ended);
 
 struct Rollout {
   bool has_reports = false;  // an instance of the target has reported at some time

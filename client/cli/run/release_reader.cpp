@@ -8,8 +8,8 @@
 namespace syzygy::cli {
 namespace {
 
-PlanRequest whole_pre_deploy_request(const Settings& settings) {
-  PlanRequest request = plan_request(settings);
+migration::PlanRequest whole_pre_deploy_request(const Settings& settings) {
+  migration::PlanRequest request = plan_request(settings);
   request.stage = PlanStage::kPreDeploy;
   request.to.reset();
   return request;
@@ -17,7 +17,7 @@ PlanRequest whole_pre_deploy_request(const Settings& settings) {
 
 }  // namespace
 
-ReleaseReader::ReleaseReader(const Context& context, std::vector<Migration> directory)
+ReleaseReader::ReleaseReader(const Context& context, std::vector<migration::Migration> directory)
     : directory_(std::move(directory)),
       request_(whole_pre_deploy_request(context.settings)),
       database_(context, directory_, request_) {}

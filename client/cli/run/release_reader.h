@@ -24,7 +24,7 @@ struct ReleaseState {
 class ReleaseReader {
  public:
   // `context` must outlive it.
-  ReleaseReader(const Context& context, std::vector<Migration> directory);
+  ReleaseReader(const Context& context, std::vector<migration::Migration> directory);
 
   // Connects to --database if necessary. Errors: the history cannot be read, or belongs to another target.
   Result<ReleaseState> read_database();
@@ -32,8 +32,8 @@ class ReleaseReader {
   Result<ReleaseState> compare_with(const v1::Target& target);
 
  private:
-  std::vector<Migration> directory_;
-  PlanRequest request_;
+  std::vector<migration::Migration> directory_;
+  migration::PlanRequest request_;
   HistoryReader database_;
   std::unique_ptr<Awaited> awaited_;  // null until compare_with() is called
 };

@@ -14,21 +14,21 @@ namespace {
 constexpr std::size_t kObjectionsShownMax = 20;  // of each kind; the others are counted
 
 // The release includes what the plan defers, since new code runs before that is applied.
-std::vector<bool> release_of(const std::vector<Migration>& directory, const MigrationPlan& plan) {
+std::vector<bool> release_of(const std::vector<migration::Migration>& directory, const migration::MigrationPlan& plan) {
   std::set<StepId> ids;
-  for (const PlannedStep& step : plan.steps) ids.insert(step.step.id);
-  for (const HeldBack& deferred : plan.held_back) ids.insert(deferred.id);
-  for (const WaitingStep& waiting : plan.waiting) ids.insert(waiting.id);
+  for (const migration::PlannedStep& step : plan.steps) ids.insert(step.step.id);
+  for (const migration::HeldBack& deferred : plan.held_back) ids.insert(deferred.id);
+  for (const migration::WaitingStep& waiting : plan.waiting) ids.insert(waiting.id);
   std::vector<bool> pending;
   pending.reserve(directory.size());
-  for (const Migration& migration : directory) pending.push_back(ids.contains(migration.id));
+  for (const migration::Migration& migration : directory) pending.push_back(ids.contains(migration.id));
   return pending;
 }
 
-std::vector<std::string> objection_texts(std::span<const Objection> objections) {
+std::vector<std::string> objection_texts(std::span<const migration::Objection> objections) {
   std::vector<std::string> texts;
-  for (const Objection& one : objections.first(std::min(objections.size(), kObjectionsShownMax))) {
-    texts.push_back(describe(one));
+  for (const migration::Objection& one : objections.first(std::min(objections.size(), kObjectionsShownMax))) {
+    texts.push_back(migration::describe(one));
   }
   if (objections.size() > texts.size()) {
     texts.push_back("and " + std::to_string(objections.size() - texts.size()) + " more; syzygy lint lists them");
@@ -38,31 +38,34 @@ std::vector<std::string> objection_texts(std::span<const Objection> objections) 
 
 }  // namespace
 
-Result<void> admit_release(const Context& context, const std::vector<Migration>& directory, const MigrationPlan& plan) {
+Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
+                           const migration::MigrationPlan& plan) {
   const Settings& settings = context.settings;
   if (!settings.pre_deploy || !settings.revert_to.empty() || !plan.first_deployment_reason.empty()) return {};
-  const ReleaseVerdict verdict =
-      judge_release(directory, release_of(directory, plan),
-                    {.dialect = dialect_of(settings), .stages = settings.stages, .quit = context.quit});
+  const migration::ReleaseVerdict verdict =
+      migration::judge_release(directory, release_of(directory, plan),
+                               {.dialect = dialect_of(settings), .stages = settings.stages, .quit = context.quit});
   if (context.quit.stop_requested()) {
     return failure(ErrorCode::kCancelled, "STOPPED",
                    "interrupted while planning; nothing was applied. Rerun this command to continue");
   }
-  std::vector<Objection> refused;
-  std::vector<Objection> tolerated;
-  for (const Objection& one : verdict.objections) {
-    (one.answer == ReleaseAnswer::kBreaksRelease && !one.staged_by_author ? refused : tolerated).push_back(one);
+  std::vector<migration::Objection> refused;
+  std::vector<migration::Objection> tolerated;
+  for (const migration::Objection& one : verdict.objections) {
+    (one.answer == migration::ReleaseAnswer::kBreaksRelease && !one.staged_by_author ? refused : tolerated)
+        .push_back(one);
   }
   for (const std::string& text : objection_texts(tolerated)) context.reporter.warn(text);
   if (refused.empty()) return {};
   std::string message = "the pending migrations would break the old or the new release, so --pre-deploy applies none";
   for (const std::string& text : objection_texts(refused)) message += "\n" + text;
-  const Objection& first = refused.front();
+  const migration::Objection& first = refused.front();
   return failure(ErrorCode::kFailedPrecondition, "BREAKS_RELEASE", std::move(message),
                  {{"id", first.id.value}, {"file", first.file}, {"line", std::to_string(first.place.line)}});
 }
 
-void preview_release(const Context& context, const std::vector<Migration>& directory, const MigrationPlan& plan) {
+void preview_release(const Context& context, const std::vector<migration::Migration>& directory,
+                     const migration::MigrationPlan& plan) {
   if (const auto admitted = admit_release(context, directory, plan); !admitted) {
     context.reporter.warn(admitted.error().message);
   }

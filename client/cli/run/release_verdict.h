@@ -15,9 +15,11 @@ namespace syzygy::cli {
 
 // Warns about questions, and about breaks in migrations whose stage the author chose. Errors: BREAKS_RELEASE
 // (kFailedPrecondition; metadata "id", "file", "line") for any other break, and STOPPED (kCancelled).
-Result<void> admit_release(const Context& context, const std::vector<Migration>& directory, const MigrationPlan& plan);
+Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
+                           const migration::MigrationPlan& plan);
 
 // The same for a command that only shows the plan: the refusal is a warning too.
-void preview_release(const Context& context, const std::vector<Migration>& directory, const MigrationPlan& plan);
+void preview_release(const Context& context, const std::vector<migration::Migration>& directory,
+                     const migration::MigrationPlan& plan);
 
 }  // namespace syzygy::cli

@@ -29,7 +29,7 @@ std::string missing_steps_text(const std::vector<std::string>& steps) {
 }  // namespace
 
 StartCheck::StartCheck(const Context& context, const RunArgs& args, Client* client,
-                       std::optional<std::vector<Migration>> directory)
+                       std::optional<std::vector<migration::Migration>> directory)
     : context_(context),
       s_(context.settings),
       args_(args),
@@ -56,16 +56,17 @@ int StartCheck::await_migrations() {
     }
     if (!retries && now >= until) {
       context_.reporter.now("");
-      return fail(context_, kExitNoQuorum,
-                  "not starting the command: timed out after " + duration_text(s_.timeout) + " (--timeout); " +
-                      last_.text + ". Run syzygy migrate --pre-deploy for release " + legible(s_.release) +
-                      ", or check why it failed: " + suggest(suggested::kStatus, command_flags(s_)));
+      return fail(
+          context_, kExitNoQuorum,
+          "not starting the command: timed out after " + duration_text(s_.timeout) + " (--timeout); " + last_.text +
+              ". Run syzygy migrate --pre-deploy for release " + legible(s_.release) +
+              ", or check why it failed: " + migration::suggest(migration::suggested::kStatus, command_flags(s_)));
     }
     context_.reporter.now("waiting to start: " + last_.text);
     context_.reporter.tick();
     const Duration left = (retries ? plus(unheard_since(), args_.start_within) : until) - now;
     const Duration pause = backoff.pause(std::uniform_real_distribution<double>(0, 1)(random));
-    static_cast<void>(migration::pause(std::min(pause, left), context_.quit));
+    static_cast<void>(db::pause(std::min(pause, left), context_.quit));
   }
 }
 

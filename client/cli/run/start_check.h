@@ -19,7 +19,7 @@ class StartCheck {
   // The references must outlive it. `client` is null if the daemon's settings are unusable. `directory` is nullopt for
   // a release that only the daemon knows.
   StartCheck(const Context& context, const RunArgs& args, Client* client,
-             std::optional<std::vector<Migration>> directory);
+             std::optional<std::vector<migration::Migration>> directory);
 
   // Waits for the release's pre-deploy migrations. Returns 0, or prints why it may not start and returns the exit code.
   int await_migrations();

@@ -32,18 +32,18 @@ GateAnswer stopped_by_daemon(const Session& session, const RoundId& id, const v1
   return report;
 }
 
-bool can_yield(const PlannedStep& step, const migration::Progress& progress) {
-  using Kind = migration::Progress::Kind;
+bool can_yield(const migration::PlannedStep& step, const applier::Progress& progress) {
+  using Kind = applier::Progress::Kind;
   if (progress.kind == Kind::kBackfill) return true;
   return step.step.atomic && (progress.kind == Kind::kLockTimeout || progress.kind == Kind::kBlocked);
 }
 
-Definitions definitions_of(Dialect dialect, std::span<const Migration> migrations) {
-  Definitions definitions(dialect);
-  for (const Migration& migration : migrations) {
-    const auto statements = statements_of(dialect, migration.up);
+migration::Definitions definitions_of(migration::Dialect dialect, std::span<const migration::Migration> migrations) {
+  migration::Definitions definitions(dialect);
+  for (const migration::Migration& migration : migrations) {
+    const auto statements = migration::statements_of(dialect, migration.up);
     if (!statements) continue;
-    for (const Statement& statement : *statements) definitions.add(statement.text);
+    for (const migration::Statement& statement : *statements) definitions.add(statement.text);
   }
   return definitions;
 }
@@ -70,7 +70,7 @@ GateAnswer ask_gate(const Context& context, Session& session, const RoundId& rou
     const std::string line = "waiting to start the next migration: " +
                              (answer ? legible(answer->notice()) : "the daemon is not responding; retrying");
     if (std::exchange(said, line) != line) context.reporter.say(line);
-    static_cast<void>(migration::pause(kGateAskedAgain, context.quit));
+    static_cast<void>(db::pause(kGateAskedAgain, context.quit));
   }
 }
 
@@ -81,18 +81,18 @@ bool GatedTarget::must_ask(std::size_t index) const {
   return gated(plan_[index]) || (!asked_ && std::ranges::any_of(plan_.subspan(index), gated));
 }
 
-std::vector<StepId> GatedTarget::backfills_before(const PlannedStep& step) const {
-  const Migration* own = find_migration(directory_, step.step.id);
+std::vector<StepId> GatedTarget::backfills_before(const migration::PlannedStep& step) const {
+  const migration::Migration* own = migration::find_migration(directory_, step.step.id);
   std::vector<StepId> found;
   if (own == nullptr || step.step.direction == Direction::kDown) return found;
-  const Dialect dialect = dialect_of(context_.settings);
-  std::optional<Definitions> definitions;
-  for (const Migration& earlier : std::span(directory_.data(), own) | std::views::reverse) {
+  const migration::Dialect dialect = dialect_of(context_.settings);
+  std::optional<migration::Definitions> definitions;
+  for (const migration::Migration& earlier : std::span(directory_.data(), own) | std::views::reverse) {
     if (!earlier.up.backfill || found.size() == kAfterBackfillsMax) continue;
-    const auto statements = statements_of(dialect, earlier.up);
+    const auto statements = migration::statements_of(dialect, earlier.up);
     if (!statements || statements->empty()) continue;
     if (!definitions) definitions = definitions_of(dialect, {directory_.data(), own + 1});
-    BackfillDependents dependents;
+    migration::BackfillDependents dependents;
     dependents.add(earlier.id, statements->front().text, earlier.up.backfill->by, *definitions);
     if (dependents.find(*own, step.statements, step.analyses, *definitions)) found.push_back(earlier.id);
   }
@@ -105,9 +105,9 @@ bool GatedTarget::has_closed(const RoundId& round, const StepAllowed& allowed) c
   return own != nullptr && own->gate().yield();
 }
 
-migration::ApplyResult GatedTarget::apply_step(const migration::RunInfo& run, const PlannedStep& step,
-                                               const migration::ApplyOptions& options,
-                                               const migration::OnProgress& progress, std::stop_token stop) {
+applier::ApplyResult GatedTarget::apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
+                                             const applier::ApplyOptions& options, const applier::OnProgress& progress,
+                                             std::stop_token stop) {
   const auto index = static_cast<std::size_t>(std::ranges::find(plan_, step.step) - plan_.begin());
   if (!must_ask(index)) return target_.apply_step(run, step, options, progress, stop);
   asked_ = true;
@@ -116,20 +116,20 @@ migration::ApplyResult GatedTarget::apply_step(const migration::RunInfo& run, co
     GateAnswer answer = ask_gate(context_, session_, run.round, start, stop);
     if (auto* end = std::get_if<RunEnd>(&answer)) {
       end_ = std::move(*end);
-      return migration::Changed{};
+      return applier::Changed{};
     }
     const auto* allowed = std::get_if<StepAllowed>(&answer);
-    if (allowed == nullptr) return migration::Cancelled{};
+    if (allowed == nullptr) return applier::Cancelled{};
 
     std::stop_source yield;
     const std::stop_callback forward(stop, [&] { yield.request_stop(); });
-    const auto watch = [&](const migration::Progress& said) {
+    const auto watch = [&](const applier::Progress& said) {
       if (progress) progress(said);
       if (can_yield(step, said) && has_closed(run.round, *allowed)) yield.request_stop();
     };
-    migration::ApplyResult result = target_.apply_step(run, step, options, watch, yield.get_token());
+    applier::ApplyResult result = target_.apply_step(run, step, options, watch, yield.get_token());
     const bool yielded = yield.stop_requested() && !stop.stop_requested();
-    if (!yielded || !std::holds_alternative<migration::Cancelled>(result)) return result;
+    if (!yielded || !std::holds_alternative<applier::Cancelled>(result)) return result;
   }
 }
 

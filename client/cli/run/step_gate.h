@@ -30,17 +30,17 @@ GateAnswer ask_gate(const Context& context, Session& session, const RoundId& rou
 
 // A target on which a gated step starts only if the gate allows it. If the gate closes later, a backfill stops after
 // its current batch, and a transactional step while it waits for its locks. The references must outlive it.
-class GatedTarget final : public migration::StepTarget {
+class GatedTarget final : public applier::StepTarget {
  public:
-  GatedTarget(migration::StepTarget& target, const Context& context, Session& session, std::span<const Step> plan,
-              const std::vector<Migration>& directory)
+  GatedTarget(applier::StepTarget& target, const Context& context, Session& session, std::span<const Step> plan,
+              const std::vector<migration::Migration>& directory)
       : target_(target), context_(context), session_(session), plan_(plan), directory_(directory) {}
 
-  migration::ApplyResult apply_step(const migration::RunInfo& run, const PlannedStep& step,
-                                    const migration::ApplyOptions& options, const migration::OnProgress& progress,
-                                    std::stop_token stop) override;
-  migration::SettleResult settle(const migration::RunInfo& run, const Step& step, Duration wait_max,
-                                 const migration::OnProgress& progress, std::stop_token stop) override {
+  applier::ApplyResult apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
+                                  const applier::ApplyOptions& options, const applier::OnProgress& progress,
+                                  std::stop_token stop) override;
+  applier::SettleResult settle(const history::RunInfo& run, const Step& step, Duration wait_max,
+                               const applier::OnProgress& progress, std::stop_token stop) override {
     return target_.settle(run, step, wait_max, progress, std::move(stop));
   }
 
@@ -49,14 +49,14 @@ class GatedTarget final : public migration::StepTarget {
 
  private:
   [[nodiscard]] bool must_ask(std::size_t index) const;
-  [[nodiscard]] std::vector<StepId> backfills_before(const PlannedStep& step) const;
+  [[nodiscard]] std::vector<StepId> backfills_before(const migration::PlannedStep& step) const;
   [[nodiscard]] bool has_closed(const RoundId& round, const StepAllowed& allowed) const;
 
-  migration::StepTarget& target_;
+  applier::StepTarget& target_;
   const Context& context_;
   Session& session_;
   const std::span<const Step> plan_;
-  const std::vector<Migration>& directory_;
+  const std::vector<migration::Migration>& directory_;
   bool asked_ = false;
   std::optional<RunEnd> end_;
 };

@@ -10,7 +10,7 @@ namespace syzygy::cli {
 
 // Describes the first steps of the plan, and the first deferred migrations in the manifest, if `pending` has one.
 // REQUIRES: `pending` was made from `plan`.
-void add_summaries(Dialect dialect, const std::vector<Migration>& directory, const MigrationPlan& plan,
-                   Pending& pending);
+void add_summaries(migration::Dialect dialect, const std::vector<migration::Migration>& directory,
+                   const migration::MigrationPlan& plan, Pending& pending);
 
 }  // namespace syzygy::cli

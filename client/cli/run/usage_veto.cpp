@@ -21,13 +21,13 @@ constexpr Duration kVetoRereadEvery{5'000};
 constexpr std::size_t kVetoExplainedMax = 100;  // later reasons appear only in the final message
 
 // Syzygy reads them itself, so they would never be unused.
-std::set<std::string> foreign_history_tables(const migration::Snapshot& snapshot) {
+std::set<std::string> foreign_history_tables(const history::Snapshot& snapshot) {
   std::set<std::string> names;
-  for (const migration::ForeignHistory& history : snapshot.foreign) {
-    Lexer lexer(Dialect::kPostgres, history.table);
-    Lexeme last;
+  for (const history::ForeignHistory& history : snapshot.foreign) {
+    migration::Lexer lexer(migration::Dialect::kPostgres, history.table);
+    migration::Lexeme last;
     while (const auto token = lexer.next_visible()) last = *token;
-    names.insert(name_of(Dialect::kPostgres, last));
+    names.insert(migration::name_of(migration::Dialect::kPostgres, last));
   }
   return names;
 }
@@ -36,14 +36,15 @@ std::set<std::string> foreign_history_tables(const migration::Snapshot& snapshot
 
 std::string unused_for_refusal(const Settings& settings, const MigrateArgs& args) {
   if (args.unused_for.count() == 0 || args.plan_only || settings.local) return "";
-  const char* why = dialect_of(settings.database) == Dialect::kSqlite ? "needs PostgreSQL's pg_stat_statements"
-                    : args.break_glass                                ? "cannot be combined with --break-glass"
-                                                                      : nullptr;
+  const char* why = dialect_of(settings.database) == migration::Dialect::kSqlite
+                        ? "needs PostgreSQL's pg_stat_statements"
+                    : args.break_glass ? "cannot be combined with --break-glass"
+                                       : nullptr;
   return why == nullptr ? "" : std::string("--unused-for ") + why + "; pass --unused-for 0 to apply without the check";
 }
 
-Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot,
-                              const std::vector<Migration>& directory) {
+Result<void> UsageVeto::watch(std::span<const migration::PlannedStep> pending, const history::Snapshot& snapshot,
+                              const std::vector<migration::Migration>& directory) {
   if (window_.count() == 0) return {};
   auto plan = workload::removals_of(pending, foreign_history_tables(snapshot));
   if (!plan) return std::unexpected(plan.error());
@@ -60,9 +61,9 @@ Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migrat
                              ", so this run cannot apply the plan: each run starts a new window");
     }
   }
-  const DirectoryOrder order(directory);
-  for (const migration::AppliedRow& row : snapshot.applied) {
-    if (const Migration* file = order.find(row.step.id)) workload::add_renames(*file, row.at, plan->renames);
+  const migration::DirectoryOrder order(directory);
+  for (const history::AppliedRow& row : snapshot.applied) {
+    if (const migration::Migration* file = order.find(row.step.id)) workload::add_renames(*file, row.at, plan->renames);
   }
   monitor_->watch(std::move(*plan));
   return {};
@@ -84,7 +85,7 @@ std::optional<workload::HeldStep> UsageVeto::wait(const std::optional<StepId>& i
     context_.reporter.now(hold_line(*held, window_));
     if (news) context_.reporter.say(hold_details(*held));
     context_.reporter.tick();
-    if (!migration::pause(kVetoTurn, stop)) break;
+    if (!db::pause(kVetoTurn, stop)) break;
     if (reread && BootClock::now() >= reread_at) {
       reread();
       reread_at = BootClock::now() + kVetoRereadEvery;
@@ -123,9 +124,9 @@ bool UsageVeto::withdraws() {
   return true;
 }
 
-migration::ApplyResult VetoedTarget::apply_step(const migration::RunInfo& run, const PlannedStep& step,
-                                                const migration::ApplyOptions& options,
-                                                const migration::OnProgress& progress, std::stop_token stop) {
+applier::ApplyResult VetoedTarget::apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
+                                              const applier::ApplyOptions& options, const applier::OnProgress& progress,
+                                              std::stop_token stop) {
   const StepId& id = step.step.id;
   workload::UsageMonitor* const monitor = veto_.monitor_.get();
   if (monitor == nullptr || !monitor->watches(id)) return target_.apply_step(run, step, options, progress, stop);
@@ -141,14 +142,14 @@ migration::ApplyResult VetoedTarget::apply_step(const migration::RunInfo& run, c
     std::stop_source cancel;
     const std::stop_callback forward(stop, [&] { cancel.request_stop(); });
     const std::jthread watcher([&](const std::stop_token& over) {
-      while (migration::pause(kVetoTurn, over)) {
+      while (db::pause(kVetoTurn, over)) {
         if (monitor->held(id)) cancel.request_stop();
       }
     });
-    migration::ApplyResult result = target_.apply_step(run, step, options, progress, cancel.get_token());
-    if (!std::holds_alternative<migration::Cancelled>(result) || stop.stop_requested()) return result;
+    applier::ApplyResult result = target_.apply_step(run, step, options, progress, cancel.get_token());
+    if (!std::holds_alternative<applier::Cancelled>(result) || stop.stop_requested()) return result;
   }
-  return migration::Cancelled{};
+  return applier::Cancelled{};
 }
 
 }  // namespace syzygy::cli

@@ -31,8 +31,8 @@ class UsageVeto {
 
   // Call with the pending steps whenever they are read. Sampling starts with the first removal. Errors: those of
   // removals_of() and UsageMonitor::start().
-  Result<void> watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot,
-                     const std::vector<Migration>& directory);
+  Result<void> watch(std::span<const migration::PlannedStep> pending, const history::Snapshot& snapshot,
+                     const std::vector<migration::Migration>& directory);
 
   // Waits until no step is held. `reread` must read the pending steps again, because another party may apply them
   // meanwhile. Returns the end of the process if the deadline or a signal comes first.
@@ -59,15 +59,15 @@ class UsageVeto {
 
 // A target on which a step runs only while the veto allows it. A held step waits for at most --timeout, and its result
 // is then Cancelled.
-class VetoedTarget final : public migration::StepTarget {
+class VetoedTarget final : public applier::StepTarget {
  public:
-  VetoedTarget(migration::StepTarget& target, UsageVeto& veto) : target_(target), veto_(veto) {}
+  VetoedTarget(applier::StepTarget& target, UsageVeto& veto) : target_(target), veto_(veto) {}
 
-  migration::ApplyResult apply_step(const migration::RunInfo& run, const PlannedStep& step,
-                                    const migration::ApplyOptions& options, const migration::OnProgress& progress,
-                                    std::stop_token stop) override;
-  migration::SettleResult settle(const migration::RunInfo& run, const Step& step, Duration wait_max,
-                                 const migration::OnProgress& progress, std::stop_token stop) override {
+  applier::ApplyResult apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
+                                  const applier::ApplyOptions& options, const applier::OnProgress& progress,
+                                  std::stop_token stop) override;
+  applier::SettleResult settle(const history::RunInfo& run, const Step& step, Duration wait_max,
+                               const applier::OnProgress& progress, std::stop_token stop) override {
     return target_.settle(run, step, wait_max, progress, std::move(stop));
   }
 
@@ -75,7 +75,7 @@ class VetoedTarget final : public migration::StepTarget {
   [[nodiscard]] const std::optional<std::string>& refusal() const { return refusal_; }
 
  private:
-  migration::StepTarget& target_;
+  applier::StepTarget& target_;
   UsageVeto& veto_;
   std::optional<std::string> refusal_;
 };

@@ -38,7 +38,7 @@ struct BarrierMachine {
   }
   static std::string encode(const Record& record) { return barrier::encode(record); }
   static std::string encode_command(const Command& command) { return barrier::encode(command); }
-  static std::vector<HistoryRow> rows(const Decision&) { return {}; }
+  static std::vector<store::HistoryRow> rows(const Decision&) { return {}; }
   static std::uint64_t floor(const Decision&, const Options&) { return 0; }
   // Whether other daemons need a hint: to release their waiters, or to have the record loaded when the last party
   // arrives.
@@ -56,7 +56,7 @@ class BarrierSlot final : public FoldingSlot<BarrierMachine> {
   BarrierSlot(LaneSide& lane, std::string key, std::string name) : FoldingSlot(lane, std::move(key), std::move(name)) {}
 
   void unload() override;
-  Result<void> take(std::optional<Loaded> loaded, bool hinted) override;
+  Result<void> take(std::optional<store::Loaded> loaded, bool hinted) override;
   void serve_reads(const Error*) override {}
   void expire(WaitId id) override;
   void cancel(WaitId id) override;

@@ -70,7 +70,7 @@ class AudienceSubscription final : public Subscription {
 class EngineOfLanes final : public SteppedEngine {
  public:
   enum class Turns { kByThreads, kByHand };
-  EngineOfLanes(Store& store, Options options, const Clock& time, Turns turns)
+  EngineOfLanes(store::Store& store, Options options, const Clock& time, Turns turns)
       : store_(store), options_(std::move(options)), time_(time), turns_(turns) {
     counters_->format = options_.rounds.format;
     const std::size_t lanes = std::max<std::size_t>(1, options_.lanes);
@@ -120,7 +120,7 @@ class EngineOfLanes final : public SteppedEngine {
     lanes_[lane]->put(std::move(moved));
   }
 
-  Store& store_;
+  store::Store& store_;
   const Options options_;
   const Clock& time_;
   const Turns turns_;
@@ -146,7 +146,7 @@ Result<void> EngineOfLanes::start() {
     for (const auto& lane : lanes_) lane->start();
   }
   if (store_.shared()) {
-    store_.watch([this](const std::string& key, const Version& version) { route_moved(Moved{key, version}); });
+    store_.watch([this](const std::string& key, const store::Version& version) { route_moved(Moved{key, version}); });
   }
   Result<void> outcome{};
   for (const std::string_view prefix : {kTargetPrefix, kBarrierPrefix}) {
@@ -158,7 +158,7 @@ Result<void> EngineOfLanes::start() {
         break;
       }
       if (store_.shared()) lanes_.front()->put(Listing{*page});  // it is the one that polls
-      for (const Listed& listed : *page) route_moved(Moved{listed.key, std::nullopt});
+      for (const store::Listed& listed : *page) route_moved(Moved{listed.key, std::nullopt});
       if (page->size() < kScanPage) break;
       after = page->back().key;
     }
@@ -297,7 +297,7 @@ Result<std::vector<TargetStatePtr>> EngineOfLanes::list(std::string_view prefix,
   if (!page) return std::unexpected(page.error());
   std::vector<TargetStatePtr> states;
   states.reserve(page->size());
-  for (const Listed& listed : *page) {
+  for (const store::Listed& listed : *page) {
     auto loaded = store_.load(listed.key);
     if (!loaded) return std::unexpected(std::move(loaded.error()));
     if (!*loaded) continue;
@@ -322,7 +322,7 @@ Result<std::vector<round::Event>> EngineOfLanes::events(const TargetName& target
   if (!rows) return std::unexpected(rows.error());
   std::vector<round::Event> events;
   events.reserve(rows->size());
-  for (const HistoryRow& row : *rows) {
+  for (const store::HistoryRow& row : *rows) {
     auto event = round::decode_event(row.bytes);
     if (!event) return std::unexpected(std::move(event.error()));
     events.push_back(*std::move(event));
@@ -337,7 +337,7 @@ Result<Engine::Barriers> EngineOfLanes::barriers(std::string_view prefix, std::s
   const auto now = store_.now();
   if (!now) return std::unexpected(now.error());
   Barriers out;
-  for (const Listed& listed : *page) {
+  for (const store::Listed& listed : *page) {
     const auto loaded = store_.load(listed.key);
     if (!loaded) return std::unexpected(loaded.error());
     if (!*loaded) continue;
@@ -388,11 +388,11 @@ Error target_unknown(const TargetName& target) {
       std::nullopt};
 }
 
-std::unique_ptr<Engine> make_engine(Store& store, Options options) {
+std::unique_ptr<Engine> make_engine(store::Store& store, Options options) {
   return std::make_unique<EngineOfLanes>(store, std::move(options), machine_clock(), EngineOfLanes::Turns::kByThreads);
 }
 
-std::unique_ptr<SteppedEngine> make_stepped_engine(Store& store, Options options, const Clock& clock) {
+std::unique_ptr<SteppedEngine> make_stepped_engine(store::Store& store, Options options, const Clock& clock) {
   return std::make_unique<EngineOfLanes>(store, std::move(options), clock, EngineOfLanes::Turns::kByHand);
 }
 

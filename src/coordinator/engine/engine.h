@@ -179,6 +179,6 @@ class Engine {
 Error target_unknown(const TargetName& target);
 
 // The store must outlive the engine.
-std::unique_ptr<Engine> make_engine(Store& store, Options options);
+std::unique_ptr<Engine> make_engine(store::Store& store, Options options);
 
 }  // namespace syzygy::engine

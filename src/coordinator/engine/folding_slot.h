@@ -68,15 +68,15 @@ class FoldingSlot : public Slot {
     if (!decision_.changed) return {Folded::Kind::kUnchanged};
     std::string bytes = Machine::encode(decision_.record);
     encoded_bytes_ = bytes.size();
-    return {Folded::Kind::kChanged, Change{.key = key_,
-                                           .expected = version_,
-                                           .bytes = std::move(bytes),
-                                           .history = Machine::rows(decision_),
-                                           .history_floor = Machine::floor(decision_, lane_.options()),
-                                           .hint = Machine::is_seen(record(), decision_)}};
+    return {Folded::Kind::kChanged, store::Change{.key = key_,
+                                                  .expected = version_,
+                                                  .bytes = std::move(bytes),
+                                                  .history = Machine::rows(decision_),
+                                                  .history_floor = Machine::floor(decision_, lane_.options()),
+                                                  .hint = Machine::is_seen(record(), decision_)}};
   }
 
-  void committed(const Version& version) final {
+  void committed(const store::Version& version) final {
     version_ = version;
     bytes_ = encoded_bytes_;
     adopt(std::move(decision_.record));

@@ -21,7 +21,7 @@ constexpr Duration kIdleWake{100};
 // A sidecar's attempt to report outlasts a shorter stall.
 constexpr Duration kReportPatience{5'000};
 
-std::string commit_of(const Listed& listed) { return listed.version.epoch + listed.version.commit; }
+std::string commit_of(const store::Listed& listed) { return listed.version.epoch + listed.version.commit; }
 
 // "engine.before_commit" and, for what this commit means, "engine.before_commit.ELECTED".
 void pass_kill_points([[maybe_unused]] const char* moment, [[maybe_unused]] const std::vector<Slot*>& slots) {
@@ -71,7 +71,7 @@ std::size_t Audience::announce(const Update& update) const {
 
 // ---- Lane: from outside ----
 
-Lane::Lane(Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
+Lane::Lane(store::Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
            std::shared_ptr<StoreLiveness> liveness, Audience& audience, std::function<void(Moved)> route)
     : store_(store),
       options_(options),
@@ -355,7 +355,7 @@ void Lane::take(Moved& item) {
 }
 void Lane::take(Listing& item) {
   // Keep newer versions from a poll that ran first.
-  for (const Listed& listed : item.page) polled_.try_emplace(listed.key, commit_of(listed));
+  for (const store::Listed& listed : item.page) polled_.try_emplace(listed.key, commit_of(listed));
 }
 void Lane::take(Recovered& item) { recovered_.push_back(std::move(item.done)); }
 void Lane::take(Stop&) { stopping_ = true; }
@@ -391,7 +391,7 @@ bool Lane::store_is_up() {
     store_failed(now.error());
     return false;
   }
-  now_ = PLANTED_IN_ENGINE(own_clock) ? system_now() : *now;
+  now_ = PLANTED_IN_ENGINE(own_clock) ? store::system_now() : *now;
   now_at_ = steady_now_;
   now_at_boot_ = time_.boot();
   suspect();
@@ -462,7 +462,7 @@ void Lane::suspect() {
   grace_due_ = true;
 }
 
-Result<std::optional<Loaded>> Lane::read(const std::string& key) {
+Result<std::optional<store::Loaded>> Lane::read(const std::string& key) {
   const Duration sent = time_.boot();
   auto loaded = store_.load(key);
   if (loaded) liveness_->answered(sent, time_.boot());
@@ -559,7 +559,7 @@ void Lane::work_through() {
   for (Slot* slot : open) slot->in_work = false;
   std::vector<Slot*> folded;
   std::vector<Slot*> stale;
-  std::vector<Change> changes;
+  std::vector<store::Change> changes;
   for (int attempt = 0; !open.empty(); ++attempt) {
     folded.clear();
     changes.clear();
@@ -628,14 +628,15 @@ bool Lane::settle_unchanged(Slot& slot) {
 }
 
 // Returns the slots that must be folded again on the current stored record.
-std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vector<Change>& changes) {
+std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes) {
   pass_kill_points("engine.before_commit", folded);
   for (Slot* slot : folded) ++slot->attempts;
   const Steady began = time_.steady();
   const Duration sent = time_.boot();
   const auto results = store_.commit(changes);
-  if (results &&
-      std::ranges::any_of(*results, [](const CommitResult& r) { return r.outcome != CommitOutcome::kUnknown; }))
+  if (results && std::ranges::any_of(*results, [](const store::CommitResult& r) {
+        return r.outcome != store::CommitOutcome::kUnknown;
+      }))
     liveness_->answered(sent, time_.boot());
   counters_->committed_in(static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::microseconds>(time_.steady() - began).count()));
@@ -653,7 +654,7 @@ std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vec
       return again;
     }
     store_failed(error);
-    const bool reached = takes_no_writes(error);
+    const bool reached = store::takes_no_writes(error);
     if (reached) liveness_->refused(time_.boot());
     for (Slot* slot : folded) {
       refuse(*slot, error.code == ErrorCode::kUnavailable ? unavailable(reached) : error);
@@ -667,14 +668,14 @@ std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vec
   Counters::add(counters_->commits);
   std::vector<Slot*> again;
   for (std::size_t i = 0; i < folded.size(); ++i) {
-    const CommitResult& result = (*results)[i];
-    if (result.outcome == CommitOutcome::kCommitted) {
+    const store::CommitResult& result = (*results)[i];
+    if (result.outcome == store::CommitOutcome::kCommitted) {
       Counters::add(counters_->committed_records);
       folded[i]->committed(result.version);
       folded[i]->serve_reads(nullptr);
       continue;
     }
-    const bool conflict = result.outcome == CommitOutcome::kConflict;
+    const bool conflict = result.outcome == store::CommitOutcome::kConflict;
     Counters::add(conflict ? counters_->conflicts : counters_->unknown_commits);
     folded[i]->unload();
     if (result.held) {
@@ -733,7 +734,7 @@ void Lane::poll() {
       return;
     }
     liveness_->answered(sent, time_.boot());
-    for (const Listed& listed : *page) {
+    for (const store::Listed& listed : *page) {
       std::string& known = polled_[listed.key];
       std::string at = commit_of(listed);
       if (known == at) continue;

@@ -70,11 +70,11 @@ struct CancelWait {
 // Another user of the store changed `key`, or it was found at startup.
 struct Moved {
   std::string key;
-  std::optional<Version> version;
+  std::optional<store::Version> version;
 };
 // The store's versions before any record was loaded. The poll detects changes relative to them.
 struct Listing {
-  std::vector<Listed> page;
+  std::vector<store::Listed> page;
 };
 // Completes when all earlier items have been processed, with the store's error if one failed.
 struct Recovered {
@@ -106,7 +106,7 @@ class Lane final : public LaneSide {
  public:
   // `route` forwards changes found by this lane's poll to the lane that owns them; if it is empty, this lane does not
   // poll. All lanes of an engine share `liveness`.
-  Lane(Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
+  Lane(store::Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
        std::shared_ptr<StoreLiveness> liveness, Audience& audience, std::function<void(Moved)> route);
   ~Lane() override;
 
@@ -139,7 +139,7 @@ class Lane final : public LaneSide {
   };
 
   // ---- LaneSide ----
-  Store& store() override { return store_; }
+  store::Store& store() override { return store_; }
   const Options& options() const override { return options_; }
   round::Settings rounds() const override;
   Counters& counters() override { return *counters_; }
@@ -180,7 +180,7 @@ class Lane final : public LaneSide {
   Slot* slot_of(const std::string& key);
 
   bool store_is_up();
-  Result<std::optional<Loaded>> read(const std::string& key);
+  Result<std::optional<store::Loaded>> read(const std::string& key);
   void suspect();
   void notice_outage();
   void learn_format(Moved moved);
@@ -191,7 +191,7 @@ class Lane final : public LaneSide {
   void work_through();
   void work_through_without_store();
   Result<void> load(Slot& slot, bool hinted);
-  std::vector<Slot*> commit(const std::vector<Slot*>& folded, const std::vector<Change>& changes);
+  std::vector<Slot*> commit(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes);
   bool settle_unchanged(Slot& slot);
   void refuse(Slot& slot, const Error& error);
   void expire_waits();
@@ -204,7 +204,7 @@ class Lane final : public LaneSide {
   void store_failed(const Error& error);
   [[nodiscard]] Error unavailable(bool reached = false) const;
 
-  Store& store_;
+  store::Store& store_;
   const Options options_;
   std::string life_;                      // the store's epoch and lineage, as last seen
   Instant quiet_until_;                   // elections are paused until then, because life_ changed

@@ -27,7 +27,7 @@ class LaneSide {
  public:
   virtual ~LaneSide() = default;
 
-  virtual Store& store() = 0;
+  virtual store::Store& store() = 0;
   virtual const Options& options() const = 0;
   // The settings currently in effect.
   virtual round::Settings rounds() const = 0;
@@ -55,7 +55,7 @@ class Slot {
 
   [[nodiscard]] const std::string& key() const { return key_; }
   [[nodiscard]] bool loaded() const { return loaded_; }
-  [[nodiscard]] const std::optional<Version>& version() const { return version_; }
+  [[nodiscard]] const std::optional<store::Version>& version() const { return version_; }
   [[nodiscard]] std::optional<Instant> wake_at() const { return frozen_ ? std::nullopt : wake_at_; }
   // When to start probing the store, and how often, so that this daemon can expire a lease.
   struct Look {
@@ -72,7 +72,7 @@ class Slot {
   virtual void shrink() {}
   // Adopts the stored record, and notifies waiters if it changed. If it cannot be decoded, freezes the slot and returns
   // the error. `hinted` means that another user of the store changed it.
-  virtual Result<void> take(std::optional<Loaded> loaded, bool hinted) = 0;
+  virtual Result<void> take(std::optional<store::Loaded> loaded, bool hinted) = 0;
 
   // Extends the record's leases, if any, by one full term. `id` identifies this grace.
   virtual void grace(const std::string& id) = 0;
@@ -91,11 +91,11 @@ class Slot {
   struct Folded {
     enum class Kind : std::uint8_t { kNothing, kUnchanged, kChanged };
     Kind kind = Kind::kNothing;
-    Change change = {};
+    store::Change change = {};
   };
   virtual Folded fold() = 0;
   virtual void settle() = 0;
-  virtual void committed(const Version& version) = 0;
+  virtual void committed(const store::Version& version) = 0;
   // Lists the kill point names of the uncommitted fold, such as "ELECTED" or "BARRIER_OPEN".
   virtual void for_each_milestone(const std::function<void(const std::string&)>& visit) const = 0;
 
@@ -126,7 +126,7 @@ class Slot {
  protected:
   LaneSide& lane_;
   const std::string key_;
-  std::optional<Version> version_;  // version of the cached record; nullopt: it does not exist
+  std::optional<store::Version> version_;  // version of the cached record; nullopt: it does not exist
   bool loaded_ = false;
   bool frozen_ = false;
   std::optional<Instant> wake_at_;

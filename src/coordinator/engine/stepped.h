@@ -21,6 +21,6 @@ class SteppedEngine : public Engine {
 };
 
 // Store and clock must outlive the engine.
-std::unique_ptr<SteppedEngine> make_stepped_engine(Store& store, Options options, const Clock& clock);
+std::unique_ptr<SteppedEngine> make_stepped_engine(store::Store& store, Options options, const Clock& clock);
 
 }  // namespace syzygy::engine

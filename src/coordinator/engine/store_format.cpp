@@ -17,12 +17,12 @@ std::size_t known_format(std::size_t format) {
 }
 
 // Nullopt if the store has no target.
-Result<std::optional<std::size_t>> highest_format_held(Store& store) {
+Result<std::optional<std::size_t>> highest_format_held(store::Store& store) {
   std::optional<std::size_t> highest;
   for (std::string after;;) {
     const auto page = store.scan(kTargetPrefix, after, kScanPage);
     if (!page) return std::unexpected(page.error());
-    for (const Listed& listed : *page) {
+    for (const store::Listed& listed : *page) {
       const auto loaded = store.load(listed.key);
       if (!loaded) return std::unexpected(loaded.error());
       const bool readable = *loaded && round::decode((*loaded)->bytes);  // a damaged one may begin with any number
@@ -42,7 +42,7 @@ std::size_t parse_format(std::string_view bytes) {
   return known_format(format);
 }
 
-Result<std::size_t> settle_format(Store& store) {
+Result<std::size_t> settle_format(store::Store& store) {
   if (!store.shared()) return round::kRecordVersion;
   // The records come first: a daemon that finds the store new writes the key before it creates any.
   const auto held = highest_format_held(store);
@@ -52,24 +52,24 @@ Result<std::size_t> settle_format(Store& store) {
   const std::size_t format =
       *recorded ? std::max(parse_format((*recorded)->bytes), held->value_or(0)) : held->value_or(round::kRecordVersion);
   // A daemon must also start on a store that is read-only for now.
-  if (const auto raised = raise_format(store, format); !raised && !takes_no_writes(raised.error())) {
+  if (const auto raised = raise_format(store, format); !raised && !store::takes_no_writes(raised.error())) {
     return std::unexpected(raised.error());
   }
   return format;
 }
 
-Result<void> raise_format(Store& store, std::size_t format) {
+Result<void> raise_format(store::Store& store, std::size_t format) {
   constexpr int kTries = 5;
   for (int i = 0; i < kTries; ++i) {
     const auto loaded = store.load(std::string(kFormatKey));
     if (!loaded) return std::unexpected(loaded.error());
     if (*loaded && parse_format((*loaded)->bytes) >= format) return {};
-    const Change change{.key = std::string(kFormatKey),
-                        .expected = *loaded ? std::optional((*loaded)->version) : std::nullopt,
-                        .bytes = std::to_string(format)};
+    const store::Change change{.key = std::string(kFormatKey),
+                               .expected = *loaded ? std::optional((*loaded)->version) : std::nullopt,
+                               .bytes = std::to_string(format)};
     const auto done = store.commit({&change, 1});
     if (!done) return std::unexpected(done.error());
-    if (done->front().outcome == CommitOutcome::kCommitted) return {};
+    if (done->front().outcome == store::CommitOutcome::kCommitted) return {};
   }
   return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                  store.describe() + " did not confirm that its format is recorded; try again");

@@ -18,9 +18,9 @@ inline constexpr std::string_view kFormatKey = "store/format";
 std::size_t parse_format(std::string_view bytes);
 
 // Determines the format, and records it if the store accepts writes. New and embedded stores get the newest.
-Result<std::size_t> settle_format(Store& store);
+Result<std::size_t> settle_format(store::Store& store);
 
 // Running daemons adopt it within one poll. It never lowers the format.
-Result<void> raise_format(Store& store, std::size_t format);
+Result<void> raise_format(store::Store& store, std::size_t format);
 
 }  // namespace syzygy::engine

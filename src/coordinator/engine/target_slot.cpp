@@ -40,8 +40,8 @@ void TargetMachine::for_each_lease(const Record& record, const std::function<voi
 
 std::string TargetMachine::encode(const Record& record) { return round::encode(record); }
 
-std::vector<HistoryRow> TargetMachine::rows(const Decision& decision) {
-  std::vector<HistoryRow> rows;
+std::vector<store::HistoryRow> TargetMachine::rows(const Decision& decision) {
+  std::vector<store::HistoryRow> rows;
   rows.reserve(decision.events.size());
   for (const round::Event& event : decision.events) rows.push_back({event.revision.value, round::encode(event)});
   return rows;
@@ -110,7 +110,7 @@ void TargetSlot::compare(const round::Record& loaded) {
   gap_due_ = told_any_;
 }
 
-Result<void> TargetSlot::take(std::optional<Loaded> loaded, bool hinted) {
+Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, bool hinted) {
   Result<void> outcome{};
   round::Record record;
   record.target = TargetName{name_};
@@ -328,7 +328,7 @@ std::optional<std::vector<round::Event>> TargetSlot::events_between(Revision aft
   } else {
     const auto rows = lane_.store().history(key_, after.value, wanted);
     if (!rows) return std::nullopt;
-    for (const HistoryRow& row : *rows) {
+    for (const store::HistoryRow& row : *rows) {
       auto event = round::decode_event(row.bytes);
       if (!event) return std::nullopt;
       events.push_back(*std::move(event));

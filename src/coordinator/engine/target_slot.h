@@ -32,7 +32,7 @@ struct TargetMachine {
   static void for_each_lease(const Record& record, const std::function<void(const Lease&)>& visit);
   static std::string encode(const Record& record);
   static std::string encode_command(const Command& command) { return round::encode(command); }
-  static std::vector<HistoryRow> rows(const Decision& decision);
+  static std::vector<store::HistoryRow> rows(const Decision& decision);
   static std::uint64_t floor(const Decision& decision, const Options& options);
   // Whether watchers on other daemons need a hint.
   static bool is_seen(const Record& /*before*/, const Decision& decision) { return !decision.events.empty(); }
@@ -62,7 +62,7 @@ class TargetSlot final : public FoldingSlot<TargetMachine> {
 
   void unload() override;
   void shrink() override { before_ = nullptr; }
-  Result<void> take(std::optional<Loaded> loaded, bool hinted) override;
+  Result<void> take(std::optional<store::Loaded> loaded, bool hinted) override;
   void serve_reads(const Error* error) override;
   void expire(WaitId id) override;
   void cancel(WaitId id) override;

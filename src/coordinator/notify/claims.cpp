@@ -76,7 +76,7 @@ Result<Claims::Claim> Claims::put(const std::string& id, Duration time, bool set
       if (all.size() >= kClaimsKept) all.erase(all.begin());
       all.push_back(Claimed{id, mine_, *now + time, settled});
     }
-    Change change;
+    store::Change change;
     change.key = key_;
     if (*loaded) change.expected = (*loaded)->version;
     change.bytes = encoded(all);
@@ -84,7 +84,7 @@ Result<Claims::Claim> Claims::put(const std::string& id, Duration time, bool set
     const auto done = store_.commit({&change, 1});
     if (!done) return std::unexpected(done.error());
     // After an unknown commit, the next iteration reloads the record and finds the claim or not.
-    if (done->front().outcome == CommitOutcome::kCommitted) return Claim::kMine;
+    if (done->front().outcome == store::CommitOutcome::kCommitted) return Claim::kMine;
   }
   return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                  "too many concurrent writes to the notification claims; retrying");

@@ -15,7 +15,7 @@ inline constexpr std::size_t kClaimsKept = 1'000;
 class Claims {
  public:
   // `mine` is this process's random ID.
-  Claims(Store& store, std::string key, std::string mine)
+  Claims(store::Store& store, std::string key, std::string mine)
       : store_(store), key_(std::move(key)), mine_(std::move(mine)) {}
 
   enum class Claim { kMine, kTheirs, kSent };
@@ -27,7 +27,7 @@ class Claims {
  private:
   Result<Claim> put(const std::string& id, Duration time, bool settled);
 
-  Store& store_;
+  store::Store& store_;
   std::string key_;
   std::string mine_;
 };

@@ -55,14 +55,14 @@ Sent send(const Receiver& to, const Notification& notification, int stop) {
   const bool transient = status >= 500 || status == 408 || status == 425 || status == 429;
   const std::string text = status < 400 ? "redirects are not followed; update the URL" : error_text(*reply, to.url);
   return {false, transient, fmt::format("HTTP {}{}{}{}", status, text.empty() ? "" : ": ", text, via),
-          transient ? retry_delay(*reply, system_now()) : Duration{0}};
+          transient ? retry_delay(*reply, store::system_now()) : Duration{0}};
 }
 
 }  // namespace
 
 class Notifier::Line {
  public:
-  Line(Notifier& of, Store& store, const Receiver& to, Log log)
+  Line(Notifier& of, store::Store& store, const Receiver& to, Log log)
       : of_(of), store_(store), to_(to), log_(std::move(log)), stop_(::eventfd(0, EFD_CLOEXEC)), thread_([this] {
           run();
         }) {}
@@ -115,7 +115,7 @@ class Notifier::Line {
   };
 
   void run() {
-    began_ = store_.now().value_or(system_now());
+    began_ = store_.now().value_or(store::system_now());
     for (;;) {
       std::map<std::string, engine::TargetStatePtr> newest;
       std::map<std::string, api::ActivityRecord> newest_activity;
@@ -260,10 +260,10 @@ class Notifier::Line {
   }
 
   Notifier& of_;
-  Store& store_;
+  store::Store& store_;
   const Receiver to_;
   const Log log_;
-  const std::string claimant_ = mint_commit();
+  const std::string claimant_ = store::mint_commit();
   const int stop_;
   Instant began_;
 
@@ -285,7 +285,7 @@ class Notifier::Line {
   std::thread thread_;  // last: it uses the others
 };
 
-Notifier::Notifier(Store& store, const std::vector<Receiver>& receivers, const Log& log) {
+Notifier::Notifier(store::Store& store, const std::vector<Receiver>& receivers, const Log& log) {
   for (const Receiver& receiver : receivers) lines_.push_back(std::make_unique<Line>(*this, store, receiver, log));
 }
 
@@ -304,7 +304,7 @@ void Notifier::stop() { lines_.clear(); }
 int send_tests(const std::vector<Receiver>& receivers) {
   int code = 0;
   for (const Receiver& receiver : receivers) {
-    const Sent sent = send(receiver, test_notification(system_now()), -1);
+    const Sent sent = send(receiver, test_notification(store::system_now()), -1);
     fmt::print("{}: {}\n", receiver.shown_as(), sent.taken ? "delivered" : "failed: " + sent.why);
     if (!sent.taken) code = 1;
   }

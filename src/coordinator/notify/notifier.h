@@ -29,7 +29,7 @@ class Notifier {
   // `log`: one line for the log, without secrets.
   using Log =
       std::function<void(const std::string& text, const std::string& receiver, const std::string& notification)>;
-  Notifier(Store& store, const std::vector<Receiver>& receivers, const Log& log);
+  Notifier(store::Store& store, const std::vector<Receiver>& receivers, const Log& log);
   ~Notifier();  // stop()
 
   void see(const engine::TargetStatePtr& state);

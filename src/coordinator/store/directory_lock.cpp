@@ -14,7 +14,7 @@
 
 #include "base/name.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 // Creates `directory` and its missing parents. Syncs each new entry, because the durability of its contents depends on
@@ -114,4 +114,4 @@ DirectoryLock::~DirectoryLock() {
   if (descriptor_ >= 0) close(descriptor_);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

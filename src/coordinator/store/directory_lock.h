@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class DirectoryLock {
  public:
@@ -30,4 +30,4 @@ class DirectoryLock {
 // The Error for a failed system call in the state directory, with advice. `doing` completes "Cannot ... PATH".
 Error storage_error(int error_number, const std::string& doing, const std::filesystem::path& path);
 
-}  // namespace syzygy
+}  // namespace syzygy::store

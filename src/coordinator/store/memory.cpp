@@ -5,7 +5,7 @@
 #include <mutex>
 #include <utility>
 
-namespace syzygy {
+namespace syzygy::store {
 
 struct MemoryStore::Listener {
   std::mutex mutex;  // held while the hint runs: watch() and the destructor wait for it
@@ -126,4 +126,4 @@ Result<Instant> MemoryStore::now() { return records_->clock(); }
 std::string MemoryStore::epoch() const { return records_->epoch; }
 std::string MemoryStore::describe() const { return "memory:"; }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

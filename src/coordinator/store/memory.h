@@ -7,7 +7,7 @@
 
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class MemoryStore final : public Store {
  public:
@@ -39,4 +39,4 @@ class MemoryStore final : public Store {
   std::shared_ptr<Listener> listener_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

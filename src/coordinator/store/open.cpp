@@ -12,7 +12,7 @@
 #include "store/redis.h"
 #include "store/sqlite.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 std::unexpected<Error> bad(std::string message) {
@@ -116,4 +116,4 @@ std::string kinds_of_store() {
   return text;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

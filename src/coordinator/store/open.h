@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 // Validates an address without opening anything. Errors: kInvalidArgument, reason STORE_ADDRESS_INVALID; the message
 // never contains a password.
@@ -27,4 +27,4 @@ std::string directory_of_store(std::string_view address);
 // Lists the address forms, for help and error messages.
 std::string kinds_of_store();
 
-}  // namespace syzygy
+}  // namespace syzygy::store

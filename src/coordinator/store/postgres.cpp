@@ -21,7 +21,7 @@
 #include "store/postgres_session.h"
 #include "store/server_clock.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 // Limits concurrent commits and reads. The LISTEN connection is not counted.
@@ -783,4 +783,4 @@ Result<void> PostgresStore::live_as(const std::string& epoch) {
 
 bool PostgresStore::hears() const { return inside_->hears(); }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

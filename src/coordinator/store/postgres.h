@@ -24,7 +24,7 @@
 #include "store/refusal.h"
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class PostgresStore final : public Store {
  public:
@@ -61,4 +61,4 @@ class PostgresStore final : public Store {
   Refusal refusal_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -10,7 +10,7 @@
 #include "base/sha256.h"
 #include "store/store.h"
 
-namespace syzygy::pg {
+namespace syzygy::store::pg {
 namespace {
 
 constexpr std::chrono::seconds kMigrateMax{60};
@@ -357,4 +357,4 @@ Statements::Statements(const std::string& schema) {
                                          s)};
 }
 
-}  // namespace syzygy::pg
+}  // namespace syzygy::store::pg

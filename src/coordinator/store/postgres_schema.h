@@ -10,7 +10,7 @@
 #include "base/result.h"
 #include "store/postgres_session.h"
 
-namespace syzygy::pg {
+namespace syzygy::store::pg {
 
 inline constexpr int kSchemaVersion = 1;
 
@@ -50,4 +50,4 @@ struct Statements {
   Statement commit;
 };
 
-}  // namespace syzygy::pg
+}  // namespace syzygy::store::pg

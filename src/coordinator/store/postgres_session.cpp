@@ -20,7 +20,7 @@
 #include "base/name.h"
 #include "store/store.h"
 
-namespace syzygy::pg {
+namespace syzygy::store::pg {
 namespace {
 
 constexpr std::chrono::seconds kTimeoutMax{3'600};
@@ -362,4 +362,4 @@ bool Session::quiet() const {
   return ::poll(&socket, 1, 0) == 0;
 }
 
-}  // namespace syzygy::pg
+}  // namespace syzygy::store::pg

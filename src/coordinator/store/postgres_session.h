@@ -18,7 +18,7 @@
 
 #include "base/result.h"
 
-namespace syzygy::pg {
+namespace syzygy::store::pg {
 
 using Steady = std::chrono::steady_clock::time_point;
 
@@ -131,4 +131,4 @@ class Session {
   std::unique_ptr<Inside> inside_;
 };
 
-}  // namespace syzygy::pg
+}  // namespace syzygy::store::pg

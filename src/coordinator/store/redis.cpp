@@ -14,7 +14,7 @@
 #include "store/redis_scripts.h"
 #include "store/redis_version.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 // The version of the key layout, stored as a prefix of the epoch.
@@ -667,4 +667,4 @@ void RedisStore::watch(Hint hint) {
   if (wanted) hints_->wait_until_heard(route_->deadline());
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

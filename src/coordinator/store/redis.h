@@ -20,7 +20,7 @@
 #include "store/server_clock.h"
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class RedisStore final : public Store {
  public:
@@ -84,4 +84,4 @@ class RedisStore final : public Store {
   std::unique_ptr<RedisHints> hints_;  // created by the first watch()
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -21,7 +21,7 @@
 
 #include "base/name.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 namespace asio = boost::asio;
@@ -373,4 +373,4 @@ bool RedisConnection::reusable() const {
 
 const RedisEndpoint& RedisConnection::endpoint() const { return stream_->endpoint; }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

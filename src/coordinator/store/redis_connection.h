@@ -16,7 +16,7 @@
 #include "store/redis_replies.h"
 #include "store/redis_url.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 using RedisCommand = std::vector<std::string_view>;  // the viewed strings must outlive the call
 using RedisDeadline = std::chrono::steady_clock::time_point;
@@ -65,4 +65,4 @@ class RedisConnection {
   const std::unique_ptr<Stream> stream_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

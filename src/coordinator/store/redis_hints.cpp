@@ -6,7 +6,7 @@
 
 #include "store/redis_version.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -112,4 +112,4 @@ void RedisHints::take(const redisReply& message) {
   if (hint_) hint_(std::string(text.substr(end + 1)), *version);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

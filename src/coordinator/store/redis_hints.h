@@ -13,7 +13,7 @@
 #include "store/redis_route.h"
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class RedisHints {
  public:
@@ -49,4 +49,4 @@ class RedisHints {
   std::thread thread_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

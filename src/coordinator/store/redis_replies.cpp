@@ -8,7 +8,7 @@
 
 #include "base/name.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 constexpr std::size_t kShownMax = 300;
@@ -180,4 +180,4 @@ bool at_least(std::string_view version, unsigned major, unsigned minor) {
   return has_major > major || (has_major == major && has_minor >= minor);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "store/redis_url.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 struct FreeRedisReply {
   void operator()(redisReply* reply) const { freeReplyObject(reply); }
@@ -66,4 +66,4 @@ RedisServer server_of_info(std::string_view info);
 // "6.2.14" is at least 6.2.
 bool at_least(std::string_view version, unsigned major, unsigned minor);
 
-}  // namespace syzygy
+}  // namespace syzygy::store

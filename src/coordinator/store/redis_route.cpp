@@ -9,7 +9,7 @@
 #include "base/name.h"
 #include "base/text_decoding.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -391,4 +391,4 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask_once_
   return answers;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -15,7 +15,7 @@
 #include "store/redis_connection.h"
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class RedisRoute {
  public:
@@ -81,4 +81,4 @@ class RedisRoute {
 // Whether the reply calls for another server: this one is a replica, or has lost its master.
 bool is_elsewhere(const redisReply& reply);
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -7,7 +7,7 @@
 // them.
 #pragma once
 
-namespace syzygy {
+namespace syzygy::store {
 
 // KEYS: epoch, counter, index, then the record and history of each change.
 // ARGV: the epoch's value, channel, handle, number of changes; then per change: key, expected version or "", commit
@@ -116,4 +116,4 @@ try('PUBLISH', ARGV[1], '')
 return errors
 )lua";
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -11,7 +11,7 @@
 #include "base/name.h"
 #include "base/percent.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 constexpr std::uint16_t kRedisPort = 6379;
@@ -242,4 +242,4 @@ Result<RedisUrl> parse_redis_url(std::string_view text) {
   return url;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -15,7 +15,7 @@
 
 #include "base/result.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 struct RedisEndpoint {
   std::string host;
@@ -52,4 +52,4 @@ struct RedisUrl {
 
 Result<RedisUrl> parse_redis_url(std::string_view url);
 
-}  // namespace syzygy
+}  // namespace syzygy::store

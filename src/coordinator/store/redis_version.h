@@ -7,9 +7,9 @@
 
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 std::string redis_text_of(const Version& version);
 std::optional<Version> redis_version_of(std::string_view text);  // nullopt if malformed
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -10,7 +10,7 @@
 
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class Refusal {
  public:
@@ -39,4 +39,4 @@ class Refusal {
   std::chrono::steady_clock::time_point until_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

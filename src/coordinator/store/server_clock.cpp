@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-namespace syzygy {
+namespace syzygy::store {
 
 Duration ServerClock::boot() {
   timespec at{};
@@ -27,4 +27,4 @@ std::optional<Instant> ServerClock::now() const {
   return reading_->server + (at - reading_->boot);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -10,7 +10,7 @@
 
 #include "base/time.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class ServerClock {
  public:
@@ -37,4 +37,4 @@ class ServerClock {
   std::optional<Reading> reading_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -17,7 +17,7 @@
 #include "store/directory_lock.h"
 #include "store/sqlite_connection.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 constexpr std::uint32_t kApplicationId = 0x53595a59;  // "SYZY", in the file's header
@@ -578,4 +578,4 @@ Result<Instant> SqliteStore::now() { return system_now(); }
 std::string SqliteStore::epoch() const { return files_->epoch; }
 std::string SqliteStore::describe() const { return "sqlite:" + files_->directory.native(); }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -15,7 +15,7 @@
 #include "store/refusal.h"
 #include "store/store.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class SqliteStore final : public Store {
  public:
@@ -64,4 +64,4 @@ class SqliteStore final : public Store {
   std::mutex reading_;  // guards the reading connection; no other mutex is taken under it
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::store

@@ -8,7 +8,7 @@
 #include "base/name.h"
 #include "store/directory_lock.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 // How long a statement waits for a lock. The directory lock excludes other daemons, but not an operator's sqlite3
@@ -194,4 +194,4 @@ Error store_corrupt(const std::filesystem::path& file, const std::string& what) 
       .error();
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

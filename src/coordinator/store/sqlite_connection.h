@@ -14,7 +14,7 @@
 
 #include "base/result.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 class Connection;
 
@@ -107,4 +107,4 @@ class Connection {
 // A STORE_CORRUPT error. `what` completes "The store file PATH ...", without a full stop.
 Error store_corrupt(const std::filesystem::path& file, const std::string& what);
 
-}  // namespace syzygy
+}  // namespace syzygy::store

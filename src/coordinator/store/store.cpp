@@ -11,7 +11,7 @@
 
 #include "base/name.h"
 
-namespace syzygy {
+namespace syzygy::store {
 namespace {
 
 std::unexpected<Error> refuse(const Change& change, const std::string& what) {
@@ -100,4 +100,4 @@ Instant system_now() {
   return {std::chrono::duration_cast<Duration>(std::chrono::system_clock::now().time_since_epoch()).count()};
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::store

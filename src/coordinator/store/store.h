@@ -26,7 +26,7 @@
 #include "base/result.h"
 #include "base/time.h"
 
-namespace syzygy {
+namespace syzygy::store {
 
 // Compare all fields: after a restore a counter can repeat, but a whole version cannot.
 struct Version {
@@ -176,4 +176,4 @@ std::string mint_commit();
 // The local clock (CLOCK_REALTIME), which embedded stores use for now().
 Instant system_now();
 
-}  // namespace syzygy
+}  // namespace syzygy::store

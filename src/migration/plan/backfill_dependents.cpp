@@ -8,7 +8,7 @@
 #include "migration/sql/references.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether the action evaluates expressions now, rather than only defining them.
@@ -336,4 +336,4 @@ std::optional<BackfillDependents::Dependency> BackfillDependents::find(const Mig
   return std::nullopt;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

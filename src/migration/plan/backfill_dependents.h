@@ -15,7 +15,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class BackfillDependents {
  public:
@@ -44,4 +44,4 @@ class BackfillDependents {
   std::vector<Entry> backfills_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

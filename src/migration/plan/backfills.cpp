@@ -2,7 +2,7 @@
 
 #include "migration/sql/references.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 BackfillStart where_to_start(Dialect dialect, const IncompleteBackfill& earlier, const Step& step,
                              std::string_view statement) {
@@ -32,4 +32,4 @@ Error cannot_revert_backfill(const StepId& id, const CommandFlags& flags) {
       .error();
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -14,7 +14,7 @@
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // A backfill that has been started or queued in the target, and is not in its history.
 struct IncompleteBackfill {
@@ -39,4 +39,4 @@ std::string edited_backfill_text(const StepId& id, const CommandFlags& flags);
 // The error for a revert that includes a backfill which is neither complete nor cancelled.
 Error cannot_revert_backfill(const StepId& id, const CommandFlags& flags);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 
 #include "migration/sql/tokens.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class Definitions::Reader {
  public:
@@ -213,4 +213,4 @@ std::string strings_in(Dialect dialect, std::string_view sql) {
   return all;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -16,7 +16,7 @@
 
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct RowChanges {
   bool inserts = false;
@@ -96,4 +96,4 @@ class Definitions {
 // The contents of the strings in `sql`, each followed by a semicolon. The body of a block or routine is among them.
 std::string strings_in(Dialect dialect, std::string_view sql);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string lower(std::string_view text) {
@@ -101,4 +101,4 @@ bool ExistingObjects::changed_by(const std::vector<Statement>& statements,
   return false;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

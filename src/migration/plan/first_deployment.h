@@ -13,7 +13,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // An existing table, view, type or function that does not belong to the system, an extension or Syzygy.
 struct ExistingObject {
@@ -46,4 +46,4 @@ class ExistingObjects {
   std::set<std::string> schemas_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The aspect of a relation that a mark refers to: the first letter of Mark::what.
@@ -607,4 +607,4 @@ std::string why_in_order(const Footprint& earlier, const Footprint& later) {
   return tie ? tie->why : std::string();
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -18,7 +18,7 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Footprint {
   struct Mark {
@@ -75,4 +75,4 @@ class Footprints {
 // Why `earlier` cannot run after `later`, such as "both use table users"; empty if it can.
 std::string why_in_order(const Footprint& earlier, const Footprint& later);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

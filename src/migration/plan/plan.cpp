@@ -22,7 +22,7 @@
 #include "migration/stage/deduplicated_stage.h"
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kShownBytesMax = 160;  // of a statement, in messages
@@ -955,4 +955,4 @@ Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const 
   return Planner(migrations, request).make(applied);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -21,7 +21,7 @@
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // A migration that the target's history lists as applied and not reverted.
 struct AppliedStep {
@@ -112,4 +112,4 @@ bool may_wait_for_backfill(const std::vector<Migration>& migrations, const std::
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                 const PlanRequest& request);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 
 #include "migration/schema/names.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 class AccessKeys {
@@ -109,4 +109,4 @@ std::vector<std::string> access_closed_by(const Action& action) {
   return keys.take();
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,9 +9,9 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::vector<std::string> access_opened_by(const Action& action);
 std::vector<std::string> access_closed_by(const Action& action);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include "migration/sql/references.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr RowChanges kAnyRowChange{true, true, true};
@@ -283,4 +283,4 @@ bool intersects(const std::set<std::string>& one, const std::set<std::string>& o
   return std::ranges::any_of(one, [&](const std::string& name) { return other.contains(name); });
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -11,7 +11,7 @@
 
 #include "migration/plan/definitions.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Reach {
   std::set<std::string> relations;  // read or changed
@@ -34,4 +34,4 @@ Reach reach_of(std::string_view statement, const Definitions& definitions);
 // Whether the two have a name in common.
 bool intersects(const std::set<std::string>& one, const std::set<std::string>& other);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

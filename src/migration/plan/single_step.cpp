@@ -7,7 +7,7 @@
 #include "base/sha256.h"
 #include "migration/source/order.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 PlanRequest without_range(PlanRequest request) {
@@ -154,4 +154,4 @@ Result<Step> step_to_mark(const std::vector<Migration>& migrations, std::vector<
   return step;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

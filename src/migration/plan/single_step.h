@@ -8,7 +8,7 @@
 
 #include "migration/plan/plan.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The numbered migration that was applied last, whatever its number; nullptr if there is none.
 const AppliedStep* last_applied(const std::vector<AppliedStep>& applied);
@@ -29,4 +29,4 @@ Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, s
 Result<Step> step_to_mark(const std::vector<Migration>& migrations, std::vector<AppliedStep> applied, const StepId& id,
                           const PlanRequest& request);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 Result<void> check_stage_order(const MigrationPlan& plan, const CommandFlags& flags) {
   if (plan.plan.stage != PlanStage::kPostDeploy || plan.held_back.empty()) return {};
@@ -18,4 +18,4 @@ Result<void> check_stage_order(const MigrationPlan& plan, const CommandFlags& fl
                  {{"id", overtaking->step.id.value}, {"file", overtaking->file}, {"pending", pending.id.value}});
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,9 +6,9 @@
 #include "base/result.h"
 #include "migration/plan/plan.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Error: kFailedPrecondition, reason PRE_DEPLOY_PENDING.
 Result<void> check_stage_order(const MigrationPlan& plan, const CommandFlags& flags = {});
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

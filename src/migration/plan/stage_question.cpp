@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kNamedMax = 20;  // migrations listed in one error
@@ -59,4 +59,4 @@ std::string StageQuestion::or_old() const {
          settled_after.value + "\" (the next run then applies everything up to it, including drops)";
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -10,7 +10,7 @@
 #include "migration/source/source.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct StageQuestion {
   struct About {
@@ -32,4 +32,4 @@ struct StageQuestion {
 
 std::string flag_of(PlanStage asked);  // "--pre-deploy", "--post-deploy"
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 #include "base/name.h"
 #include "base/shell.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::string suggest(const suggested::Command& command, const CommandFlags& flags,
                     const std::vector<std::string>& arguments) {
@@ -34,4 +34,4 @@ std::string shell_argument(const std::string& argument) {
   return argument == "..." ? "\"...\"" : for_shell(legible(argument));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

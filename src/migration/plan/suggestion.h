@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // This process's flags, by group. Each is quoted for a shell and begins with a blank, or is empty. Text for the daemon
 // uses CommandFlags{}, because other parties read it.
@@ -60,4 +60,4 @@ std::string missing_flags(const suggested::Command& command, const CommandFlags&
 // One argument, quoted for a shell.
 std::string shell_argument(const std::string& argument);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/sql/generated/pattern.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Released clients recognise this text byte for byte, including its comments.
@@ -64,4 +64,4 @@ std::optional<Backfill> read_backfill(std::string_view statement) {
   return std::nullopt;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Whether a trigger fills the column in rows written during the backfill. Without one, a row that moves to a page
 // already visited needs a final pass.
@@ -36,4 +36,4 @@ std::string backfill_sql(const Backfill& backfill, bool columns_clash = false);
 // Compares SQL tokens, so comments and formatting do not matter. Nullopt if the statement is anything else.
 std::optional<Backfill> read_backfill(std::string_view statement);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

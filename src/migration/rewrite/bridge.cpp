@@ -11,7 +11,7 @@
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::string Bridge::install() const {
   // The function runs in the application's sessions, whose search_path may not find the types that it names.
@@ -151,4 +151,4 @@ std::string as_comment(std::string_view text) {
   return comment;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

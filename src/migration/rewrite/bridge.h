@@ -10,7 +10,7 @@
 
 #include "migration/sql/generated/validation.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // All names as SQL spells them.
 struct Bridge {
@@ -87,4 +87,4 @@ std::string guarded_block(std::string_view guard, std::string_view statements);
 // Each line as an SQL comment.
 std::string as_comment(std::string_view text);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

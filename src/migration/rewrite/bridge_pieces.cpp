@@ -9,7 +9,7 @@
 #include "migration/rewrite/positional_use.h"
 #include "migration/rules/messages.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 Result<std::string> Rewriter::guard_for(const Preconditions& preconditions, const std::string& what,
                                         const std::string& alternative) {
@@ -113,4 +113,4 @@ Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditio
   return pieces;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool is_directive(std::string_view line) {
@@ -96,4 +96,4 @@ Chunks cut_chunks(Dialect dialect, std::string_view text, const std::vector<Stat
   return chunks;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

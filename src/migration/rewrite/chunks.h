@@ -12,7 +12,7 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Chunk {
   std::string before;  // comments and blank lines; whole lines, unless the statement shares its line
@@ -40,4 +40,4 @@ inline std::string ended(std::string text) {
   return text;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

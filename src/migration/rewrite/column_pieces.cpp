@@ -10,7 +10,7 @@
 #include "migration/schema/types.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // SET NOT NULL without a scan under its lock, by validating a CHECK first.
 void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
@@ -305,4 +305,4 @@ Rewriter::Treated Rewriter::set_not_null(const Action& action, const ClassifiedA
   return pieces;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/rules/messages.h"
 #include "migration/sql/generated/pattern.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Its own name, or the one that the server would choose.
 std::string Rewriter::name_for(const Action& constraint, std::span<const std::string> also_taken) const {
@@ -173,4 +173,4 @@ Rewriter::Treated Rewriter::drop_index(const Action& action, const ClassifiedAct
   return pieces;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

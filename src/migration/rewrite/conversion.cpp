@@ -13,7 +13,7 @@
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using postgres::child;
@@ -259,4 +259,4 @@ std::string not_truncated(std::string_view copy, std::string_view source, bool a
   return fmt::format(R"({} COLLATE "C" IS NOT DISTINCT FROM {} COLLATE "C")", trimmed_text(copy), trimmed_text(source));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

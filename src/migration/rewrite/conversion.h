@@ -10,7 +10,7 @@
 
 #include "migration/schema/schema.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Conversion {
   // Why the result may depend on more than the row, as in "depends on the session's TimeZone"; empty if it does not.
@@ -34,4 +34,4 @@ std::string same_value(std::string_view copy, std::string_view value);
 // may still drop trailing spaces.
 std::string not_truncated(std::string_view copy, std::string_view source, bool array);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -14,7 +14,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres_parser.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // A statement's tree in its own arena, so that nodes can be moved or removed without tracking ownership.
@@ -557,4 +557,4 @@ std::string made_name(const std::vector<std::string_view>& words) {
   return name.substr(0, keep) + end;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -15,7 +15,7 @@
 
 #include "migration/schema/names.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::size_t kDeparseBytesMax = 64 << 10;
 
@@ -86,4 +86,4 @@ std::string as_sql_text(std::string_view text);  // as a string literal
 // A generated name, truncated to PostgreSQL's limit: {"users", "email", "key"} -> "users_email_key".
 std::string made_name(const std::vector<std::string_view>& words);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

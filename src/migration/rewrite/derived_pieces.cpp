@@ -8,7 +8,7 @@
 #include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The helper column holds the state of each row: NULL, not computed yet; 'c', the column equals its expression; 'w',
@@ -227,4 +227,4 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
   return pieces;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 Result<Half> read_half(Dialect dialect, const Script& script) {
   Half half;
@@ -68,4 +68,4 @@ std::unexpected<Error> SplitDraft::refuse(std::size_t statement, std::string rea
                  {{"file", migration.up.path}, {"line", std::to_string(up.statements[statement].place.line)}});
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 #include "migration/rewrite/pieces.h"
 #include "migration/rewrite/split.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The up or the down migration.
 struct Half {
@@ -57,4 +57,4 @@ struct SplitDraft {
 // Unlike same_object(), false for two actions that have no object.
 inline bool related(const ObjectName& a, const ObjectName& b) { return !a.name.empty() && same_object(a, b); }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -14,7 +14,7 @@
 #include "migration/sql/readers.h"
 #include "migration/stage/lookahead.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr const char* kLeftOpen = "access would be wider in between than before or afterwards";
@@ -343,4 +343,4 @@ Result<void> check_files(const SplitDraft& draft) {
   return first_refusal(draft, {check_access, check_drops, check_transaction});
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

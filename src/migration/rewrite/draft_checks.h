@@ -3,7 +3,7 @@
 
 #include "migration/rewrite/draft.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Refuses a statement that drops and re-adds a column: between the stages both columns would need the name.
 Result<void> check_columns(const SplitDraft& draft);
@@ -17,4 +17,4 @@ Result<void> check_files(const SplitDraft& draft);
 // `migrate` has already queried the fence when it runs a file's first statement, which is too late for SET TRANSACTION.
 Result<void> check_isolation(const SplitDraft& draft);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

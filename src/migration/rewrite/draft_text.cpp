@@ -11,7 +11,7 @@
 #include "migration/sql/readers.h"
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string_view without_line_end(std::string_view text) { return text.substr(0, text.find_last_not_of('\n') + 1); }
@@ -221,4 +221,4 @@ Result<void> write_files(SplitDraft& draft) {
   return check_parts(draft);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

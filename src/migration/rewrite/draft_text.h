@@ -3,9 +3,9 @@
 
 #include "migration/rewrite/draft.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Sets the text of each file's part, and parses it again. REQUIRES: the pieces are grouped into files.
 Result<void> write_files(SplitDraft& draft);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -13,7 +13,7 @@
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The value that an UPDATE assigns to its only column, if it assigns it to every row in which that column is NULL.
@@ -276,4 +276,4 @@ std::unexpected<Error> Rewriter::ask_about_two_defaults(const Action& action) co
                     "inserted during the deployment count as new, or --stage post_deploy if they count as existing");
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

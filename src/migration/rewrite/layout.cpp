@@ -13,7 +13,7 @@
 #include "migration/source/drizzle.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kBom = "\xEF\xBB\xBF";
@@ -284,4 +284,4 @@ Result<std::vector<LaidFile>> lay_out(const Listing& listing, std::string_view f
   return Layout(listing, **chosen, dialect, migrations, migration, split).files();
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

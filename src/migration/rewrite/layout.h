@@ -14,7 +14,7 @@
 #include "migration/source/source.h"
 #include "migration/source/writing.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // REQUIRES: `migrations` are those of the listing, `migration` one of them, the split has parts. Errors
 // (kFailedPrecondition): reason SPLIT_NO_NUMBER, and those of writing.h.
@@ -22,4 +22,4 @@ Result<std::vector<LaidFile>> lay_out(const Listing& listing, std::string_view f
                                       const std::vector<Migration>& migrations, const Migration& migration,
                                       const SplitResult& split);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

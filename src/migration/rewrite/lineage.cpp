@@ -6,7 +6,7 @@
 
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kLineageDigits = 12;
@@ -37,4 +37,4 @@ std::optional<Lineage> lineage_of(std::string_view text) {
   return lineage;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 
 #include "base/ids.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Lineage {
   std::string checksum;       // the first digits of the original's
@@ -22,4 +22,4 @@ std::string lineage_comment(std::string_view checksum, const std::vector<std::st
 // nullopt if the migration's text has no such comment.
 std::optional<Lineage> lineage_of(std::string_view text);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

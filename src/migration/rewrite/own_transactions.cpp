@@ -11,7 +11,7 @@
 #include "migration/sql/script_analysis.h"
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool starts_with_kind(const Analysis& analysis, ActionKind kind) { return analysis.actions.front().kind == kind; }
@@ -188,4 +188,4 @@ Result<SplitResult> split_between_transactions(const Migration& migration, const
   return TransactionSplitter(migration, before, options).split();
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

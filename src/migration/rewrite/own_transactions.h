@@ -6,7 +6,7 @@
 
 #include "migration/rewrite/split.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Whether a PostgreSQL script without the no-transaction marker runs as written because of its BEGIN and COMMIT.
 bool has_own_transactions(Dialect dialect, const Script& script);
@@ -16,4 +16,4 @@ bool has_own_transactions(Dialect dialect, const Script& script);
 Result<SplitResult> split_between_transactions(const Migration& migration, const Schema& before,
                                                const SplitOptions& options);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 #include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The order in which PostgreSQL runs the subcommands of an ALTER TABLE. Among those that in_order() ranks equally,
@@ -335,4 +335,4 @@ Rewriter::Treated Rewriter::treat(const Action& action, const ClassifiedAction& 
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -26,7 +26,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Begins the dollar-quote tags of generated blocks.
 inline constexpr std::string_view kGeneratedTag = "$syzygy";
@@ -246,4 +246,4 @@ class Rewriter {
   std::size_t line_ = 0;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

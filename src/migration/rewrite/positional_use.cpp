@@ -11,7 +11,7 @@
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using Tokens = std::span<const Lexeme>;
@@ -146,4 +146,4 @@ std::string positional_routines_query(const LayoutChange& change, const std::str
       as_sql_text(list + " from " + table + "($|[ ;)])"), as_sql_text(table_sql));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct LayoutChange {
   std::string table;   // its name, without the schema
@@ -30,4 +30,4 @@ std::string positional_routine(const LayoutChange& change, const Schema& schema,
 // A query that describes each such routine in the live database. `table_sql` is the table as SQL spells it.
 std::string positional_routines_query(const LayoutChange& change, const std::string& table_sql);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

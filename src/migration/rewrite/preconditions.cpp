@@ -7,7 +7,7 @@
 
 #include "migration/rewrite/deparse.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using Recipe = Preconditions::Recipe;
@@ -236,4 +236,4 @@ std::string drop_guard_sql(const Preconditions& preconditions, const std::string
                         "Both columns are intact. Remove the cause and rerun this migration.");
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

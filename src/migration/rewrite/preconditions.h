@@ -13,7 +13,7 @@
 #include "migration/rewrite/positional_use.h"
 #include "migration/schema/schema.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Preconditions {
   enum class Recipe : std::uint8_t {
@@ -51,4 +51,4 @@ std::string drop_guard_sql(const Preconditions& preconditions, const std::string
 // A WITH clause that defines part (id), the table and its partitions, and col, their pg_attribute rows for `column`.
 std::string with_column_sql(const std::string& table_sql, const std::string& column);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include "migration/schema/schema.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kFileNameMax = 60;
@@ -134,4 +134,4 @@ std::string sentence_for(const std::vector<Purpose>& purposes) {
   return sentence + ".";
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

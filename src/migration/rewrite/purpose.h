@@ -7,7 +7,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Purpose {
   std::string name;      // "drop_users_fax"; any bytes, until file_name_for() has cleaned them
@@ -27,4 +27,4 @@ Purpose column_purpose(std::string_view verb, std::string_view phrase, const Obj
 std::string file_name_for(const std::vector<Purpose>& purposes);
 std::string sentence_for(const std::vector<Purpose>& purposes);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

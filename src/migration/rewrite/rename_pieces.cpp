@@ -9,7 +9,7 @@
 #include "migration/rules/messages.h"
 #include "migration/schema/table_indexes.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr const char* kThroughView =
@@ -293,4 +293,4 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   return pieces;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -4,7 +4,7 @@
 #include <optional>
 #include <span>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool must_precede(const Piece& earlier, const Piece& later) {
@@ -389,4 +389,4 @@ void assign_rounds(std::vector<Piece>& pieces) {
   for (std::size_t i = pieces.size(); i-- > 0;) create_with_first_use(pieces, i);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 
 #include "migration/rewrite/pieces.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Sets the stage of neutral pieces, and of those that must stay with the piece that replaces what they drop.
 void assign_stages(std::vector<Piece>& pieces, const Schema& before);
@@ -29,4 +29,4 @@ bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat);
 // The earlier piece that drops, or renames away, what had the name of what pieces[index] creates; nullptr if none does.
 const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -18,7 +18,7 @@
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/context.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool has_copy_rows(const Script& script) {
@@ -394,4 +394,4 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
   return split;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -19,7 +19,7 @@
 #include "migration/source/source.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::size_t kSplitStatementsMax = 500;  // of one migration
 
@@ -65,4 +65,4 @@ struct SplitResult {
 // SPLIT_STAGE_NEEDED, SPLIT_REFUSED (the message holds the recipe), SPLIT_ORDER, SPLIT_NOT_UNDERSTOOD, SPLIT_DOWN.
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The objection may be about a file that does not exist yet, and must not send its reader back to split.
@@ -44,4 +44,4 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
   return verdict;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

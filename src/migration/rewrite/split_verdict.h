@@ -9,7 +9,7 @@
 #include "migration/rewrite/split.h"
 #include "migration/rules/verdict.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct SplitVerdict {
   std::vector<std::string> refusals;  // whole messages, about the original file
@@ -22,4 +22,4 @@ struct SplitVerdict {
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
                          const std::set<std::string>& files, const SplitOptions& options);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/sqlite_replay.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // A number, string or boolean: the defaults that ADD COLUMN accepts on a non-empty table.
@@ -135,4 +135,4 @@ Rewriter::Treated Rewriter::rename_in_sqlite(const Action& action) {
                     "trigger cannot modify the inserted row, so there is no --bridge-renames");
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -11,7 +11,7 @@
 
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 namespace fs = std::filesystem;
@@ -150,4 +150,4 @@ Result<void> write_staged(const fs::path& directory, const std::vector<StagedFil
   return std::unexpected(std::move(error));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -11,7 +11,7 @@
 
 #include "base/result.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct StagedFile {
   std::string name;
@@ -28,4 +28,4 @@ Result<void> commit_staged_write(const std::filesystem::path& directory, const s
 // Returns the files that were moved; none if there was nothing to finish.
 Result<std::vector<std::string>> finish_staged_write(const std::filesystem::path& directory);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

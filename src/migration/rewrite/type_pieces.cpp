@@ -11,7 +11,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/type_family.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // PL/pgSQL that gives the copy what ALTER COLUMN ... TYPE keeps of a column, in the table and in each partition.
@@ -263,4 +263,4 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   return pieces;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_add_not_null_column(const Action& action, const Subject&, Report& report) {
@@ -38,4 +38,4 @@ ALTER TABLE orders ALTER COLUMN channel DROP DEFAULT;)sql",
     .check = check_add_not_null_column,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_attach_partition(const Action& action, const Subject& subject, Report& report) {
@@ -66,4 +66,4 @@ ALTER TABLE events_2026 DROP CONSTRAINT in_2026;)sql",
     .check = check_attach_partition,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

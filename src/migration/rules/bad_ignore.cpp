@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 const Rule kBadIgnore{
     .id = "bad-ignore",
     .title = "An ignore without a reason or a rule",
@@ -22,4 +22,4 @@ CREATE INDEX orders_total ON orders (total))sql"}},
 ALTER TABLE orders DROP COLUMN note)sql"}},
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/schema/names.h"
 #include "migration/sql/own_conditions.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kCleanupReach = 100;  // statements, so that a long file is read in linear time
@@ -66,4 +66,4 @@ ALTER TABLE orders ALTER quantity SET NOT NULL)sql"}},
     .check = check_broad_cleanup,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

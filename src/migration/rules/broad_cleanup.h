@@ -8,7 +8,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::string_view kNarrowCleanup = "select only the table's own rows in which the column IS NULL";
 
@@ -17,4 +17,4 @@ inline constexpr std::string_view kNarrowCleanup = "select only the table's own 
 std::string why_cleanup_is_broad(const Action& change, std::string_view statement, std::span<const Analysis> migration,
                                  std::size_t index);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

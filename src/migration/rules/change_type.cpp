@@ -3,7 +3,7 @@
 #include "migration/rules/type_family.h"
 #include "migration/schema/types.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_change_type(const Action& action, const Subject& subject, Report& report) {
@@ -48,4 +48,4 @@ ALTER TABLE orders DROP COLUMN quantity;)sql",
     .check = check_change_type,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -4,7 +4,7 @@
 #include "migration/rules/rules.h"
 #include "migration/schema/names.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether the key's tables and columns remain, without a key that acts as it did. One without an action only rejects
@@ -64,4 +64,4 @@ END $$)sql"}},
     .check = check_changed_key_action,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

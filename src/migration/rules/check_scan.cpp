@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_check_scan(const Action& action, const Subject& subject, Report& report) {
@@ -47,4 +47,4 @@ ALTER TABLE orders VALIDATE CONSTRAINT orders_note_short;)sql",
     .check = check_check_scan,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

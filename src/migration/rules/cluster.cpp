@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_cluster(const Action& action, const Subject&, Report& report) {
@@ -28,4 +28,4 @@ const Rule kCluster{
     .check = check_cluster,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_column_twice(const Action& action, const Subject& subject, Report& report) {
@@ -61,4 +61,4 @@ const Rule kColumnTwice{
     .check = check_column_twice,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_create_index(const Action& action, const Subject& subject, Report& report) {
@@ -49,4 +49,4 @@ CREATE INDEX CONCURRENTLY orders_total ON orders (total))sql"},
     .check = check_create_index,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

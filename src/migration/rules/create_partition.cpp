@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_create_partition(const Action& action, const Subject& subject, Report& report) {
@@ -37,4 +37,4 @@ CREATE TABLE days_2027 PARTITION OF days FOR VALUES FROM ('2027-01-01') TO ('202
     .check = check_create_partition,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_create_trigger(const Action& action, const Subject&, Report& report) {
@@ -34,4 +34,4 @@ CREATE TRIGGER touched BEFORE UPDATE ON parcels FOR EACH ROW EXECUTE FUNCTION su
     .check = check_create_trigger,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_default_dropped_at_once(const Action& action, const Subject& subject, Report& report) {
@@ -38,4 +38,4 @@ ALTER TABLE orders ALTER COLUMN channel DROP DEFAULT)sql"}},
     .check = check_default_dropped_at_once,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

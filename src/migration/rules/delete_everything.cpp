@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_delete_everything(const Action& action, const Subject&, Report& report) {
@@ -26,4 +26,4 @@ const Rule kDeleteEverything{
     .check = check_delete_everything,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

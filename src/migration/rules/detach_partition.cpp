@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_detach_partition(const Action& action, const Subject& subject, Report& report) {
@@ -39,4 +39,4 @@ ALTER TABLE events DETACH PARTITION events_2025 CONCURRENTLY)sql"}},
     .check = check_detach_partition,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_domain_column(const Action& action, const Subject& subject, Report& report) {
@@ -30,4 +30,4 @@ ALTER TABLE orders ADD CONSTRAINT orders_pieces_positive CHECK (pieces > 0) NOT 
     .check = check_domain_column,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_domain_constraint(const Action& action, const Subject&, Report& report) {
@@ -35,4 +35,4 @@ ALTER DOMAIN positive VALIDATE CONSTRAINT positive_small;  -- in a separate tran
     .check = check_domain_constraint,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

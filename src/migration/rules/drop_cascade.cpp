@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_cascade(const Action& action, const Subject&, Report& report) {
@@ -26,4 +26,4 @@ const Rule kDropCascade{
     .check = check_drop_cascade,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_column(const Action& action, const Subject&, Report& report) {
@@ -39,4 +39,4 @@ CREATE TABLE parcels (id bigint, note text); ALTER TABLE parcels DROP COLUMN not
     .check = check_drop_column,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_default(const Action& action, const Subject& subject, Report& report) {
@@ -40,4 +40,4 @@ ALTER TABLE orders ALTER COLUMN note DROP DEFAULT)sql"}},
     .check = check_drop_default,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

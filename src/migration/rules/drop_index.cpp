@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_index(const Action& action, const Subject& subject, Report& report) {
@@ -47,4 +47,4 @@ DROP INDEX parcels_id)sql"}},
     .check = check_drop_index,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -3,7 +3,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Another column is renamed to this name soon after, as at the end of a two-step type change, so new code never lacks
@@ -66,4 +66,4 @@ ALTER TABLE orders DROP COLUMN number;)sql",
     .check = check_drop_not_null_column,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_routine_or_type(const Action& action, const Subject& subject, Report& report) {
@@ -51,4 +51,4 @@ DROP FUNCTION old_count())sql"}},
     .check = check_drop_routine_or_type,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

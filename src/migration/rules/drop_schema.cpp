@@ -2,7 +2,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_schema(const Action& action, const Subject&, Report& report) {
@@ -43,4 +43,4 @@ CREATE SCHEMA fresh; DROP SCHEMA fresh)sql"}},
     .check = check_drop_schema,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_table(const Action& action, const Subject& subject, Report& report) {
@@ -53,4 +53,4 @@ CREATE TABLE parcels (id bigint))sql"}},
     .check = check_drop_table,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_unique(const Action& action, const Subject& subject, Report& report) {
@@ -47,4 +47,4 @@ ALTER TABLE orders DROP CONSTRAINT orders_total_check)sql"}},
     .check = check_drop_unique,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_drop_view(const Action& action, const Subject& subject, Report& report) {
@@ -36,4 +36,4 @@ CREATE VIEW customer_names AS SELECT id, name, 1 AS level FROM customers)sql"}},
     .check = check_drop_view,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

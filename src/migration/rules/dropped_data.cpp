@@ -4,7 +4,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether split drops a column in order to give its name to the one that has the same values.
@@ -44,4 +44,4 @@ ALTER TABLE orders DROP COLUMN note;)sql",
     .check = check_dropped_data,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

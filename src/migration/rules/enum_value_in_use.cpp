@@ -5,7 +5,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool begins_another_expression(const Lexeme& token) {
@@ -58,4 +58,4 @@ COMMIT)sql"},
     .check = check_enum_value_in_use,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

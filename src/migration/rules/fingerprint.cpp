@@ -6,7 +6,7 @@
 
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // `current` must not occur in any message that did not have `released` in its place. Never edit `released`.
@@ -248,4 +248,4 @@ std::string released_wording(const Rule& rule, std::string_view message) {
   return (&rule == &kUnreadable ? kFileErrors : kFindings).translate(message);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

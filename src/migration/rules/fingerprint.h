@@ -10,9 +10,9 @@
 
 #include "migration/rules/rule.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The message as it was first released. Use it only as the input of a hash.
 std::string released_wording(const Rule& rule, std::string_view message);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_foreign_key_scan(const Action& action, const Subject& subject, Report& report) {
@@ -69,4 +69,4 @@ ALTER TABLE orders VALIDATE CONSTRAINT orders_customer;)sql",
     .check = check_foreign_key_scan,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

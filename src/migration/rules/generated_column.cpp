@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_generated_column(const Action& action, const Subject&, Report& report) {
@@ -36,4 +36,4 @@ const Rule kGeneratedColumn{
     .check = check_generated_column,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,6 +1,6 @@
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Reported by the linter itself, for each statement.
 const Rule kHiddenCharacter{
@@ -25,4 +25,4 @@ const Rule kHiddenCharacter{
                {.sql = "ALTER TABLE orders ADD COLUMN größe text  -- so\u00a0groß\u2026"}},
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_hidden_invalid_index(const Action& action, const Subject& subject, Report& report) {
@@ -41,4 +41,4 @@ CREATE INDEX CONCURRENTLY orders_total ON orders (total))sql"}},
     .check = check_hidden_invalid_index,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

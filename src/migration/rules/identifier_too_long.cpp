@@ -4,7 +4,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kNameBytesMax = 63;
@@ -78,4 +78,4 @@ CREATE INDEX IF NOT EXISTS parcels_that_the_carrier_took_over_in_perfectly_good_
     .parts = true,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string_view trim(std::string_view text) {
@@ -45,4 +45,4 @@ std::optional<Ignore> read_ignore(const Comment& comment) {
   return ignore;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

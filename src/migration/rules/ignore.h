@@ -8,7 +8,7 @@
 
 #include "migration/rules/rule.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // -- syzygy:ignore RULE, RULE because REASON applies to the following or enclosing statement; ignore-file to the file.
 struct Ignore {
@@ -24,4 +24,4 @@ struct Ignore {
 // Nullopt for any other comment.
 std::optional<Ignore> read_ignore(const Comment& comment);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -3,7 +3,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_int_key(const Action& action, const Subject&, Report& report) {
@@ -32,4 +32,4 @@ const Rule kIntKey{
     .parts = true,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

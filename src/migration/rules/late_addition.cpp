@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr const char* kLackedUntilThen = " after the deployment, so new code lacks it until then";
@@ -74,4 +74,4 @@ DROP TABLE work)sql"}},
     .check = check_late_addition,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

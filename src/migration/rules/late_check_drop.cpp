@@ -5,7 +5,7 @@
 #include "migration/sql/conditions.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether the table ends up accepting a row that `dropped` rejects.
@@ -54,4 +54,4 @@ const Rule kLateCheckDrop{
     .check = check_late_check_drop,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

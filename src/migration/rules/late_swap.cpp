@@ -3,7 +3,7 @@
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The end of a rename that split has bridged: both columns have had the same type and values all along.
@@ -53,4 +53,4 @@ ALTER TABLE orders RENAME COLUMN weight TO quantity)sql",
     .check = check_late_swap,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -4,7 +4,7 @@
 #include "migration/schema/names.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether the narrower type only rejects values. A smaller scale or precision rounds them, and an explicit cast
@@ -68,4 +68,4 @@ ALTER TABLE orders DROP COLUMN weight;)sql",
     .check = check_late_type_change,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 #include "migration/rules/rules.h"
 #include "migration/schema/table_indexes.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool is_unique_key(const KnownConstraint& constraint) {
@@ -79,4 +79,4 @@ ALTER TABLE orders DROP COLUMN number)sql"},
     .check = check_late_unique_drop,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

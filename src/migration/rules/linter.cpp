@@ -26,7 +26,7 @@
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool inside_character(std::string_view text, std::size_t at) {
@@ -697,4 +697,4 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
   return report;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

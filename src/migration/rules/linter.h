@@ -19,7 +19,7 @@
 #include "migration/source/source.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct LintOptions {
   Dialect dialect = Dialect::kPostgres;
@@ -77,4 +77,4 @@ std::optional<Finding> refused_file(const Error& error, const LintOptions& optio
 // The lock that an action takes on its table; kNone where it has no table in use.
 LockMode lock_of(const Action& action, int server);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -3,7 +3,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_lock_table(const Action& action, const Subject&, Report& report) {
@@ -29,4 +29,4 @@ const Rule kLockTable{
     .check = check_lock_table,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 // compares this with pg_locks.
 #include "migration/rules/linter.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool is_lockable(ObjectKind kind) {
@@ -115,4 +115,4 @@ LockMode lock_of(const Action& action, int server) {
   return LockMode::kNone;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_loosen_constraint(const Action& action, const Subject& subject, Report& report) {
@@ -44,4 +44,4 @@ ALTER TABLE orders ALTER COLUMN note SET NOT NULL)sql"}},
     .check = check_loosen_constraint,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

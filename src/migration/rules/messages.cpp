@@ -6,7 +6,7 @@
 #include "migration/sql/builtins.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::string part_of(const Action& action, std::string_view word) {
   if (action.part.empty()) return describe(action.object);
@@ -149,4 +149,4 @@ const Action* Done::find(ActionKind kind, const ObjectName& object, std::string_
   return found != first_.end() ? found->second : nullptr;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

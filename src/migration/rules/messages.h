@@ -7,7 +7,7 @@
 
 #include "migration/rules/rule.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // "column email of table users"; "table users" where the action has no part.
 std::string part_of(const Action& action, std::string_view word = "column");
@@ -43,4 +43,4 @@ bool adds(const Action& action, ConstraintKind kind);
 bool drops(const Action& action, ObjectKind kind);
 bool renames(const Action& action, ObjectKind kind);  // the object itself, not a part of it
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The name under which code would miss the object, with the kind that can take its place. Nullopt for other actions.
@@ -85,4 +85,4 @@ CREATE VIEW order_notes AS SELECT id, note FROM orders)sql"}},
     .check = check_missing_between_commits,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

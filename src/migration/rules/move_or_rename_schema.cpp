@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_move_or_rename_schema(const Action& action, const Subject& subject, Report& report) {
@@ -37,4 +37,4 @@ CREATE VIEW orders AS SELECT * FROM archive.orders)sql"}},
     .check = check_move_or_rename_schema,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

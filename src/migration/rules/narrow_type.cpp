@@ -2,7 +2,7 @@
 #include "migration/rules/rules.h"
 #include "migration/schema/types.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_narrow_type(const Action& action, const Subject& subject, Report& report) {
@@ -47,4 +47,4 @@ ALTER TABLE orders ADD COLUMN state_short varchar(5);
     .check = check_narrow_type,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

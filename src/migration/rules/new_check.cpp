@@ -3,7 +3,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_new_check(const Action& action, const Subject& subject, Report& report) {
@@ -49,4 +49,4 @@ ALTER TABLE orders ADD COLUMN size int, ADD CONSTRAINT orders_sized CHECK (size 
     .check = check_new_check,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_new_foreign_key(const Action& action, const Subject& subject, Report& report) {
@@ -40,4 +40,4 @@ ALTER TABLE orders ADD CONSTRAINT orders_origin FOREIGN KEY (origin) REFERENCES 
     .check = check_new_foreign_key,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

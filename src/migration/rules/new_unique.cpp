@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_new_unique(const Action& action, const Subject& subject, Report& report) {
@@ -52,4 +52,4 @@ CREATE UNIQUE INDEX orders_tag_key ON orders (tag))sql"}},
     .check = check_new_unique,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_no_lock_timeout(const Action& action, const Subject& subject, Report& report) {
@@ -34,4 +34,4 @@ ALTER TABLE orders ADD COLUMN channel text)sql"}},
     .check = check_no_lock_timeout,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_no_way_back(const Action& action, const Subject& subject, Report& report) {
@@ -37,4 +37,4 @@ ALTER TABLE orders DROP COLUMN a)sql"}},
     .check = check_no_way_back,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

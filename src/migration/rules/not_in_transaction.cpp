@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_not_in_transaction(const Action& action, const Subject& subject, Report& report) {
@@ -39,4 +39,4 @@ CREATE INDEX CONCURRENTLY orders_total ON orders (total))sql"},
     .check = check_not_in_transaction,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

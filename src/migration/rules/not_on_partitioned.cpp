@@ -4,7 +4,7 @@
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool is_key(ConstraintKind kind) { return kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey; }
@@ -151,4 +151,4 @@ CREATE INDEX CONCURRENTLY events_2025_what ON events_2025 (what))sql"}},
     .check = check_not_on_partitioned,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

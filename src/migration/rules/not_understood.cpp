@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_not_understood(const Action& action, const Subject&, Report& report) {
@@ -38,4 +38,4 @@ const Rule kNotUnderstood{
     .check = check_not_understood,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

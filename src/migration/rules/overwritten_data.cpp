@@ -4,7 +4,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_overwritten_data(const Action& action, const Subject& subject, Report& report) {
@@ -54,4 +54,4 @@ UPDATE orders SET state = 'open' WHERE state = 'new')sql"},
     .check = check_overwritten_data,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

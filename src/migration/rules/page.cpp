@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string names(const std::vector<std::string_view>& aliases) {
@@ -169,4 +169,4 @@ std::string rules_page() {
   return out;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,10 +5,10 @@
 
 #include "migration/rules/rule.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::string explain(const Rule& rule);  // several lines of plain text
 std::string list_of_rules();            // one line each, by group
 std::string rules_page();               // docs/rules.md, whole
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

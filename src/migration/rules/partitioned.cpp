@@ -4,7 +4,7 @@
 #include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 const KnownTable* partitioned_table(const Action& action, const Subject& subject) {
   const KnownTable* table = subject.schema.table(table_of(action, subject.schema));
@@ -43,4 +43,4 @@ std::string key_by_partitions(const Action& action, std::string_view key) {
          " USING INDEX ...;\nALTER INDEX " + name + " ATTACH PARTITION ...;";
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 
 #include "migration/rules/rule.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The action's table if it is known to be partitioned; otherwise nullptr.
 const KnownTable* partitioned_table(const Action& action, const Subject& subject);
@@ -18,4 +18,4 @@ std::string key_by_partitions(const Action& action, std::string_view key);
 // Whether every known partition already has this index or foreign key, so that the parent reuses them without a scan.
 bool partitions_have(const Action& index_or_foreign_key, const Subject& subject);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

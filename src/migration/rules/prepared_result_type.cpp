@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool changes_column_type(const Action& action, const Subject& subject) {
@@ -60,4 +60,4 @@ CREATE FUNCTION order_count() RETURNS bigint LANGUAGE sql AS 'SELECT 1::bigint')
     .check = check_prepared_result_type,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

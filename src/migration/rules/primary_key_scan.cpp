@@ -2,7 +2,7 @@
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // SQL that makes a nullable column NOT NULL without blocking; empty if that is not needed.
@@ -59,4 +59,4 @@ ALTER TABLE keyless ADD CONSTRAINT keyless_pkey PRIMARY KEY USING INDEX keyless_
     .check = check_primary_key_scan,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

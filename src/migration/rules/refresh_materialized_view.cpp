@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_refresh_materialized_view(const Action& action, const Subject&, Report& report) {
@@ -27,4 +27,4 @@ const Rule kRefreshMaterializedView{
     .check = check_refresh_materialized_view,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

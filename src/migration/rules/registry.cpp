@@ -4,7 +4,7 @@
 
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::array kAll = {&kAddNotNullColumn,
@@ -223,4 +223,4 @@ std::string describe(const Claim& claim) {
   return words;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

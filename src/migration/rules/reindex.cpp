@@ -2,7 +2,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // REINDEX [(...)] SYSTEM. The server cannot rebuild catalog indexes concurrently.
@@ -57,4 +57,4 @@ REINDEX TABLE CONCURRENTLY orders)sql"},
     .check = check_reindex,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

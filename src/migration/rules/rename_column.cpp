@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_rename_column(const Action& action, const Subject& subject, Report& report) {
@@ -41,4 +41,4 @@ ALTER TABLE orders DROP COLUMN note;)sql",
     .check = check_rename_column,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_rename_enum_value(const Action& action, const Subject&, Report& report) {
@@ -28,4 +28,4 @@ ALTER TYPE mood ADD VALUE 'fine';
     .check = check_rename_enum_value,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

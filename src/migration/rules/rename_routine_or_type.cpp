@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_rename_routine_or_type(const Action& action, const Subject& subject, Report& report) {
@@ -39,4 +39,4 @@ CREATE FUNCTION order_count() RETURNS bigint LANGUAGE sql AS 'SELECT 2::bigint')
     .check = check_rename_routine_or_type,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

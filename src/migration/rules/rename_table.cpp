@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_rename_table(const Action& action, const Subject& subject, Report& report) {
@@ -43,4 +43,4 @@ CREATE VIEW orders AS SELECT * FROM purchases)sql"},
     .check = check_rename_table,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_rename_view(const Action& action, const Subject& subject, Report& report) {
@@ -38,4 +38,4 @@ CREATE VIEW customer_names AS SELECT id, name FROM customers)sql"}},
     .check = check_rename_view,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

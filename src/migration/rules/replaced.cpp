@@ -4,7 +4,7 @@
 
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool is_view(ObjectKind kind) { return kind == ObjectKind::kView || kind == ObjectKind::kMaterializedView; }
@@ -67,4 +67,4 @@ bool is_recreated_later(const ObjectName& object, const Subject& subject) {
 
 bool is_named_here(const ObjectName& object, const Subject& subject) { return subject.schema.is_renamed(object); }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -3,7 +3,7 @@
 
 #include "migration/rules/rule.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The statement is in a transaction, and a later one creates something of that kind and name, or renames something to
 // it. If that is in another transaction, missing-between-commits reports it.
@@ -11,4 +11,4 @@ bool is_recreated_later(const ObjectName& object, const Subject& subject);
 // An earlier statement of the migration renamed the object to this name, so old code does not use the name.
 bool is_named_here(const ObjectName& object, const Subject& subject);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_revoke(const Action& action, const Subject&, Report& report) {
@@ -41,4 +41,4 @@ REVOKE ALL ON parcels FROM PUBLIC)sql"}},
     .check = check_revoke,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/rules.h"
 #include "migration/schema/types.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_rewrite_type(const Action& action, const Subject& subject, Report& report) {
@@ -130,4 +130,4 @@ ALTER TABLE orders ALTER COLUMN placed_at TYPE timestamptz)sql"},
     .check = check_rewrite_type,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_row_security(const Action& action, const Subject&, Report& report) {
@@ -34,4 +34,4 @@ ALTER TABLE orders DISABLE ROW LEVEL SECURITY)sql"}},
     .check = check_row_security,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

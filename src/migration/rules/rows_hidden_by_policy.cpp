@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_rows_hidden_by_policy(const Action& action, const Subject& subject, Report& report) {
@@ -48,4 +48,4 @@ ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY)sql",
     .check = check_rows_hidden_by_policy,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -22,7 +22,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 enum class Severity : std::uint8_t { kOff, kNote, kWarning, kError };
 
@@ -227,4 +227,4 @@ std::optional<Severity> severity_of(std::string_view word);
 // "ACCESS EXCLUSIVE on orders; reads all of orders"
 std::string describe(const Claim& claim);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

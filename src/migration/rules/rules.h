@@ -3,7 +3,7 @@
 
 #include "migration/rules/rule.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 extern const Rule kAddNotNullColumn;
 extern const Rule kChangeType;
@@ -103,4 +103,4 @@ extern const Rule kTimestampWithoutZone;
 extern const Rule kUnnamedConstraint;
 extern const Rule kVarcharLimit;
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_serial_column(const Action& action, const Subject&, Report& report) {
@@ -31,4 +31,4 @@ ALTER TABLE orders ALTER COLUMN place SET DEFAULT nextval('orders_place');
     .check = check_serial_column,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_set_logged(const Action& action, const Subject&, Report& report) {
@@ -32,4 +32,4 @@ const Rule kSetLogged{
     .check = check_set_logged,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_set_not_null(const Action& action, const Subject& subject, Report& report) {
@@ -39,4 +39,4 @@ ALTER TABLE orders ALTER COLUMN number DROP NOT NULL)sql"}},
     .check = check_set_not_null,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

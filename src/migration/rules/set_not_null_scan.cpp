@@ -3,7 +3,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // An unknown constraint that is validated shortly before and dropped shortly after is assumed to prove NOT NULL.
@@ -75,4 +75,4 @@ ALTER TABLE orders VALIDATE CONSTRAINT present)sql"},
     .check = check_set_not_null_scan,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_set_tablespace(const Action& action, const Subject&, Report& report) {
@@ -27,4 +27,4 @@ const Rule kSetTablespace{
     .check = check_set_tablespace,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 const Rule kStageAmbiguous{
     .id = "stage-ambiguous",
     .title = "A migration whose stage cannot be inferred",
@@ -34,4 +34,4 @@ ALTER TABLE orders ALTER COLUMN customer_id SET NOT NULL)sql"},
                {.sql = "CREATE OR REPLACE VIEW customer_names AS SELECT id, name, 1 AS level FROM customers"}},
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

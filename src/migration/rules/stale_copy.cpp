@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool fills_new_table(const Action& action, const Subject& subject) {
@@ -57,4 +57,4 @@ DROP TABLE work)sql"}},
     .check = check_stale_copy,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

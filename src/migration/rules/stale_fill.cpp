@@ -7,7 +7,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/references.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether the migration defines a trigger function that sets the column.
@@ -68,4 +68,4 @@ UPDATE orders SET sample = true WHERE id = 1)sql"}},
     .check = check_stale_fill,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

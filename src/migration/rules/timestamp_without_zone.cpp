@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_timestamp_without_zone(const Action& action, const Subject&, Report& report) {
@@ -31,4 +31,4 @@ const Rule kTimestampWithoutZone{
     .parts = true,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 struct NoTransactionSyntax {
@@ -82,4 +82,4 @@ std::string in_words_of(std::string_view format, std::string_view advice) {
   return without_down_mark(format, with_own_outside_mark(format, advice));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

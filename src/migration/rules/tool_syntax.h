@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::string_view kOutsideMark = "-- syzygy:no-transaction";
 inline constexpr std::string_view kDownMark = "-- syzygy:down";
@@ -16,4 +16,4 @@ inline constexpr std::string_view kDownMark = "-- syzygy:down";
 // `format` is a name from formats(), or empty if unknown.
 std::string in_words_of(std::string_view format, std::string_view advice);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

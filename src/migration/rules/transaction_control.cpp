@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_transaction_control(const Action& action, const Subject& subject, Report& report) {
@@ -47,4 +47,4 @@ ALTER TABLE orders ADD COLUMN a int)sql"}},
     .check = check_transaction_control,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

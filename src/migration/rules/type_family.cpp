@@ -6,7 +6,7 @@
 
 #include "migration/schema/types.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::string family_of(const Schema& schema, std::string_view type) {
@@ -33,4 +33,4 @@ bool is_wider_in_family(const Schema& schema, std::string_view narrow, std::stri
   return !change.rewrites || (family == family_of(schema, wide) && family != "bpchar");
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,10 +5,10 @@
 
 #include "migration/schema/schema.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Whether code that was written for `narrow` works with a column of type `wide`: a wider integer, a wider numeric, a
 // longer varchar, an enum with more values. False if either type is unknown, which is spelled as empty.
 bool is_wider_in_family(const Schema& schema, std::string_view narrow, std::string_view wide);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_unbatched_update(const Action& action, const Subject& subject, Report& report) {
@@ -43,4 +43,4 @@ WHERE weight IS NULL AND id = ANY (ARRAY(SELECT id FROM orders WHERE id > 990 OR
     .check = check_unbatched_update,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

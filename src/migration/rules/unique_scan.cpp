@@ -2,7 +2,7 @@
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_unique_scan(const Action& action, const Subject& subject, Report& report) {
@@ -45,4 +45,4 @@ ALTER TABLE orders ADD CONSTRAINT orders_both UNIQUE USING INDEX orders_both;)sq
     .check = check_unique_scan,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_unnamed_constraint(const Action& action, const Subject&, Report& report) {
@@ -29,4 +29,4 @@ const Rule kUnnamedConstraint{
     .parts = true,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

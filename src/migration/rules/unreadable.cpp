@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 const Rule kUnreadable{
     .id = "unreadable",
     .title = "A file that cannot be read as a migration",
@@ -22,4 +22,4 @@ SELECT 1)sql"},
     .silent = {{.sql = "ALTER TABLE orders ADD COLUMN a text DEFAULT 'x;'"}},
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,6 +1,6 @@
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 const Rule kUnusedIgnore{
     .id = "unused-ignore",
@@ -24,4 +24,4 @@ CREATE INDEX orders_total ON orders (total))sql"},
 -- syzygy:ignore-file create-index because the table is small)sql"}},
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/generated/legacy_swap.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_unverified_swap(const Action& action, const Subject& subject, Report& report) {
@@ -44,4 +44,4 @@ ALTER TABLE orders RENAME COLUMN weight TO quantity)sql"}},
     .check = check_unverified_swap,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_update_everything(const Action& action, const Subject& subject, Report& report) {
@@ -33,4 +33,4 @@ UPDATE orders SET note = 'x';)sql",
     .check = check_update_everything,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

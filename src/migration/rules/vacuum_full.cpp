@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_vacuum_full(const Action& action, const Subject&, Report& report) {
@@ -34,4 +34,4 @@ VACUUM (FULL false) orders)sql"}},
     .check = check_vacuum_full,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -1,7 +1,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 void check_validate_at_once(const Action& action, const Subject& subject, Report& report) {
@@ -33,4 +33,4 @@ ALTER TABLE orders VALIDATE CONSTRAINT short)sql"}},
     .check = check_validate_at_once,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -13,7 +13,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/split_output.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // What a rule's finding means for a release.
@@ -247,4 +247,4 @@ std::string describe(const Objection& objection) {
          statement;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -17,7 +17,7 @@
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // From best to worst.
 enum class ReleaseAnswer : std::uint8_t { kShips, kNeedsDecision, kBreaksRelease };
@@ -60,4 +60,4 @@ ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std
 // The whole message: place, problem, question, fix and statement.
 std::string describe(const Objection& objection);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -3,7 +3,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // "SELECT (email)" for "select(email)"
@@ -81,4 +81,4 @@ ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO clerk)sql"}},
     .check = check_view_loses_grants,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

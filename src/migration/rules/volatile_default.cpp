@@ -3,7 +3,7 @@
 #include "migration/schema/types.h"
 #include "migration/sql/builtins.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether every function in the statement is stable or immutable, according to pg_proc or its own definition.
@@ -72,4 +72,4 @@ ALTER TABLE orders ALTER COLUMN token SET DEFAULT gen_random_uuid())sql"},
     .check = check_volatile_default,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

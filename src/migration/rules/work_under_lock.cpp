@@ -3,7 +3,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Whether the action reads more than single rows by key from an existing table.
@@ -153,4 +153,4 @@ UPDATE orders SET channel = 'web' WHERE id < 10)sql"}},
     .check = check_work_under_lock,
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 #include "migration/schema/schema.h"
 #include "migration/sql/conditions.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool is_servers_own(std::string_view type) {
@@ -681,4 +681,4 @@ void Schema::alter_table(const Action& action) {
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool is_unique(ConstraintKind kind) {
@@ -82,4 +82,4 @@ void KnownTable::note_dropped(KnownConstraint constraint, std::size_t migration)
   dropped.insert_or_assign(std::move(key), std::move(constraint));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -13,7 +13,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct KnownColumn {
   std::string name = {};
@@ -120,4 +120,4 @@ auto look_up(Map& map, std::string_view key) -> decltype(&map.begin()->second) {
   return found != map.end() ? &found->second : nullptr;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

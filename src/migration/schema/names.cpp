@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // A prefix of the name, cut at a character boundary.
@@ -72,4 +72,4 @@ std::string servers_name(const Action& constraint) {
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

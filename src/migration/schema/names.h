@@ -10,7 +10,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::size_t kServersNameMax = 63;  // bytes that PostgreSQL keeps of a name
 
@@ -29,4 +29,4 @@ std::string servers_name(const std::vector<std::string_view>& words);
 // The generated name of an unnamed constraint.
 std::string servers_name(const Action& constraint);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 
 #include "migration/schema/names.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // ALL TABLES does not include sequences, although they share a namespace.
@@ -139,4 +139,4 @@ bool Privileges::covers(const Set& set, const std::string& privilege) {
   return set.contains(privilege) || set.contains(on_whole_object(privilege));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

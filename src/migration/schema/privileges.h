@@ -13,7 +13,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class Privileges {
  public:
@@ -61,4 +61,4 @@ class Privileges {
 // Whether the action is a REVOKE of privileges or of a role.
 bool is_revoke(const Action& action);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

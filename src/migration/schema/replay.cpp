@@ -3,7 +3,7 @@
 #include "migration/schema/search_path.h"
 #include "migration/sql/script_analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::vector<Analysis> analyses_of(Dialect dialect, const std::vector<Statement>& statements, const Schema& before,
                                   std::string_view own) {
@@ -24,4 +24,4 @@ std::vector<Analysis> replay(Dialect dialect, const Result<std::vector<Statement
   return analyses;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -10,7 +10,7 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // One analysis per statement, with names qualified. `before` is the schema before the migration; `own` is
 // Migration::schema.
@@ -22,4 +22,4 @@ std::vector<Analysis> analyses_of(Dialect dialect, const std::vector<Statement>&
 std::vector<Analysis> replay(Dialect dialect, const Result<std::vector<Statement>>& statements, Schema& schema,
                              std::string_view own = {});
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

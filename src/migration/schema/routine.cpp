@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 Routine::Routine(const Action& created)
     : signature(created.type),
@@ -26,4 +26,4 @@ bool Routine::shares_calls_with(const Routine& other) const {
   return arguments_min <= other.arguments_max && other.arguments_min <= arguments_max;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

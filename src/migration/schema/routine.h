@@ -7,7 +7,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Routine {
   // REQUIRES: the action creates or replaces a routine.
@@ -25,4 +25,4 @@ struct Routine {
   std::size_t arguments_max = 0;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 
 #include "migration/sql/conditions.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kLivedWithMax = 32;  // constraints compared with a new one
@@ -364,4 +364,4 @@ bool holds_for_old_code(const Action& constraint, const std::function<bool(const
                                                          : std::ranges::any_of(constraint.columns, is_null);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

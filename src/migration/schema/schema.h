@@ -24,7 +24,7 @@
 #include "migration/schema/routine.h"
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Whether running code may use an object, from the current migration's point of view.
 enum class Use : std::uint8_t {
@@ -219,4 +219,4 @@ bool starts_null(const Action& added);
 // the new columns that it leaves NULL.
 bool holds_for_old_code(const Action& constraint, const std::function<bool(const std::string&)>& is_null);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 
 #include "migration/sql/readers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 class Path {
@@ -219,4 +219,4 @@ void qualify(Dialect dialect, std::vector<Analysis>& migration, const Schema& be
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,9 +12,9 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // `before` is the schema before the migration; `own` is Migration::schema.
 void qualify(Dialect dialect, std::vector<Analysis>& migration, const Schema& before, std::string_view own = {});
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

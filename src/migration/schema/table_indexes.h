@@ -6,7 +6,7 @@
 
 #include "migration/schema/schema.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // An index is listed once for each of its columns. The indexes of constraints are not listed.
 inline std::vector<const KnownIndex*> indexes_of(const Schema& schema, const KnownTable& table) {
@@ -20,4 +20,4 @@ inline std::vector<const KnownIndex*> indexes_of(const Schema& schema, const Kno
   return found;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 
 #include "migration/schema/schema.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 struct Type {
@@ -244,4 +244,4 @@ bool is_utc(std::string_view zone) {
   return std::ranges::any_of(kNames, [&](std::string_view name) { return std::ranges::equal(zone, name, {}, lower); });
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

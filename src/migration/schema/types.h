@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class Schema;
 struct Action;
@@ -43,4 +43,4 @@ TypeWork type_work(const Schema& schema, const Action& action, bool utc);
 // Whether the zone always has offset zero in PostgreSQL's time zone data.
 bool is_utc(std::string_view zone);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include "migration/source/markers.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kSumFile = "atlas.sum";
@@ -230,4 +230,4 @@ const Format kAtlas{.name = "atlas",
                     .wants = [](std::string_view name) { return name == kSumFile; },
                     .order = Order::kText};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

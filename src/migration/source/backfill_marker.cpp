@@ -3,7 +3,7 @@
 #include "base/name.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect, std::string_view options) {
   const TokenList tokens(dialect, options);
@@ -24,4 +24,4 @@ std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect,
   return marker;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct BackfillMarker {
   bool background = false;           // a round only queues it
@@ -20,4 +20,4 @@ struct BackfillMarker {
 // `options` is the text behind the marker's name. The error says what to write.
 std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect, std::string_view options);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

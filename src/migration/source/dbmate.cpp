@@ -8,7 +8,7 @@
 #include "base/name.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 struct Directive {
@@ -148,4 +148,4 @@ Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceO
 
 const Format kDbmate{.name = "dbmate", .recognises = recognises_dbmate, .read = read_dbmate, .order = Order::kText};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

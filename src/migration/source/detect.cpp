@@ -8,7 +8,7 @@
 #include "migration/source/search.h"
 #include "migration/source/text.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // A file of a project that shows which tool it uses.
@@ -123,4 +123,4 @@ Result<DetectedProject> detect_project(const std::filesystem::path& root, const 
   return project;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct DetectedProject {
   std::filesystem::path directory;  // as given, or below `root`; it may not exist yet
@@ -25,4 +25,4 @@ Result<DetectedProject> detect_project(const std::filesystem::path& root, const 
 // As list_directory(), but a missing directory is empty.
 Result<Listing> list_or_empty(const std::filesystem::path& directory, const SourceOptions& options);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kWordsBytesMax = 160;
@@ -202,4 +202,4 @@ std::optional<ForeignDirective> foreign_directive(std::string_view words) {
   return std::nullopt;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

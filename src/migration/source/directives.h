@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The start of a comment, normalised for comparison: without -- or /*, with whitespace collapsed and zero-width
 // characters removed, and cut to a few hundred bytes. "--\u00a0Syzygy :down" -> "Syzygy :down"
@@ -32,4 +32,4 @@ struct ForeignDirective {
 };
 std::optional<ForeignDirective> foreign_directive(std::string_view words);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -10,7 +10,7 @@
 #include "migration/source/source.h"
 #include "migration/source/text.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 namespace fs = std::filesystem;
@@ -354,4 +354,4 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
   return migrations;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

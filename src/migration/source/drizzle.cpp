@@ -9,7 +9,7 @@
 #include "migration/sql/json.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kJournalDepthMax = 16;
@@ -150,4 +150,4 @@ const Format kDrizzle{.name = "drizzle",
                       .order = Order::kOwn,
                       .shares_numbers = true};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 #include "base/time.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::string_view kDrizzleJournal = "meta/_journal.json";
 // Drizzle sends the text between two of these as one query.
@@ -31,4 +31,4 @@ Result<std::vector<JournalEntry>> read_journal(const Listing& listing);
 Result<std::string> journal_with(const Listing& listing, Dialect dialect, const std::vector<std::string>& tags,
                                  Instant now);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

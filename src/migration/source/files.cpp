@@ -2,7 +2,7 @@
 
 #include <fnmatch.h>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 bool names_file(const std::string& pattern, std::string_view path) {
   std::string rest(path);
@@ -14,4 +14,4 @@ bool names_file(const std::string& pattern, std::string_view path) {
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

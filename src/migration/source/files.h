@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 bool names_file(const std::string& pattern, std::string_view path);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

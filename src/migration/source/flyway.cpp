@@ -11,7 +11,7 @@
 #include "migration/source/markers.h"
 #include "migration/source/project.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // "V1_2__add_email.sql" -> V, "1.2", "add_email"; nullopt: no such name.
@@ -336,4 +336,4 @@ const Format kFlyway{.name = "flyway",
                      .wants = [](std::string_view name) { return name.ends_with(".sql.conf"); },
                      .certain = certainly_flyway};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

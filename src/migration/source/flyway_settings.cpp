@@ -7,7 +7,7 @@
 
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Substitutes each `open`NAME} from the environment. As in Flyway, an unset variable is empty.
@@ -156,4 +156,4 @@ void read_flyway_environment(const Environment& environment, FlywaySettings& set
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "migration/source/placeholders.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct FlywaySettings {
   FlywayPlaceholders placeholders;
@@ -38,4 +38,4 @@ Result<void> read_flyway_toml(std::string_view text, const std::string& path, co
                               FlywaySettings& settings);
 void read_flyway_environment(const Environment& environment, FlywaySettings& settings);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

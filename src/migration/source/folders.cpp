@@ -8,7 +8,7 @@
 #include "migration/source/markers.h"
 #include "migration/source/order.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kLock = "migration_lock.toml";
@@ -177,4 +177,4 @@ const Format kDiesel{.name = "diesel",
                      .order = Order::kText,
                      .certain = certainly_diesel};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

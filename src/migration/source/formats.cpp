@@ -10,7 +10,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 const std::vector<const Format*>& formats() {
   static const std::vector<const Format*> known = {&kDrizzle, &kSqlx,   &kGolangMigrate, &kRefinery, &kFlyway,
@@ -198,4 +198,4 @@ Result<const Format*> choose_format(const Listing& listing, const std::string& w
                  "\"" + printable(wanted) + "\" is not a known migration format; use one of: " + known);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

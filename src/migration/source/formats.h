@@ -17,7 +17,7 @@
 #include "base/result.h"
 #include "migration/source/source.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct SourceFile {
   std::string name;  // relative to the directory; Flyway's may be nested: "2024/V1__a.sql"
@@ -171,4 +171,4 @@ std::string refinery_int8_sum(std::string_view name, std::string_view version, s
 // Whether every statement of the script must run outside a transaction. False if it cannot be split.
 bool only_outside_transaction(Dialect dialect, const Script& script);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

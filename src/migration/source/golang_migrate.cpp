@@ -5,7 +5,7 @@
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kUpSuffix = ".up.sql";
@@ -105,4 +105,4 @@ const Format kGolangMigrate{.name = "golang-migrate",
                               });
                             }};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 #include "migration/source/formats.h"
 #include "migration/source/placeholders.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The text after "-- +goose", lowercase and with single spaces; nullopt if the line is not a directive.
@@ -177,4 +177,4 @@ Result<std::vector<Migration>> read_goose(const Listing& listing, const SourceOp
 
 const Format kGoose{"goose", recognises_goose, read_goose};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

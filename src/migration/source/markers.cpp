@@ -8,7 +8,7 @@
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::vector<std::string_view> words(std::string_view text) {
@@ -279,4 +279,4 @@ Marked or_cannot_run(Result<Marked> read, std::string_view path) {
   return marked;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -15,7 +15,7 @@
 #include "migration/source/source.h"
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Marked {
   Script up;  // the whole file if it has no down section
@@ -38,4 +38,4 @@ Result<Marked> read_markers(Dialect dialect, std::string_view text, std::string_
 // The result, or on error a script that carries the error in `cannot_run`.
 Marked or_cannot_run(Result<Marked> read, std::string_view path);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

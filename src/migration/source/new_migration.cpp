@@ -8,7 +8,7 @@
 #include "base/name.h"
 #include "migration/source/detect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kTitleBytesMax = 120;  // leaves room for the number and split's suffixes in a file name
@@ -153,4 +153,4 @@ Result<NewMigration> new_migration(const std::filesystem::path& directory, const
   return made;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

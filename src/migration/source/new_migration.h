@@ -12,7 +12,7 @@
 #include "base/time.h"
 #include "migration/source/writing.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct NewMigration {
   StepId id;
@@ -27,4 +27,4 @@ struct NewMigration {
 Result<NewMigration> new_migration(const std::filesystem::path& directory, const SourceOptions& options,
                                    std::string_view name, Instant now);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

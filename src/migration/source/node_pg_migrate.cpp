@@ -7,7 +7,7 @@
 #include "migration/source/order.h"
 #include "migration/source/other_tools.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // "up" or "down", matched as the tool does: in any case, after dashes and spaces, with any suffix.
@@ -116,4 +116,4 @@ const Format kNodePgMigrate{.name = "node-pg-migrate",
                             .order = Order::kOwn,
                             .shares_numbers = true};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

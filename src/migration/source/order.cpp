@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kDateDigits = 8;  // 20240131
@@ -159,4 +159,4 @@ void assign_ids(std::vector<Migration>& migrations, const std::vector<RecordedId
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

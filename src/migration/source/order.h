@@ -15,7 +15,7 @@
 
 #include "migration/source/source.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 bool has_number(const StepId& id);
 
@@ -65,4 +65,4 @@ struct RecordedId {
 // become pending when another file with its number is added or removed. Updates `depends` too.
 void assign_ids(std::vector<Migration>& migrations, const std::vector<RecordedId>& history = {});
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

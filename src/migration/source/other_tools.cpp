@@ -6,7 +6,7 @@
 
 #include "base/name.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kDigits = "0123456789";
@@ -150,4 +150,4 @@ std::string_view tool_that_runs(std::string_view name) {
   return tool == nullptr ? std::string_view() : tool->name;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // An error if the directory belongs to an unsupported tool. With an explicit format, only if it has no SQL files.
 std::optional<Error> refuse_other_tool(const Listing& listing, const SourceOptions& options);
@@ -16,4 +16,4 @@ std::optional<Error> refuse_other_tool(const Listing& listing, const SourceOptio
 // The tool that alone can run a migration with this name, such as 20240131093000_fill.rb; empty if none.
 std::string_view tool_that_runs(std::string_view name);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

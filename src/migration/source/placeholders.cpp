@@ -6,7 +6,7 @@
 #include "base/name.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr int kDepthMax = 20;  // of ${A:-${B:-...}}
@@ -296,4 +296,4 @@ std::string content_of_filled(std::string_view as_written, std::string_view as_f
          std::string(as_filled.substr(0, as_filled.size() / 2));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

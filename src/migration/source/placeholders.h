@@ -12,7 +12,7 @@
 
 #include "migration/source/source.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // A placeholder that could not be substituted, and why.
 struct Unfilled {
@@ -51,4 +51,4 @@ Filled fill_tern(std::string_view text, const TernData& data, const std::set<std
 // counts as unchanged when its values change (same_file()), but clusters with different values have different plans.
 std::string content_of_filled(std::string_view as_written, std::string_view as_filled);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kDown = ".down.sql";
@@ -101,4 +101,4 @@ const Format kPlain{.name = "plain", .recognises = recognises_plain, .read = rea
                       return false;
                     }};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

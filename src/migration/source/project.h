@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Listing;
 struct SourceOptions;
@@ -25,4 +25,4 @@ struct Project {
 // Does no I/O. read_listing() reports invalid settings.
 Project project_of(const Listing& listing, const SourceOptions& options);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

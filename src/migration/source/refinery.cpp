@@ -8,7 +8,7 @@
 
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 class SipHash {
@@ -132,4 +132,4 @@ std::string refinery_int8_sum(std::string_view name, std::string_view version, s
 
 const Format kRefinery{.name = "refinery", .recognises = recognises_refinery, .read = read_refinery, .folders = true};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 #include "base/escaping.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 namespace fs = std::filesystem;
@@ -117,4 +117,4 @@ Result<fs::path> search_migrations(const fs::path& root) {
                  {{"path", best.path.string()}});
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,11 +5,11 @@
 
 #include "base/result.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The directory below `root` that clearly has the project's migrations; empty if none has any. Errors:
 // kFailedPrecondition, reason MIGRATIONS_WHICH, if only the user can tell. The message lists the candidates, and the
 // metadata "path" is the first of them.
 Result<std::filesystem::path> search_migrations(const std::filesystem::path& root);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -24,7 +24,7 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::size_t kMigrationFileBytesMax = 256u << 20;  // of one file
 inline constexpr std::size_t kMigrationsMax = 20'000;              // in one directory
@@ -101,4 +101,4 @@ inline constexpr std::string_view kBaselineSuffix = "-baseline";
 // The migration of that id, or nullptr. It takes linear time; use DirectoryOrder for many ids.
 const Migration* find_migration(const std::vector<Migration>& migrations, const StepId& id);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 #include "base/name.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The words after "-- +migrate"; nullopt if the line is not a directive.
@@ -128,4 +128,4 @@ const Format kSqlMigrate{.name = "sql-migrate",
                          .order = Order::kOwn,
                          .shares_numbers = true};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kUpFile = ".up.sql";
@@ -90,4 +90,4 @@ Result<std::vector<Migration>> read_sqlx(const Listing& listing, const SourceOpt
 const Format kSqlx{
     .name = "sqlx", .recognises = recognises_sqlx, .read = read_sqlx, .certain = [](const Listing&) { return false; }};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

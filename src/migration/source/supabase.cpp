@@ -2,7 +2,7 @@
 // plain, and what PostgreSQL refuses in a transaction runs outside of one.
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool recognises_supabase(const Listing& listing) {
@@ -33,4 +33,4 @@ Result<std::vector<Migration>> read_supabase(const Listing& listing, const Sourc
 const Format kSupabase{
     .name = "supabase", .recognises = recognises_supabase, .read = read_supabase, .order = Order::kText};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "migration/source/formats.h"
 #include "migration/source/placeholders.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kCut = "---- create above / drop below ----";
@@ -105,4 +105,4 @@ Result<std::vector<Migration>> read_tern(const Listing& listing, const SourceOpt
 
 const Format kTern{.name = "tern", .recognises = recognises_tern, .read = read_tern};
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -11,7 +11,7 @@
 #include "base/name.h"
 #include "migration/source/source.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::unexpected<Error> refuse(ErrorCode code, std::string reason, std::string_view path, const std::string& why,
@@ -136,4 +136,4 @@ Result<std::string> read_bytes(const std::filesystem::path& path) {
   return bytes;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

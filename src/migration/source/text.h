@@ -10,7 +10,7 @@
 
 #include "base/result.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Reads a file's raw bytes. Rejects anything but a regular file (a pipe would block), and files larger than
 // kMigrationFileBytesMax. Errors: MIGRATIONS_UNREADABLE, MIGRATIONS_TOO_LARGE.
@@ -19,4 +19,4 @@ Result<std::string> read_bytes(const std::filesystem::path& path);
 // Those bytes as text; `path` is for messages. Errors: MIGRATIONS_BAD_TEXT.
 Result<std::string> clean_text(std::string bytes, std::string_view path);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

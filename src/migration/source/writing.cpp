@@ -5,7 +5,7 @@
 #include "migration/source/drizzle.h"
 #include "migration/source/order.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 LaidFile index_file(const Listing& listing, const std::string& name, std::string bytes) {
@@ -118,4 +118,4 @@ Result<void> add_index(const Listing& listing, const Format& format, Dialect dia
   return {};
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

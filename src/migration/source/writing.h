@@ -11,7 +11,7 @@
 #include "base/time.h"
 #include "migration/source/formats.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct LaidFile {
   std::string name;  // within the directory: "0008_drop_users_email.sql"
@@ -46,4 +46,4 @@ Result<std::string> last_version(const Listing& listing, const Format& format,
 Result<void> add_index(const Listing& listing, const Format& format, Dialect dialect, Instant now,
                        std::vector<LaidFile>& files);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

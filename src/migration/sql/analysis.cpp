@@ -8,7 +8,7 @@
 #include "migration/sql/readers.h"
 #include "migration/sql/script_analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 Analysis analyze_statement(Dialect dialect, std::string_view statement) {
   return dialect == Dialect::kPostgres ? read_postgres(statement) : read_sqlite(statement);
@@ -123,4 +123,4 @@ std::string describe(const ObjectName& object) {
   return shown(text);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -14,7 +14,7 @@
 #include <optional>
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 enum class ObjectKind : std::uint8_t {
   kNone,
@@ -284,4 +284,4 @@ std::string_view to_string(ObjectKind kind);
 // for a detail that no message shows. Findings quote it: see rules/fingerprint.h before rewording one.
 std::string describe_detail(const Action& action);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 #include "base/name.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using NotBatched = std::unexpected<std::string>;
@@ -148,4 +148,4 @@ std::string key_range(const std::vector<std::string>& columns, const KeyValues& 
   return fmt::format("{}", fmt::join(conditions, " AND "));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -14,7 +14,7 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/references.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct BatchedStatement {
   bool deletes = false;
@@ -52,4 +52,4 @@ std::string compare_key(const std::vector<std::string>& columns, std::string_vie
 // the start of the table. REQUIRES: `last` has a value for each column.
 std::string key_range(const std::vector<std::string>& columns, const KeyValues& after, const KeyValues& last);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Each list is sorted.
@@ -285,4 +285,4 @@ bool is_reserved_word(std::string_view name) {
   return std::ranges::binary_search(kReserved, name);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include <span>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 enum class Volatility : std::uint8_t {
   kImmutable,
@@ -25,4 +25,4 @@ std::span<const std::string_view> functions_of(Volatility volatility);
 // Whether the word must be quoted to be a table or column name.
 bool is_reserved_word(std::string_view name);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

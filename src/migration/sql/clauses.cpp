@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 Clauses::Clauses(Dialect dialect, std::string_view statement) : lexer_(dialect, statement) {
   previous_ = lexer_.next_visible().value_or(Lexeme{});
@@ -84,4 +84,4 @@ void Clauses::look(const Lexeme& token) {
   if (token.text == "," && depth_ == depth_of_clauses) begins_next_ = true;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

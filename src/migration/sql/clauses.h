@@ -11,7 +11,7 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class Clauses {
  public:
@@ -37,4 +37,4 @@ class Clauses {
   std::vector<std::size_t> begins_;  // so far
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

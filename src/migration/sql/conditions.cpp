@@ -9,7 +9,7 @@
 
 #include "migration/sql/postgres/tree.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using namespace postgres;
@@ -256,4 +256,4 @@ bool keeps_null_out(const std::string& condition, std::string_view column) {
   return tree && says_not_null(tree->root(), column);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

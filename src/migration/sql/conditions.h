@@ -9,7 +9,7 @@
 
 #include "migration/sql/json.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // A canonical text for a CHECK's expression, independent of its location and formatting.
 std::string condition_text(const JsonValue& expression);
@@ -21,4 +21,4 @@ bool keeps_null_out(const std::string& condition, std::string_view column);
 // The same condition after RENAME COLUMN.
 std::string with_column_renamed(std::string condition, std::string_view from, std::string_view to);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

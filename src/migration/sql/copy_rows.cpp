@@ -6,7 +6,7 @@
 
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 struct CopyHead {
@@ -93,4 +93,4 @@ std::optional<std::string> copy_as_insert(std::string_view copy, std::string_vie
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The server holds all rows of an INSERT in memory.
 inline constexpr std::size_t kCopyRowsBytesMax = 16u << 20;
@@ -17,4 +17,4 @@ inline constexpr std::size_t kCopyRowsBytesMax = 16u << 20;
 // keeps its line number. nullopt: the statement has another form than pg_dump's.
 std::optional<std::string> copy_as_insert(std::string_view copy, std::string_view rows);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

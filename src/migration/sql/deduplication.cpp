@@ -5,7 +5,7 @@
 
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kShapedBytesMax = 16 << 10;  // larger statements are rare, and may be too large to analyse
@@ -132,4 +132,4 @@ std::pair<std::vector<Statement>, std::vector<Analysis>> ReadStatements::whole()
   return {std::move(script), std::move(known)};
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

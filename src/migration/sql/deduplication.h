@@ -17,7 +17,7 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct ReadStatements {
   // The number that a message lists individually, so that deduplication does not change messages.
@@ -45,4 +45,4 @@ ReadStatements read_statements(
 // DELETE); otherwise empty. Statements of the same shape have the same analysis.
 std::string shape_of(Dialect dialect, std::string_view statement);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -3,7 +3,7 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::string describe_detail(const Action& action) {
   switch (action.detail) {
@@ -82,4 +82,4 @@ std::string describe_detail(const Action& action) {
   }
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

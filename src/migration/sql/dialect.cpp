@@ -5,7 +5,7 @@
 
 #include "migration/sql/parser_version.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::string_view to_string(Dialect dialect) { return dialect == Dialect::kPostgres ? "PostgreSQL" : "SQLite"; }
 
@@ -14,4 +14,4 @@ std::string parser_version(Dialect dialect) {
   return dialect == Dialect::kPostgres ? PG_VERSION : sqlite3_libversion();
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

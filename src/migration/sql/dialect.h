@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 enum class Dialect : std::uint8_t { kPostgres, kSqlite };
 
 std::string_view to_string(Dialect dialect);  // "PostgreSQL", "SQLite"
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 enum class Where : std::uint8_t { kAnywhere, kBareNames };  // kBareNames: allowed in quoted names
@@ -157,4 +157,4 @@ std::optional<HiddenCharacter> hidden_character(Dialect dialect, std::string_vie
   return found;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct HiddenCharacter {
   std::size_t offset = 0;  // its first byte
@@ -24,4 +24,4 @@ struct HiddenCharacter {
 // The first such character; nullopt if there is none.
 std::optional<HiddenCharacter> hidden_character(Dialect dialect, std::string_view text);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

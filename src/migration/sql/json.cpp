@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The handler for Boost.JSON's event parser: appends each value to the array, and its key and text to `strings`.
 class JsonReader {
@@ -144,4 +144,4 @@ const JsonValue& JsonTree::root() const {
   return root_ == nullptr ? kNull : *root_;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

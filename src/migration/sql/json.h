@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class JsonValue {
  public:
@@ -124,4 +124,4 @@ class JsonTree {
   const JsonValue* root_ = nullptr;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

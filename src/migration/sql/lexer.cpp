@@ -4,7 +4,7 @@
 #include <array>
 #include <cstdint>
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // A lookup table of byte classes. Each byte of a directory is classified several times.
@@ -224,4 +224,4 @@ std::optional<std::string> string_value(const Lexeme& token) {
   return value;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 enum class LexemeKind : std::uint8_t {
   kWord,        // keyword or bare identifier
@@ -77,4 +77,4 @@ std::string name_of(Dialect dialect, const Lexeme& token);
 // A string literal's value; nullopt for forms whose value depends on escapes that we do not decode (E'', x'').
 std::optional<std::string> string_value(const Lexeme& token);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // The place at which the grammar stopped, among the tokens of the statement.
@@ -332,4 +332,4 @@ std::optional<NewerSyntax> newer_syntax(std::string_view statement, std::size_t 
   return std::nullopt;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct NewerSyntax {
   int since = 0;          // PostgreSQL's major version
@@ -25,4 +25,4 @@ std::optional<NewerSyntax> newer_syntax(std::string_view statement, std::size_t 
 // Evidence that the statement is for MySQL or MariaDB, such as "ENGINE="; empty if there is none.
 std::string_view sign_of_mysql(std::string_view statement);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

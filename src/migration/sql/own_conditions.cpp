@@ -6,7 +6,7 @@
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 class OwnCondition {
@@ -81,4 +81,4 @@ bool may_select_complete_rows(std::string_view statement, std::string_view table
   return condition.table() == table && !condition.requires_null(condition.where(), columns);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 using ColumnPath = std::vector<std::string>;  // {"totals", "user_id"}
 
@@ -18,4 +18,4 @@ std::vector<ColumnPath> equated_columns(std::string_view statement, std::string_
 // Whether it is an UPDATE or DELETE of `table` that may select a row in which none of `columns` is NULL.
 bool may_select_complete_rows(std::string_view statement, std::string_view table, const std::set<std::string>& columns);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,9 +5,9 @@
 
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The PostgreSQL release from which libpg_query was taken, such as "17.4", or the version of SQLite. (dialect.cpp)
 std::string parser_version(Dialect dialect);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

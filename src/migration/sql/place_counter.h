@@ -7,7 +7,7 @@
 
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class PlaceCounter {
  public:
@@ -35,4 +35,4 @@ class PlaceCounter {
   Place place_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 #include "migration/sql/postgres_parser.h"
 #include "migration/sql/readers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace postgres {
 namespace {
 
@@ -173,4 +173,4 @@ std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
   return analyses;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

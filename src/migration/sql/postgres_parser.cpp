@@ -12,7 +12,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using Parsed = std::expected<JsonTree, NotParsed>;
@@ -199,4 +199,4 @@ std::expected<JsonTree, NotParsed> parse_postgres_script(std::string_view text) 
 
 std::expected<JsonTree, NotParsed> parse_plpgsql(std::string_view text) { return parse_with(parse_body_here, text); }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -12,7 +12,7 @@
 
 #include "migration/sql/json.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 inline constexpr std::size_t kParseBytesMax = 1 << 20;  // per statement
 inline constexpr std::size_t kParseDepthMax = 1'000;    // of the tree
@@ -45,4 +45,4 @@ std::expected<JsonTree, NotParsed> parse_plpgsql(std::string_view text);
 // atexit() handler. In all other cases the functions above throw std::bad_alloc.
 bool is_in_postgres_parser();
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

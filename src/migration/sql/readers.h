@@ -7,7 +7,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Action::part of a setting that ends with its transaction.
 inline constexpr std::string_view kSetLocal = "LOCAL";
@@ -18,4 +18,4 @@ Analysis read_postgres(std::string_view statement);  // from the parse tree
 std::vector<Analysis> read_postgres(const std::vector<Statement>& statements);
 Analysis read_sqlite(std::string_view statement);  // from the tokens
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

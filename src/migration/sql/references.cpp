@@ -7,7 +7,7 @@
 #include "migration/sql/builtins.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::array<std::string_view, 5> kClockFunctions = {"now", "pg_current_xact_id", "statement_timestamp",
@@ -210,4 +210,4 @@ bool same_tokens(Dialect dialect, std::string_view one, std::string_view other) 
   return true;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

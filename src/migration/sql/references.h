@@ -11,7 +11,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Names are as name_of() gives them.
 struct SqlReferences {
@@ -32,4 +32,4 @@ std::set<std::string> columns_set_by(Dialect dialect, std::string_view sql, std:
 // Whether the two consist of the same tokens, so that they differ only in comments and white space.
 bool same_tokens(Dialect dialect, std::string_view one, std::string_view other);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

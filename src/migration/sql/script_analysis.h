@@ -8,8 +8,8 @@
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::vector<Analysis> analyze_statements(Dialect dialect, const std::vector<Statement>& statements);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 std::optional<Lexeme> split_block_body(std::string_view statement) {
@@ -68,4 +68,4 @@ CatalogLookups lookups_of(std::string_view statement) {
   return lookups;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

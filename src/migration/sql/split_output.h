@@ -12,7 +12,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // Who chose the stage in a file's marker.
 enum class FileOrigin : std::uint8_t {
@@ -38,4 +38,4 @@ struct CatalogLookups {
 // REQUIRES: is_split_block(statement).
 CatalogLookups lookups_of(std::string_view statement);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/readers.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // A cursor over a statement's visible tokens. It reads lazily, since a statement may be long.
@@ -265,4 +265,4 @@ Analysis read_sqlite(std::string_view statement) {
   return means(read_data(tokens));
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

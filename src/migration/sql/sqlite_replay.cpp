@@ -12,7 +12,7 @@
 
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using Column = SqliteReplay::Column;
@@ -463,4 +463,4 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   return analyses;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

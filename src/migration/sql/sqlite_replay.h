@@ -17,7 +17,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class SqliteReplay {
  public:
@@ -54,4 +54,4 @@ class SqliteReplay {
   std::unique_ptr<State> state_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

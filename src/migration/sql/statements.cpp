@@ -10,7 +10,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/place_counter.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Tracks a statement's tokens to decide whether a semicolon ends it.
@@ -284,4 +284,4 @@ std::string excerpt(Dialect dialect, std::string_view statement, std::size_t byt
   return shown(line);
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

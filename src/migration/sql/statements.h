@@ -14,7 +14,7 @@
 #include "base/result.h"
 #include "migration/sql/dialect.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // A location. Lines and columns count from 1; columns count characters, not bytes.
 struct Place {
@@ -62,4 +62,4 @@ std::string at(std::string_view file, Place place);
 // The statement on one line, comments and runs of spaces squeezed, cut to `bytes_max` for messages.
 std::string excerpt(Dialect dialect, std::string_view statement, std::size_t bytes_max = 80);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

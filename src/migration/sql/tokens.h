@@ -12,7 +12,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class TokenList {
  public:
@@ -52,4 +52,4 @@ class TokenList {
   std::vector<Lexeme> tokens_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -13,7 +13,7 @@
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/lookahead.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 // Quoted names in `why` can contain any character, so they are escaped.
@@ -667,4 +667,4 @@ std::vector<ClassifiedStatement> classify(const std::vector<Analysis>& migration
   return classified;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

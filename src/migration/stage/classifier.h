@@ -15,7 +15,7 @@
 #include "migration/schema/schema.h"
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 enum class Verdict : std::uint8_t {
   kPreDeploy,
@@ -61,4 +61,4 @@ using Witness = std::function<void(const Action& action, const Action& outer, st
 std::vector<ClassifiedStatement> classify(const std::vector<Analysis>& migration, bool no_transaction,
                                           Stage new_constraint, Schema& schema, const Witness& witness = {});
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

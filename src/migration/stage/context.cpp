@@ -8,7 +8,7 @@
 #include "base/escaping.h"
 #include "migration/schema/names.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 Verdict verdict_of(Stage stage) { return stage == Stage::kPreDeploy ? Verdict::kPreDeploy : Verdict::kPostDeploy; }
@@ -182,4 +182,4 @@ std::string setting_for(const Analysis& statement, const ClassifiedStatement& cl
   return {};
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

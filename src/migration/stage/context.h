@@ -13,7 +13,7 @@
 #include "migration/stage/classifier.h"
 #include "migration/stage/stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct InContext {
   std::vector<ClassifiedStatement> classified;  // parallel to the migration
@@ -28,4 +28,4 @@ std::optional<InContext> read_in_context(const std::vector<Analysis>& migration,
 // The setting that would give the statement a stage, as a line of syzygy.toml with its section; empty if none would.
 std::string setting_for(const Analysis& statement, const ClassifiedStatement& classified);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -5,7 +5,7 @@
 #include "migration/schema/names.h"
 #include "migration/stage/transaction.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool makes(const Action& action) { return action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace; }
@@ -293,4 +293,4 @@ bool Lookahead::keys(const ObjectName& relation) const { return keyed_.contains(
 
 bool Lookahead::secures(const ObjectName& table) const { return secured_.contains(key_of(table)); }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -14,7 +14,7 @@
 #include "migration/schema/privileges.h"
 #include "migration/sql/analysis.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 class Lookahead {
  public:
@@ -79,4 +79,4 @@ class Lookahead {
   std::set<std::string> heirs_;                             // tables and schemas, by key_of()
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

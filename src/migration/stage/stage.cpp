@@ -8,7 +8,7 @@
 #include "migration/stage/context.h"
 #include "migration/stage/deduplicated_stage.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 struct Configured {
@@ -244,4 +244,4 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
       failure(ErrorCode::kFailedPrecondition, "STAGE_AMBIGUOUS", std::move(message), std::move(metadata)).error());
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

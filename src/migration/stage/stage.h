@@ -26,7 +26,7 @@
 #include "migration/sql/statements.h"
 #include "migration/stage/classifier.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // [stages.group.NAME]: migrations selected by file patterns, such as those that a library ships.
 struct StageGroup {
@@ -85,4 +85,4 @@ bool names_migration(std::string_view key, const Migration& migration);
 Stage inverse(Stage stage);
 std::string_view to_string(StageSource source);  // "given", "configured", "inferred", ...
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 bool ends_or_begins(const Action& action) {
@@ -139,4 +139,4 @@ std::vector<std::size_t> transactions_of(std::span<const Analysis> migration, bo
   return numbers;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

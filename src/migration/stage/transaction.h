@@ -16,7 +16,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // How an error recommends the marker. rules/tool_syntax.h replaces it with the equivalent in other tools.
 inline constexpr std::string_view kNoTransactionAdvice = "-- syzygy:no-transaction into the file";
@@ -39,4 +39,4 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
 // For each statement, a number that it shares with those of its transaction. `as_written`: the script is not atomic.
 std::vector<std::size_t> transactions_of(std::span<const Analysis> migration, bool as_written);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 
 #include "base/escaping.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kNearestMax = 20;  // suggestions are slow, and more mismatches are not typos
@@ -64,4 +64,4 @@ std::vector<std::string> unmatched(const StageRules& rules, const std::vector<Mi
   return warnings;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 #include "base/kill_point.h"
 #include "db/pacing.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 class StepLoop {
@@ -19,7 +19,7 @@ class StepLoop {
     const std::span<const Step> plan = request_.plan;
     Completed completed;
     for (index_ = request_.from; index_ < plan.size(); ++index_) {
-      const auto step = std::ranges::find(request_.pending, plan[index_], &PlannedStep::step);
+      const auto step = std::ranges::find(request_.pending, plan[index_], &migration::PlannedStep::step);
       if (step == request_.pending.end()) return {NotPending{}, index_};
       options_.last = index_ + 1 == plan.size();
       if (index_ > 0) options_.predecessor = plan[index_ - 1];
@@ -35,11 +35,11 @@ class StepLoop {
 
  private:
   // Completed: this step is in the history.
-  RunEnding apply(const PlannedStep& step) {
+  RunEnding apply(const migration::PlannedStep& step) {
     const OnProgress progress = [this](const Progress& said) {
       if (observer_.on_progress) observer_.on_progress(index_, said);
     };
-    Backoff delays(request_.retry_delay_min, request_.retry_delay_max);
+    db::Backoff delays(request_.retry_delay_min, request_.retry_delay_max);
     for (int losses = 1;; ++losses) {
       ApplyResult result = target_.apply_step(request_.run, step, options_, progress, stop_);
       if (const auto* applied = std::get_if<Applied>(&result)) {
@@ -54,12 +54,12 @@ class StepLoop {
       if (observer_.on_connection_lost) observer_.on_connection_lost(index_, lost);
       if (auto ending = settle(step, progress)) return std::move(*ending);
       if (losses >= request_.losses_max) return ConnectionUnstable{losses, std::move(lost)};
-      if (!pause(delays.next(), stop_)) return Cancelled{step.step.atomic};
+      if (!db::pause(delays.next(), stop_)) return Cancelled{step.step.atomic};
     }
   }
 
   // Nullopt: the step is not applied and can be repeated.
-  std::optional<RunEnding> settle(const PlannedStep& step, const OnProgress& progress) {
+  std::optional<RunEnding> settle(const migration::PlannedStep& step, const OnProgress& progress) {
     SettleResult result = target_.settle(request_.run, step.step, request_.settle_max, progress, stop_);
     if (auto* error = std::get_if<Error>(&result)) return Unsettled{std::move(*error)};
     const auto* settled = std::get_if<Settled>(&result);
@@ -84,7 +84,7 @@ class StepLoop {
     return applied_step(step, std::nullopt, settled->snapshot.outcome.has_value());
   }
 
-  Completed applied_step(const PlannedStep& step, std::optional<Duration> took, bool outcome_written) {
+  Completed applied_step(const migration::PlannedStep& step, std::optional<Duration> took, bool outcome_written) {
     if (observer_.on_applied) observer_.on_applied(step, took);
     return {outcome_written};
   }
@@ -104,4 +104,4 @@ RunSummary apply_steps(StepTarget& target, const RunRequest& request, const RunO
   return StepLoop(target, request, observer, stop).run();
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

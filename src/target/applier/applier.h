@@ -16,16 +16,17 @@
 
 #include "applier/target.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 struct RunRequest {
-  RunInfo run;                           // of a completed claim
-  std::span<const Step> plan;            // all steps that the parties agreed on
-  std::size_t from = 0;                  // the steps before it were applied under an earlier claim
-  std::span<const PlannedStep> pending;  // the SQL of the steps that are pending according to the claim's snapshot
-  Duration settle_max{300'000};          // to find out the result of a step after a lost connection
-  int losses_max = 5;                    // lost connections per step: the step itself may be what ends them
-  Duration retry_delay_min{200};         // before repeating a step; jittered and growing
+  history::RunInfo run;        // of a completed claim
+  std::span<const Step> plan;  // all steps that the parties agreed on
+  std::size_t from = 0;        // the steps before it were applied under an earlier claim
+  std::span<const migration::PlannedStep>
+      pending;                    // the SQL of the steps that are pending according to the claim's snapshot
+  Duration settle_max{300'000};   // to find out the result of a step after a lost connection
+  int losses_max = 5;             // lost connections per step: the step itself may be what ends them
+  Duration retry_delay_min{200};  // before repeating a step; jittered and growing
   Duration retry_delay_max{5'000};
 };
 
@@ -35,7 +36,7 @@ struct RunObserver {
   std::function<void(std::size_t index, const Progress&)> on_progress = {};
   std::function<void(std::size_t index, const Error&)> on_connection_lost = {};
   // `took` is absent if the step was found in the history after a lost connection.
-  std::function<void(const PlannedStep&, std::optional<Duration> took)> on_applied = {};
+  std::function<void(const migration::PlannedStep&, std::optional<Duration> took)> on_applied = {};
 };
 
 // Every step is in the history. This is the only success.
@@ -66,4 +67,4 @@ struct RunSummary {
 RunSummary apply_steps(StepTarget& target, const RunRequest& request, const RunObserver& observer,
                        const std::stop_token& stop);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -2,17 +2,17 @@
 
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 // Behind a pooler, the address's own settings apply only inside a transaction.
-Sql<std::vector<std::string>> read_first_column(Driver& db, const Query& query) {
+db::Sql<std::vector<std::string>> read_first_column(db::Driver& db, const db::Query& query) {
   const auto begun = db.begin_read();
   auto rows = begun ? db.query(query.sql, query.params) : std::unexpected(begun.error());
   db.rollback();
   if (!rows) return std::unexpected(rows.error());
   std::vector<std::string> values;
-  for (Row& row : *rows) values.push_back(std::move(row[0]));
+  for (db::Row& row : *rows) values.push_back(std::move(row[0]));
   return values;
 }
 
@@ -30,4 +30,4 @@ Result<std::string> CatalogReader::default_schema() {
   return names->front();
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -8,7 +8,7 @@
 
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class CatalogReader {
  public:
@@ -19,7 +19,7 @@ class CatalogReader {
 
  private:
   TargetSession& session_;
-  Driver& db_ = session_.db();
+  db::Driver& db_ = session_.db();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

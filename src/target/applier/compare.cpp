@@ -6,17 +6,18 @@
 
 #include "applier/repeat.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
-const AppliedRow* applied(const Snapshot& snapshot, const StepId& id) {
+const history::AppliedRow* applied(const history::Snapshot& snapshot, const StepId& id) {
   const auto it =
-      std::ranges::find_if(snapshot.applied, [&](const AppliedRow& row) { return same_id(row.step.id, id); });
+      std::ranges::find_if(snapshot.applied, [&](const history::AppliedRow& row) { return same_id(row.step.id, id); });
   return it == snapshot.applied.end() ? nullptr : &*it;
 }
 
-const BegunStep* begun(const Snapshot& snapshot, const StepId& id) {
-  const auto it = std::ranges::find_if(snapshot.begun, [&](const BegunStep& one) { return same_id(one.id, id); });
+const history::BegunStep* begun(const history::Snapshot& snapshot, const StepId& id) {
+  const auto it =
+      std::ranges::find_if(snapshot.begun, [&](const history::BegunStep& one) { return same_id(one.id, id); });
   return it == snapshot.begun.end() ? nullptr : &*it;
 }
 
@@ -28,22 +29,23 @@ std::string listed(const std::vector<StepId>& ids) {
 
 }  // namespace
 
-const BegunStep* unfinished(const Snapshot& snapshot, const StepId& id) {
-  const BegunStep* mark = begun(snapshot, id);
+const history::BegunStep* unfinished(const history::Snapshot& snapshot, const StepId& id) {
+  const history::BegunStep* mark = begun(snapshot, id);
   return mark != nullptr && mark->ended.empty() ? mark : nullptr;
 }
 
-std::optional<StepId> first_missing(const Plan& plan, const Snapshot& snapshot) {
+std::optional<StepId> first_missing(const Plan& plan, const history::Snapshot& snapshot) {
   if (plan.opaque) return std::nullopt;
   for (const Step& step : plan.steps) {
-    const AppliedRow* row = applied(snapshot, step.id);
+    const history::AppliedRow* row = applied(snapshot, step.id);
     const bool other = row != nullptr && !row->step.content.empty() && row->step.content != step.content;
-    if (other || !is_done(snapshot, step)) return step.id;
+    if (other || !history::is_done(snapshot, step)) return step.id;
   }
   return std::nullopt;
 }
 
-Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snapshot, const ClaimRow& last_run) {
+Comparison compare(const Plan& plan, const RoundId& round, const history::Snapshot& snapshot,
+                   const history::ClaimRow& last_run) {
   if (snapshot.outcome.has_value()) return OutcomeInTarget{snapshot.outcome->outcome};
 
   const bool ran_before = last_run.round == round;
@@ -63,13 +65,13 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
   bool suffix = true;
   for (std::size_t i = 0; i < plan.steps.size(); ++i) {
     const Step& step = plan.steps[i];
-    const AppliedRow* row = applied(snapshot, step.id);
-    if (!is_done(snapshot, step)) {
+    const history::AppliedRow* row = applied(snapshot, step.id);
+    if (!history::is_done(snapshot, step)) {
       // The mark of any round counts: a round that the store has lost may have been interrupted.
-      if (const BegunStep* mark = unfinished(snapshot, step.id)) return BegunUnfinished{step.id, mark->round};
+      if (const history::BegunStep* mark = unfinished(snapshot, step.id)) return BegunUnfinished{step.id, mark->round};
       // A mark with a message has ended, by an error or an operator's decision. This round resumes only after a stop: a
       // failed statement would fail again, and starting over could repeat committed ones.
-      const BegunStep* mark = begun(snapshot, step.id);
+      const history::BegunStep* mark = begun(snapshot, step.id);
       if (mark != nullptr && mark->round == round && !step.atomic && mark->ended != kResumable) suffix = false;
       if (!first_left) first_left = i;
       left.push_back(step.id);
@@ -98,4 +100,4 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
   return SuffixLeft{*first_left};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -12,11 +12,11 @@
 #include "applier/target.h"
 #include "base/plan.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // The target records this round's outcome, which takes precedence over whatever is pending now.
 struct OutcomeInTarget {
-  Outcome outcome = Outcome::kSucceeded;
+  history::Outcome outcome = history::Outcome::kSucceeded;
   friend bool operator==(const OutcomeInTarget&, const OutcomeInTarget&) = default;
 };
 // Nothing of the round is pending: SUCCEEDED.
@@ -49,13 +49,14 @@ struct OtherLeft {
 using Comparison = std::variant<OutcomeInTarget, NothingLeft, SuffixLeft, BegunUnfinished, CannotJudge, OtherLeft>;
 
 // The step's mark, if it was started outside a transaction and its outcome is unknown; otherwise null.
-const BegunStep* unfinished(const Snapshot& snapshot, const StepId& id);
+const history::BegunStep* unfinished(const history::Snapshot& snapshot, const StepId& id);
 
 // The first step that the history lacks: an up that is not applied or has another checksum, or a down whose up is still
 // applied. nullopt if there is none, or if the plan is opaque.
-std::optional<StepId> first_missing(const Plan& plan, const Snapshot& snapshot);
+std::optional<StepId> first_missing(const Plan& plan, const history::Snapshot& snapshot);
 
 // `last_run` is the previous claim (Claimed::previous). It matters only if it belongs to the same round.
-Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snapshot, const ClaimRow& last_run);
+Comparison compare(const Plan& plan, const RoundId& round, const history::Snapshot& snapshot,
+                   const history::ClaimRow& last_run);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

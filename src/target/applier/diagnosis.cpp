@@ -5,16 +5,18 @@
 
 #include "history/foreign.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
-void check_other_tools(const Snapshot& snap, const CommandFlags& flags, std::vector<Finding>& findings) {
-  const bool of_sql_files = std::ranges::any_of(snap.foreign, may_be_of_sql_files);
+void check_other_tools(const history::Snapshot& snap, const migration::CommandFlags& flags,
+                       std::vector<db::Finding>& findings) {
+  const bool of_sql_files = std::ranges::any_of(snap.foreign, history::may_be_of_sql_files);
   if (auto refused = refuses_unadopted(snap, {}, flags); refused && of_sql_files) {
-    findings.push_back({"other tools' history", false, refused->message, suggest(suggested::kHistoryAdopt, flags)});
+    findings.push_back({"other tools' history", false, refused->message,
+                        migration::suggest(migration::suggested::kHistoryAdopt, flags)});
   } else {
     std::string seen;
-    for (const ForeignHistory& history : snap.foreign) {
+    for (const history::ForeignHistory& history : snap.foreign) {
       seen +=
           (seen.empty() ? "" : ", ") + history.tool + "'s " + history.table + (history.kept ? " (kept in sync)" : "");
     }
@@ -23,14 +25,15 @@ void check_other_tools(const Snapshot& snap, const CommandFlags& flags, std::vec
   }
 }
 
-void check_unfinished_work(const Snapshot& snap, const CommandFlags& flags, std::vector<Finding>& findings) {
+void check_unfinished_work(const history::Snapshot& snap, const migration::CommandFlags& flags,
+                           std::vector<db::Finding>& findings) {
   if (!snap.claim.ended) {
     findings.push_back({"last run", false,
                         "the last run (token " + std::to_string(snap.claim.token.value) + ", round " +
                             snap.claim.round.value + ") was unfenced, and its end was never confirmed",
-                        suggest(suggested::kStatus, flags)});
+                        migration::suggest(migration::suggested::kStatus, flags)});
   }
-  for (const BegunStep& begun : snap.begun) {
+  for (const history::BegunStep& begun : snap.begun) {
     if (begun.round.value.empty()) {
       findings.push_back({"unfinished step", true, "step " + begun.id.value + ": " + begun.ended, ""});
       continue;
@@ -39,19 +42,19 @@ void check_unfinished_work(const Snapshot& snap, const CommandFlags& flags, std:
                         begun.ended.empty() ? left_unfinished(begun, flags)
                                             : "step " + begun.id.value + " runs outside a transaction; round " +
                                                   begun.round.value + " started it, and it ended: " + begun.ended,
-                        suggest(suggested::kStatus, flags)});
+                        migration::suggest(migration::suggested::kStatus, flags)});
   }
 }
 
 }  // namespace
 
-std::vector<Finding> Diagnosis::diagnose() {
+std::vector<db::Finding> Diagnosis::diagnose() {
   if (auto connected = db_.connect(); !connected) {
     return {{"database", false, connected.error().message, "psql \"$SYZYGY_DATABASE\" -c 'select 1'"}};
   }
-  std::vector<Finding> findings = {{"database", true, db_.describe() + " is reachable", ""}};
-  for (Finding& finding : db_.diagnose()) findings.push_back(std::move(finding));
-  for (Finding& finding : session_.replicas().diagnose(db_)) findings.push_back(std::move(finding));
+  std::vector<db::Finding> findings = {{"database", true, db_.describe() + " is reachable", ""}};
+  for (db::Finding& finding : db_.diagnose()) findings.push_back(std::move(finding));
+  for (db::Finding& finding : session_.replicas().diagnose(db_)) findings.push_back(std::move(finding));
   auto snap = reader_.snapshot({});
   if (!snap) {
     findings.push_back({"history", false, snap.error().message, ""});
@@ -65,7 +68,7 @@ std::vector<Finding> Diagnosis::diagnose() {
   }
   if (auto other = refuses_other_schema(db_.describe(), options_, *snap))
     findings.push_back({"schema", false, other->message, ""});
-  if (const auto guard = guard_.ddl_guard(); guard && guard->mode != DdlGuard::Mode::kNone) {
+  if (const auto guard = guard_.ddl_guard(); guard && guard->mode != db::DdlGuard::Mode::kNone) {
     findings.push_back({"guard of DDL", guard->enabled,
                         guard->enabled ? "installed, mode " + std::string(to_string(guard->mode))
                                        : "the event trigger is disabled, so DDL is not checked",
@@ -75,4 +78,4 @@ std::vector<Finding> Diagnosis::diagnose() {
   return findings;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -7,21 +7,21 @@
 #include "applier/history/reader.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class Diagnosis {
  public:
   Diagnosis(TargetSession& session, HistoryReader& reader, DdlGuardInstaller& guard)
       : session_(session), reader_(reader), guard_(guard) {}
 
-  std::vector<Finding> diagnose();
+  std::vector<db::Finding> diagnose();
 
  private:
   TargetSession& session_;
   HistoryReader& reader_;
   DdlGuardInstaller& guard_;
-  Driver& db_ = session_.db();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  const db::TargetOptions& options_ = session_.options();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,11 +11,12 @@
 #include "applier/target.h"
 #include "migration/source/source.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // SCHEMA_EMPTIED, as from refuses_other_schema(), if the applied migrations leave a table in the working schema.
 // REQUIRES: `directory` after match_history().
-std::optional<Error> refuses_emptied_schema(const std::string& place, const TargetOptions& options,
-                                            const Snapshot& snapshot, const std::vector<Migration>& directory);
+std::optional<Error> refuses_emptied_schema(const std::string& place, const db::TargetOptions& options,
+                                            const history::Snapshot& snapshot,
+                                            const std::vector<migration::Migration>& directory);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

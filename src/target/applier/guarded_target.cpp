@@ -18,19 +18,19 @@
 #include "applier/steps/operation.h"
 #include "applier/tool_sessions.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 // Owns the parts, and passes each call to the one that is responsible.
 class GuardedTarget final : public Target {
  public:
-  GuardedTarget(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options)
+  GuardedTarget(std::unique_ptr<db::Driver> driver, Replicas replicas, db::TargetOptions options)
       : session_(std::move(driver), std::move(replicas), std::move(options)) {}
 
   [[nodiscard]] std::string describe() const override { return session_.describe(); }
 
-  Result<Identity> identity() override { return setup_.identity(); }
-  Result<Identity> identity(const Snapshot& seen) override { return setup_.identity(seen); }
+  Result<db::Identity> identity() override { return setup_.identity(); }
+  Result<db::Identity> identity(const history::Snapshot& seen) override { return setup_.identity(seen); }
   Result<void> prepare() override { return setup_.prepare(); }
   Result<void> bind() override { return setup_.bind(); }
   Result<std::string> rebind(std::string_view who, std::string_view reason) override {
@@ -45,21 +45,21 @@ class GuardedTarget final : public Target {
     return claimer_.mark_ended(token, incarnation);
   }
 
-  Result<Snapshot> snapshot(const RoundId& round) override { return reader_.snapshot(round); }
-  Result<std::vector<HistoryEntry>> history() override { return reader_.history(); }
-  Result<std::vector<AuditEntry>> audit() override { return reader_.audit(); }
+  Result<history::Snapshot> snapshot(const RoundId& round) override { return reader_.snapshot(round); }
+  Result<std::vector<history::HistoryEntry>> history() override { return reader_.history(); }
+  Result<std::vector<history::AuditEntry>> audit() override { return reader_.audit(); }
 
   Result<std::vector<std::string>> definitions() override { return catalog_.definitions(); }
   Result<std::string> default_schema() override { return catalog_.default_schema(); }
 
-  Result<void> note_local_steps(const std::vector<PlannedStep>& steps) override {
+  Result<void> note_local_steps(const std::vector<migration::PlannedStep>& steps) override {
     return local_steps_.note_local_steps(steps);
   }
-  Result<std::optional<AppliedFile>> local_step(const AppliedStep& step) override {
+  Result<std::optional<migration::AppliedFile>> local_step(const migration::AppliedStep& step) override {
     return local_steps_.local_step(step);
   }
 
-  SettleResult settle(const RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
+  SettleResult settle(const history::RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
                       std::stop_token stop) override {
     return settler_.settle(run, step, wait_max, progress, stop);
   }
@@ -75,46 +75,49 @@ class GuardedTarget final : public Target {
                              std::string_view reason) override {
     return editor_.accept(step, content, who, reason);
   }
-  Result<std::vector<BegunStep>> settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
-                                              std::string_view reason) override {
+  Result<std::vector<history::BegunStep>> settle_begun(const history::RunInfo& run, const std::vector<StepId>& steps,
+                                                       std::string_view reason) override {
     return editor_.settle_begun(run, steps, reason);
   }
-  Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) override {
+  Result<void> record_begun(const history::RunInfo& run, const Step& step, bool last,
+                            std::string_view reason) override {
     return editor_.record_begun(run, step, last, reason);
   }
-  Result<void> mark_applied(const RunInfo& run, const Step& step, std::string_view reason) override {
+  Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) override {
     return editor_.mark_applied(run, step, reason);
   }
-  Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override {
+  Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override {
     return editor_.repair(step, who, reason);
   }
 
-  Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const RunInfo& run,
+  Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const history::RunInfo& run,
                                                                             std::string_view pgoptions) override {
     return tool_sessions_.exec_environment(run, pgoptions);
   }
-  Result<SessionsLeft> sessions_of(const RunInfo& run) override { return tool_sessions_.sessions_of(run); }
-  Result<SessionsLeft> end_sessions_of(const RunInfo& run, Duration wait_max) override {
+  Result<db::SessionsLeft> sessions_of(const history::RunInfo& run) override { return tool_sessions_.sessions_of(run); }
+  Result<db::SessionsLeft> end_sessions_of(const history::RunInfo& run, Duration wait_max) override {
     return tool_sessions_.end_sessions_of(run, wait_max);
   }
 
-  Result<std::vector<BackfillRecord>> backfills() override { return backfill_controller_.backfills(); }
+  Result<std::vector<history::BackfillRecord>> backfills() override { return backfill_controller_.backfills(); }
   Result<void> control_backfill(const StepId& id, const BackfillDecision& decision) override {
     return backfill_controller_.control_backfill(id, decision);
   }
 
-  Result<DdlGuard> ddl_guard() override { return ddl_guard_.ddl_guard(); }
-  Result<void> install_ddl_guard(const DdlGuard& guard, std::string_view who, std::string_view reason) override {
+  Result<db::DdlGuard> ddl_guard() override { return ddl_guard_.ddl_guard(); }
+  Result<void> install_ddl_guard(const db::DdlGuard& guard, std::string_view who, std::string_view reason) override {
     return ddl_guard_.install_ddl_guard(guard, who, reason);
   }
   Result<bool> remove_ddl_guard(std::string_view who, std::string_view reason) override {
     return ddl_guard_.remove_ddl_guard(who, reason);
   }
-  Result<std::string> ddl_guard_script(const DdlGuard& guard) override { return ddl_guard_.ddl_guard_script(guard); }
+  Result<std::string> ddl_guard_script(const db::DdlGuard& guard) override {
+    return ddl_guard_.ddl_guard_script(guard);
+  }
 
-  std::vector<Finding> diagnose() override { return diagnosis_.diagnose(); }
+  std::vector<db::Finding> diagnose() override { return diagnosis_.diagnose(); }
 
-  ApplyResult apply_step(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
+  ApplyResult apply_step(const history::RunInfo& run, const migration::PlannedStep& step, const ApplyOptions& options,
                          const OnProgress& progress, std::stop_token stop) override {
     reporter_.begin_step();
     // A new session would not hold the lock of a break-glass run; its first transaction reports the loss.
@@ -135,7 +138,7 @@ class GuardedTarget final : public Target {
     return session_.replicas().await(session_.db(), session_.options(), progress, stop);
   }
 
-  Result<Adoption> adopt(const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
+  Result<Adoption> adopt(const std::vector<history::KnownStep>& directory, const std::optional<StepId>& at,
                          std::string_view who) override {
     if (auto prepared = prepare(); !prepared) return std::unexpected(prepared.error());
     return adopter_.adopt(directory, at, who);
@@ -169,8 +172,9 @@ class GuardedTarget final : public Target {
 
 }  // namespace
 
-std::unique_ptr<Target> make_guarded_target(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options) {
+std::unique_ptr<Target> make_guarded_target(std::unique_ptr<db::Driver> driver, Replicas replicas,
+                                            db::TargetOptions options) {
   return std::make_unique<GuardedTarget>(std::move(driver), std::move(replicas), std::move(options));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -13,9 +13,10 @@
 #include "applier/target.h"
 #include "db/driver.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // Does not connect.
-std::unique_ptr<Target> make_guarded_target(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options);
+std::unique_ptr<Target> make_guarded_target(std::unique_ptr<db::Driver> driver, Replicas replicas,
+                                            db::TargetOptions options);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

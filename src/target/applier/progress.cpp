@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr std::size_t kShownBytesMax = 160;  // of a statement, in messages
@@ -38,4 +38,4 @@ std::string in_words(Duration time) {
   return std::to_string(seconds / 60) + " min" + (seconds % 60 == 0 ? "" : " " + std::to_string(seconds % 60) + " s");
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

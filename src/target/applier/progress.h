@@ -6,7 +6,7 @@
 
 #include "applier/target.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 inline constexpr Duration kTellEveryMost{60'000};  // some CI systems end a job that is silent for longer
 
@@ -17,4 +17,4 @@ void report(const OnProgress& progress, Progress::Kind kind, std::string text);
 std::string one_shown_line(std::string_view statement);  // shortened for a message
 std::string in_words(Duration time);                     // "450 ms", "4 min 50 s"
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -9,7 +9,7 @@
 
 #include "base/sha256.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr std::string_view kStatements = "statements ";
@@ -36,11 +36,11 @@ std::vector<std::string> first_words(std::string_view text, std::size_t count) {
   return words;
 }
 
-bool any_action(const PlannedStep& step, std::size_t index, bool (*holds)(const Action&)) {
+bool any_action(const migration::PlannedStep& step, std::size_t index, bool (*holds)(const migration::Action&)) {
   return index < step.analyses.size() && std::ranges::any_of(step.analyses[index].actions, holds);
 }
 
-std::string fingerprint(const PlannedStep& step, std::size_t done) {
+std::string fingerprint(const migration::PlannedStep& step, std::size_t done) {
   std::string all;
   for (std::size_t i = 0; i < done; ++i) all.append(step.statements[i].sql()).push_back('\0');
   return sha256_hex(all).substr(0, kFingerprint);
@@ -58,28 +58,31 @@ Bracket bracket_of(std::string_view statement) {
   return std::ranges::find(kWords, words[0]) == kWords.end() ? Bracket::kNone : Bracket::kCloses;
 }
 
-bool builds_concurrently(const PlannedStep& step, std::size_t index) {
-  return any_action(step, index, [](const Action& action) { return action.concurrently; });
+bool builds_concurrently(const migration::PlannedStep& step, std::size_t index) {
+  return any_action(step, index, [](const migration::Action& action) { return action.concurrently; });
 }
 
-bool is_one_change(const PlannedStep& step, std::size_t index) {
-  return index < step.analyses.size() &&
-         !any_action(
-             step, index,
-             [](const Action& action) {
-               return action.concurrently || action.kind == ActionKind::kOpaque ||
-                      action.kind == ActionKind::kUnknown || action.kind == ActionKind::kReindex ||
-                      action.kind == ActionKind::kMaintenance || action.kind == ActionKind::kSelect;
-             });
+bool is_one_change(const migration::PlannedStep& step, std::size_t index) {
+  return index < step.analyses.size() && !any_action(
+                                             step, index,
+                                             [](const migration::Action& action) {
+                                               return action.concurrently ||
+                                                      action.kind == migration::ActionKind::kOpaque ||
+                                                      action.kind == migration::ActionKind::kUnknown ||
+                                                      action.kind == migration::ActionKind::kReindex ||
+                                                      action.kind == migration::ActionKind::kMaintenance ||
+                                                      action.kind == migration::ActionKind::kSelect;
+                                             });
 }
 
-Commits commits_itself(const PlannedStep& step, std::size_t index) {
+Commits commits_itself(const migration::PlannedStep& step, std::size_t index) {
   const std::string& text = step.statements[index].text;
   const std::vector<std::string> words = first_words(text, 1);
   const std::string word = words.empty() ? "" : words[0];
   if (word == "call") return Commits::kLikely;
   if (word != "do") {
-    const bool unread = any_action(step, index, [](const Action& one) { return one.kind == ActionKind::kUnknown; });
+    const bool unread = any_action(
+        step, index, [](const migration::Action& one) { return one.kind == migration::ActionKind::kUnknown; });
     return unread ? Commits::kPerhaps : Commits::kNever;
   }
   const std::string small = in_small_letters(text);
@@ -87,43 +90,45 @@ Commits commits_itself(const PlannedStep& step, std::size_t index) {
   return says ? Commits::kLikely : Commits::kPerhaps;
 }
 
-bool leaves_unnamed_index(const PlannedStep& step, std::size_t index) {
-  return any_action(step, index, [](const Action& action) {
-    const bool builds = (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex) ||
-                        action.kind == ActionKind::kReindex;
+bool leaves_unnamed_index(const migration::PlannedStep& step, std::size_t index) {
+  return any_action(step, index, [](const migration::Action& action) {
+    const bool builds =
+        (action.kind == migration::ActionKind::kCreate && action.object.kind == migration::ObjectKind::kIndex) ||
+        action.kind == migration::ActionKind::kReindex;
     return builds && action.concurrently && action.object.name.empty();
   });
 }
 
-bool is_for_session(const PlannedStep& step, std::size_t index) {
+bool is_for_session(const migration::PlannedStep& step, std::size_t index) {
   return index < step.analyses.size() && !any_action(
                                              step, index,
-                                             [](const Action& action) {
+                                             [](const migration::Action& action) {
                                                // set_config() appears in a SELECT, and a read can be repeated.
-                                               return action.kind != ActionKind::kSession &&
-                                                      action.kind != ActionKind::kSelect;
+                                               return action.kind != migration::ActionKind::kSession &&
+                                                      action.kind != migration::ActionKind::kSelect;
                                              });
 }
 
-bool is_setting(const PlannedStep& step, std::size_t index) {
+bool is_setting(const migration::PlannedStep& step, std::size_t index) {
   return index < step.analyses.size() &&
-         syzygy::is_setting(Dialect::kPostgres, step.statements[index].text, step.analyses[index]);
+         syzygy::migration::is_setting(migration::Dialect::kPostgres, step.statements[index].text,
+                                       step.analyses[index]);
 }
 
-std::string reached_statements(const PlannedStep& step, std::size_t done) {
+std::string reached_statements(const migration::PlannedStep& step, std::size_t done) {
   for (std::size_t i = 0; i < done; ++i) {
-    const bool lost = i >= step.analyses.size() || any_action(step, i, [](const Action& action) {
-                        return action.temporary || action.kind == ActionKind::kUnknown;
+    const bool lost = i >= step.analyses.size() || any_action(step, i, [](const migration::Action& action) {
+                        return action.temporary || action.kind == migration::ActionKind::kUnknown;
                       });
     if (lost) return "";
   }
   return std::string(kStatements) + std::to_string(done) + " " + fingerprint(step, done);
 }
 
-std::size_t first_left(const PlannedStep& step, std::string_view reached) {
+std::size_t first_left(const migration::PlannedStep& step, std::string_view reached) {
   if (!reached.starts_with(kStatements)) return 0;
   const std::size_t done = std::strtoull(std::string(reached.substr(kStatements.size())).c_str(), nullptr, 10);
   return done < step.statements.size() && reached_statements(step, done) == reached ? done : 0;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

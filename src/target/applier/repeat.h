@@ -8,7 +8,7 @@
 
 #include "migration/plan/plan.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // BegunStep::ended of a step that was stopped on request at a known statement. It is stored, so it must not change.
 inline constexpr std::string_view kResumable = "stopped on request; it can be resumed";
@@ -17,28 +17,28 @@ inline constexpr std::string_view kResumable = "stopped on request; it can be re
 enum class Bracket : std::uint8_t { kNone, kOpens, kCloses };
 Bracket bracket_of(std::string_view statement);
 
-bool builds_concurrently(const PlannedStep& step, std::size_t index);
+bool builds_concurrently(const migration::PlannedStep& step, std::size_t index);
 
 // True if cancelling the statement outside a transaction leaves nothing behind. A concurrent build leaves an index, and
 // a procedure leaves what it has committed.
-bool is_one_change(const PlannedStep& step, std::size_t index);
+bool is_one_change(const migration::PlannedStep& step, std::size_t index);
 
 // Whether the statement can commit a part of its work: a DO block, a procedure, or SQL that could not be parsed.
 // kLikely: it mentions COMMIT or ROLLBACK, or calls a procedure.
 enum class Commits : std::uint8_t { kNever, kPerhaps, kLikely };
-Commits commits_itself(const PlannedStep& step, std::size_t index);
+Commits commits_itself(const migration::PlannedStep& step, std::size_t index);
 
 // True if a failure leaves an INVALID index with a generated name, so that each attempt would leave another.
-bool leaves_unnamed_index(const PlannedStep& step, std::size_t index);
+bool leaves_unnamed_index(const migration::PlannedStep& step, std::size_t index);
 
 // The BegunStep::reached that marks the first `done` statements as committed. "" if the later ones may depend on state
 // of the lost session, so that the file must run from its start.
-std::string reached_statements(const PlannedStep& step, std::size_t done);
+std::string reached_statements(const migration::PlannedStep& step, std::size_t done);
 // The statement at which to resume. 0 if `reached` is empty or describes another file.
-std::size_t first_left(const PlannedStep& step, std::string_view reached);
+std::size_t first_left(const migration::PlannedStep& step, std::string_view reached);
 // SET and similar statements, which a new session must run again.
-bool is_for_session(const PlannedStep& step, std::size_t index);
+bool is_for_session(const migration::PlannedStep& step, std::size_t index);
 // SET, RESET or set_config(): it affects later statements, and repeating it does no harm.
-bool is_setting(const PlannedStep& step, std::size_t index);
+bool is_setting(const migration::PlannedStep& step, std::size_t index);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

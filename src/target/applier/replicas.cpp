@@ -6,12 +6,12 @@
 #include "applier/progress.h"
 #include "db/pacing.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr Duration kReplayPoll{50};
 
-Result<void> check_follows(Driver& replica, Driver& primary) {
+Result<void> check_follows(db::Driver& replica, db::Driver& primary) {
   if (auto connected = replica.connect(); !connected) return connected;
   const auto theirs = replica.identity();
   if (!theirs) return std::unexpected(theirs.error());
@@ -28,7 +28,7 @@ Result<void> check_follows(Driver& replica, Driver& primary) {
 }
 
 // "" if it has replayed the log up to `position`.
-std::string why_behind(Driver& replica, Driver& primary, std::uint64_t position) {
+std::string why_behind(db::Driver& replica, db::Driver& primary, std::uint64_t position) {
   if (auto follows = check_follows(replica, primary); !follows) return follows.error().message;
   const auto replayed = replica.replication()->log_position();
   if (!replayed) return replayed.error().words;
@@ -37,10 +37,10 @@ std::string why_behind(Driver& replica, Driver& primary, std::uint64_t position)
 
 }  // namespace
 
-Result<Replicas> Replicas::open(const TargetOptions& options) {
+Result<Replicas> Replicas::open(const db::TargetOptions& options) {
   Replicas replicas;
   for (const std::string& url : options.replicas) {
-    auto driver = postgres_driver(url, options);
+    auto driver = db::postgres_driver(url, options);
     if (!driver) {
       driver.error().message = "--replica must be a URL like that of --database. " + driver.error().message;
       return std::unexpected(driver.error());
@@ -50,7 +50,7 @@ Result<Replicas> Replicas::open(const TargetOptions& options) {
   return replicas;
 }
 
-Result<void> Replicas::check(Driver& primary) {
+Result<void> Replicas::check(db::Driver& primary) {
   for (Replica& replica : all_) {
     auto follows = check_follows(*replica.db, primary);
     if (!follows && follows.error().code != ErrorCode::kUnavailable) return follows;
@@ -58,11 +58,11 @@ Result<void> Replicas::check(Driver& primary) {
   return {};
 }
 
-std::vector<LockHolder> Replicas::holders(const std::vector<FoundLock>& locks, const OnProgress& progress) {
-  std::vector<FoundLock> replayed;
+std::vector<db::LockHolder> Replicas::holders(const std::vector<db::FoundLock>& locks, const OnProgress& progress) {
+  std::vector<db::FoundLock> replayed;
   std::ranges::copy_if(locks, std::back_inserter(replayed),
-                       [](const FoundLock& lock) { return lock.mode == LockMode::kAccessExclusive; });
-  std::vector<LockHolder> all;
+                       [](const db::FoundLock& lock) { return lock.mode == migration::LockMode::kAccessExclusive; });
+  std::vector<db::LockHolder> all;
   for (Replica& replica : all_) {
     if (replica.skipped || replayed.empty()) continue;
     const std::string name = replica.db->describe();
@@ -75,7 +75,7 @@ std::vector<LockHolder> Replicas::holders(const std::vector<FoundLock>& locks, c
                  "; continuing without: " + (connected ? holders.error().words : connected.error().message));
       continue;
     }
-    for (LockHolder& holder : *holders) {
+    for (db::LockHolder& holder : *holders) {
       holder.transaction += " " + name;
       holder.blocker.session += " on replica " + name;
       holder.blocker.pid = 0;  // on the primary, that pid is another session
@@ -86,24 +86,24 @@ std::vector<LockHolder> Replicas::holders(const std::vector<FoundLock>& locks, c
   return all;
 }
 
-Result<void> Replicas::await(Driver& primary, const TargetOptions& options, const OnProgress& progress,
+Result<void> Replicas::await(db::Driver& primary, const db::TargetOptions& options, const OnProgress& progress,
                              const std::stop_token& stop) {
   if (all_.empty() || primary.replication() == nullptr) return {};
   if (auto connected = primary.connect(); !connected) return connected;
   const auto position = primary.replication()->log_position();
-  if (!position) return std::unexpected(to_error(position.error(), primary, "read the position of the log"));
-  const auto began = Steady::now();
+  if (!position) return std::unexpected(db::to_error(position.error(), primary, "read the position of the log"));
+  const auto began = db::Steady::now();
   Duration tell_at{1'000};
   for (Replica& replica : all_) {
     for (std::string why; !(why = why_behind(*replica.db, primary, *position)).empty();) {
-      const Duration waited = since(began);
+      const Duration waited = db::since(began);
       const std::string name = replica.db->describe();
       if (waited >= tell_at) {
         tell_at = waited + std::clamp(waited, options.tell_after, std::max(options.tell_after, kTellEveryMost));
         report(progress, Progress::Kind::kWaiting, "waiting for replica " + name + ": " + why);
       }
       const bool over = options.lock_patience.count() > 0 && waited >= options.lock_patience;
-      if (!over && pause(replica.db->connected() ? kReplayPoll : options.poll_interval, stop)) continue;
+      if (!over && db::pause(replica.db->connected() ? kReplayPoll : options.poll_interval, stop)) continue;
       return failure(ErrorCode::kUnavailable, "REPLICA_BEHIND",
                      "The primary is up to date, but replica " + name + " has not caught up after " + in_words(waited) +
                          " (" + why +
@@ -113,8 +113,8 @@ Result<void> Replicas::await(Driver& primary, const TargetOptions& options, cons
   return {};
 }
 
-std::vector<Finding> Replicas::diagnose(Driver& primary) {
-  std::vector<Finding> findings;
+std::vector<db::Finding> Replicas::diagnose(db::Driver& primary) {
+  std::vector<db::Finding> findings;
   for (Replica& replica : all_) {
     const auto follows = check_follows(*replica.db, primary);
     findings.push_back({"replica", follows.has_value(),
@@ -123,4 +123,4 @@ std::vector<Finding> Replicas::diagnose(Driver& primary) {
   return findings;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,29 +11,29 @@
 #include "applier/target.h"
 #include "db/driver.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class Replicas {
  public:
   // Reads the URLs, without connecting.
-  static Result<Replicas> open(const TargetOptions& options);
+  static Result<Replicas> open(const db::TargetOptions& options);
 
   // Error NOT_A_REPLICA, if one that can be reached does not follow `primary`.
-  Result<void> check(Driver& primary);
+  Result<void> check(db::Driver& primary);
   // The queries on the standbys that would stall the replay of these locks. One that cannot be asked is reported once
   // and then skipped, because it serves no queries either.
-  std::vector<LockHolder> holders(const std::vector<FoundLock>& locks, const OnProgress& progress);
+  std::vector<db::LockHolder> holders(const std::vector<db::FoundLock>& locks, const OnProgress& progress);
   // As Target::await_replicas().
-  Result<void> await(Driver& primary, const TargetOptions& options, const OnProgress& progress,
+  Result<void> await(db::Driver& primary, const db::TargetOptions& options, const OnProgress& progress,
                      const std::stop_token& stop);
-  std::vector<Finding> diagnose(Driver& primary);
+  std::vector<db::Finding> diagnose(db::Driver& primary);
 
  private:
   struct Replica {
-    std::unique_ptr<Driver> db;
+    std::unique_ptr<db::Driver> db;
     bool skipped = false;
   };
   std::vector<Replica> all_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -2,11 +2,11 @@
 
 #include <chrono>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-Result<Identity> TargetSetup::identity() {
-  auto fence =
-      session_.with_retries<std::optional<Ledger::Fence>>("read the fence", [&]() -> Sql<std::optional<Ledger::Fence>> {
+Result<db::Identity> TargetSetup::identity() {
+  auto fence = session_.with_retries<std::optional<history::Ledger::Fence>>(
+      "read the fence", [&]() -> db::Sql<std::optional<history::Ledger::Fence>> {
         auto version = ledger_.version();
         if (!version) return std::unexpected(version.error());
         if (*version == 0) return std::nullopt;
@@ -14,14 +14,14 @@ Result<Identity> TargetSetup::identity() {
       });
   if (!fence) return std::unexpected(fence.error());
   auto identity = session_.read_identity();
-  if (identity && fence->has_value() && !is_copied((*fence)->id, *identity)) {
+  if (identity && fence->has_value() && !history::is_copied((*fence)->id, *identity)) {
     identity->id = (*fence)->id;
     identity->target = (*fence)->target;
   }
   return identity;
 }
 
-Result<Identity> TargetSetup::identity(const Snapshot& seen) {
+Result<db::Identity> TargetSetup::identity(const history::Snapshot& seen) {
   auto identity = session_.read_identity();
   if (identity) {
     identity->id = seen.id;
@@ -31,7 +31,7 @@ Result<Identity> TargetSetup::identity(const Snapshot& seen) {
 }
 
 Result<void> TargetSetup::prepare() {
-  const Deadline deadline(options_.connect_timeout + std::chrono::seconds(20));
+  const db::Deadline deadline(options_.connect_timeout + std::chrono::seconds(20));
   for (;;) {
     auto here = session_.read_identity();
     if (!here) return std::unexpected(here.error());
@@ -44,16 +44,16 @@ Result<void> TargetSetup::prepare() {
                          ": timed out waiting for a lock to create or upgrade Syzygy's tables. Another migration or "
                          "Syzygy process holds it. Wait for that session to end, then rerun this command.");
     }
-    static_cast<void>(pause(std::chrono::milliseconds(20), {}));
+    static_cast<void>(db::pause(std::chrono::milliseconds(20), {}));
   }
 }
 
 Result<void> TargetSetup::bind() {
   if (options_.target.empty()) return {};
-  auto recorded = session_.with_retries<std::string>("record the target name", [&]() -> Sql<std::string> {
+  auto recorded = session_.with_retries<std::string>("record the target name", [&]() -> db::Sql<std::string> {
     auto fence = ledger_.fence();
     if (!fence) return std::unexpected(fence.error());
-    if (fence->has_value() && is_copied((*fence)->id, session_.identity()))
+    if (fence->has_value() && history::is_copied((*fence)->id, session_.identity()))
       return "";  // this role may not record the copy
     if (!fence->has_value() || !(*fence)->target.empty()) return fence->has_value() ? (*fence)->target : "";
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
@@ -73,12 +73,12 @@ Result<void> TargetSetup::bind() {
 }
 
 Result<std::string> TargetSetup::rebind(std::string_view who, std::string_view reason) {
-  return session_.with_retries<std::string>("record the target name", [&]() -> Sql<std::string> {
+  return session_.with_retries<std::string>("record the target name", [&]() -> db::Sql<std::string> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
     if (!fence->has_value()) {
-      return std::unexpected(SqlError{SqlError::Kind::kRefused, "the fence row is missing", "", 0});
+      return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused, "the fence row is missing", "", 0});
     }
     std::string previous = (*fence)->target;
     auto written = ledger_.write_target(options_.target);
@@ -99,26 +99,26 @@ Result<std::string> TargetSetup::rebind(std::string_view who, std::string_view r
 }
 
 // False: another process holds the lock; try again.
-Sql<bool> TargetSetup::try_prepare(const Identity& here) {
+db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
   auto version = ledger_.version();
   if (!version) return std::unexpected(version.error());
   bool copied = false;
-  if (*version == kLedgerVersion) {
+  if (*version == history::kLedgerVersion) {
     auto id = ledger_.id();
     if (!id) return std::unexpected(id.error());
-    copied = id->has_value() && is_copied(**id, here);
+    copied = id->has_value() && history::is_copied(**id, here);
     if (id->has_value() && !copied) return true;
   }
   auto prepared = ledger_.prepare(here);
   if (prepared) return prepared;
   // After a lock timeout, or if another process has just created the object, check again.
-  if (prepared.error().kind == SqlError::Kind::kLockTimeout) return false;
+  if (prepared.error().kind == db::SqlError::Kind::kLockTimeout) return false;
   // A read-only role can still vote. Its snapshots treat the database as a copy.
-  if (copied &&
-      (prepared.error().kind == SqlError::Kind::kRights || prepared.error().kind == SqlError::Kind::kReadOnly)) {
+  if (copied && (prepared.error().kind == db::SqlError::Kind::kRights ||
+                 prepared.error().kind == db::SqlError::Kind::kReadOnly)) {
     return true;
   }
   return prepared;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

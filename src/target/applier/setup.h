@@ -8,25 +8,25 @@
 
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class TargetSetup {
  public:
   explicit TargetSetup(TargetSession& session) : session_(session) {}
 
-  Result<Identity> identity();
-  Result<Identity> identity(const Snapshot& seen);
+  Result<db::Identity> identity();
+  Result<db::Identity> identity(const history::Snapshot& seen);
   Result<void> prepare();
   Result<void> bind();
   Result<std::string> rebind(std::string_view who, std::string_view reason);
 
  private:
-  Sql<bool> try_prepare(const Identity& here);
+  db::Sql<bool> try_prepare(const db::Identity& here);
 
   TargetSession& session_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,10 +11,10 @@
 #include "db/pacing.h"
 #include "history/foreign.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
-Result<void> check_options(const TargetOptions& options) {
+Result<void> check_options(const db::TargetOptions& options) {
   const std::string& name = options.schema;
   const auto plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; };
   if (name.empty() || name.size() > 40 || !std::ranges::all_of(name, plain) || (name[0] >= '0' && name[0] <= '9')) {
@@ -26,38 +26,38 @@ Result<void> check_options(const TargetOptions& options) {
   return check_name("application", options.application);
 }
 
-Result<std::unique_ptr<Driver>> make_driver(const std::string& url, const TargetOptions& options) {
+Result<std::unique_ptr<db::Driver>> make_driver(const std::string& url, const db::TargetOptions& options) {
   if (auto checked = check_options(options); !checked) return std::unexpected(checked.error());
   const address::Kind kind = address::kind_of(url);
-  if (kind == address::Kind::kPostgres) return postgres_driver(url, options);
-  if (kind == address::Kind::kSqlite) return sqlite_driver(url, options);
+  if (kind == address::Kind::kPostgres) return db::postgres_driver(url, options);
+  if (kind == address::Kind::kSqlite) return db::sqlite_driver(url, options);
   // The value is not shown, because it may be a password.
   return failure(ErrorCode::kInvalidArgument, "DATABASE_URL_INVALID",
                  "--database is not a supported database URL. Use postgresql://user@host:5432/database "
                  "or sqlite:///path/to/file.db.");
 }
 
-std::string rebind_command(const TargetOptions& options) {
+std::string rebind_command(const db::TargetOptions& options) {
   if (!options.rebind_command.empty()) return options.rebind_command;
   return "syzygy target rebind " + for_shell(legible(options.target)) + " --database URL --reason \"...\"";
 }
 
 // Retries transient errors for up to options.reach_within.
-Result<void> reach(Driver& driver, const TargetOptions& options) {
-  const Deadline deadline(options.reach_within);
+Result<void> reach(db::Driver& driver, const db::TargetOptions& options) {
+  const db::Deadline deadline(options.reach_within);
   for (bool reported = false;;) {
     auto connected = driver.connect();
     if (connected || !connected.error().retry_after || deadline.over() || options.quit.stop_requested()) {
       return connected;
     }
     if (options.on_unreachable && !std::exchange(reported, true)) options.on_unreachable(connected.error().message);
-    static_cast<void>(pause(std::min(*connected.error().retry_after, deadline.left() + Duration{1}), options.quit));
+    static_cast<void>(db::pause(std::min(*connected.error().retry_after, deadline.left() + Duration{1}), options.quit));
   }
 }
 
 }  // namespace
 
-Result<std::unique_ptr<Target>> open_target(const std::string& url, const TargetOptions& options) {
+Result<std::unique_ptr<Target>> open_target(const std::string& url, const db::TargetOptions& options) {
   auto driver = make_driver(url, options);
   if (!driver) return std::unexpected(driver.error());
   if (auto connected = reach(**driver, options); !connected) return std::unexpected(connected.error());
@@ -67,7 +67,7 @@ Result<std::unique_ptr<Target>> open_target(const std::string& url, const Target
   return make_guarded_target(std::move(*driver), std::move(*replicas), options);
 }
 
-std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions& options) {
+std::vector<db::Finding> diagnose_target(const std::string& url, const db::TargetOptions& options) {
   auto driver = make_driver(url, options);
   if (!driver) return {{"database", false, driver.error().message, "syzygy doctor --database postgresql://…"}};
   auto replicas = Replicas::open(options);
@@ -75,22 +75,26 @@ std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions
   return make_guarded_target(std::move(*driver), std::move(*replicas), options)->diagnose();
 }
 
-std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory,
-                                       const CommandFlags& flags) {
-  const auto adopt_at = [&](const char* id) { return suggest(suggested::kHistoryAdopt, flags, {"--at", id}); };
-  const auto refuse = [](const ForeignHistory& theirs, std::string reason, std::string message) {
+std::optional<Error> refuses_unadopted(const history::Snapshot& snapshot,
+                                       const std::vector<history::KnownStep>& directory,
+                                       const migration::CommandFlags& flags) {
+  const auto adopt_at = [&](const char* id) {
+    return migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", id});
+  };
+  const auto refuse = [](const history::ForeignHistory& theirs, std::string reason, std::string message) {
     return Error{ErrorCode::kFailedPrecondition,
                  std::move(reason),
                  std::move(message),
                  {{"tool", theirs.tool}, {"table", theirs.table}},
                  std::nullopt};
   };
-  for (const ForeignHistory& kept : snapshot.foreign) {
+  for (const history::ForeignHistory& kept : snapshot.foreign) {
     if (!kept.kept || !kept.readable || directory.empty()) continue;
-    if (kept.dirty) return refuse(kept, "FOREIGN_DIRTY", dirty_history_message(kept) + ", then rerun this command.");
+    if (kept.dirty)
+      return refuse(kept, "FOREIGN_DIRTY", history::dirty_history_message(kept) + ", then rerun this command.");
     std::vector<StepId> applied;
-    for (const AppliedRow& row : snapshot.applied) applied.push_back(row.step.id);
-    const Drift drift = drift_of(kept, directory, applied);
+    for (const history::AppliedRow& row : snapshot.applied) applied.push_back(row.step.id);
+    const history::Drift drift = history::drift_of(kept, directory, applied);
     if (drift.empty()) continue;
     const auto list = [](const auto& steps, auto id_of) {
       std::string ids;
@@ -99,7 +103,7 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
     };
     std::string what;
     if (!drift.applied.empty()) {
-      what = "has applied " + list(drift.applied, [](const KnownStep& step) { return step.id.value; });
+      what = "has applied " + list(drift.applied, [](const history::KnownStep& step) { return step.id.value; });
     }
     if (!drift.reverted.empty()) {
       what += (what.empty() ? "" : " and ") + std::string("has reverted ") +
@@ -107,17 +111,19 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
     }
     return refuse(kept, "HISTORY_NOT_ADOPTED",
                   kept.tool + " " + what + " outside Syzygy (" + kept.table +
-                      "). To record that in Syzygy's history, run: " + suggest(suggested::kHistoryAdopt, flags) + ".");
+                      "). To record that in Syzygy's history, run: " +
+                      migration::suggest(migration::suggested::kHistoryAdopt, flags) + ".");
   }
-  const bool created_here = std::ranges::any_of(snapshot.foreign, &ForeignHistory::kept);
+  const bool created_here = std::ranges::any_of(snapshot.foreign, &history::ForeignHistory::kept);
   if (!snapshot.applied.empty() || snapshot.adopted || created_here) return std::nullopt;
-  auto theirs = std::ranges::find_if(snapshot.foreign,
-                                     [](const ForeignHistory& one) { return one.refuses && may_be_of_sql_files(one); });
+  auto theirs = std::ranges::find_if(snapshot.foreign, [](const history::ForeignHistory& one) {
+    return one.refuses && history::may_be_of_sql_files(one);
+  });
   if (theirs == snapshot.foreign.end()) {
-    theirs = std::ranges::find_if(snapshot.foreign, [](const ForeignHistory& one) { return one.refuses; });
+    theirs = std::ranges::find_if(snapshot.foreign, [](const history::ForeignHistory& one) { return one.refuses; });
   }
   if (theirs == snapshot.foreign.end()) return std::nullopt;
-  if (!may_be_of_sql_files(*theirs)) {
+  if (!history::may_be_of_sql_files(*theirs)) {
     return refuse(*theirs, "HISTORY_NOT_ADOPTED",
                   "This database has the history of " + theirs->tool + " (" + theirs->table +
                       "), which does not run SQL files, and Syzygy's history is empty. To ignore that table, run: " +
@@ -126,31 +132,33 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
                       "one: " +
                       adopt_at("ID") + ").");
   }
-  if (records_nothing(*theirs)) {
+  if (history::records_nothing(*theirs)) {
     return refuse(
         *theirs, "HISTORY_NOT_ADOPTED",
         "This database has the history of " + theirs->tool + " (" + theirs->table +
             "), which lists no migration, and Syzygy's history is empty too. If the database was loaded from a "
             "dump, name the last migration that it has: " +
-            adopt_at("ID") + "\nIf no migration is applied, run: " + suggest(suggested::kHistoryAdopt, flags) +
+            adopt_at("ID") +
+            "\nIf no migration is applied, run: " + migration::suggest(migration::suggested::kHistoryAdopt, flags) +
             " (if that table belongs to another application: " + adopt_at("zero") + ").");
   }
-  return refuse(*theirs, "HISTORY_NOT_ADOPTED",
-                "This database has the history of " + theirs->tool + " (" + theirs->table +
-                    "), and Syzygy's history is empty, so every migration would be applied again. To import it, run: " +
-                    (theirs->readable ? suggest(suggested::kHistoryAdopt, flags) : adopt_at("ID")) +
-                    " (if that table belongs to another application: " + adopt_at("zero") + ").");
+  return refuse(
+      *theirs, "HISTORY_NOT_ADOPTED",
+      "This database has the history of " + theirs->tool + " (" + theirs->table +
+          "), and Syzygy's history is empty, so every migration would be applied again. To import it, run: " +
+          (theirs->readable ? migration::suggest(migration::suggested::kHistoryAdopt, flags) : adopt_at("ID")) +
+          " (if that table belongs to another application: " + adopt_at("zero") + ").");
 }
 
-std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
-                                          const Snapshot& snapshot) {
+std::optional<Error> refuses_other_schema(const std::string& place, const db::TargetOptions& options,
+                                          const history::Snapshot& snapshot) {
   // For a history that records no schema, see emptied_schema.h.
   if (!snapshot.other_schema || snapshot.other_schema->recorded.empty()) return std::nullopt;
   const std::string recorded = legible(snapshot.other_schema->recorded);
   const std::string current = legible(snapshot.other_schema->current);
   if (const std::string& ours = snapshot.other_schema->outlived_in; !ours.empty()) {
     // A kept table in a schema of its own has survived too, and would be offered for adoption.
-    const auto kept = std::ranges::find_if(snapshot.foreign, &ForeignHistory::kept);
+    const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);
     return Error{ErrorCode::kFailedPrecondition,
                  "SCHEMA_EMPTIED",
                  "The history of application " + options.application + " in " + place +
@@ -179,21 +187,21 @@ std::optional<Error> refuses_other_schema(const std::string& place, const Target
                std::nullopt};
 }
 
-std::string left_unfinished(const BegunStep& mark, const CommandFlags& flags) {
+std::string left_unfinished(const history::BegunStep& mark, const migration::CommandFlags& flags) {
   const std::string& id = mark.id.value;
   return "step " + id + " may be partly applied: round " + mark.round.value +
          " started it outside a transaction (token " + std::to_string(mark.token.value) +
          "), and its outcome is unknown. Inspect the database. If the migration is complete, run " +
-         suggest(suggested::kHistoryAdopt, flags, {"--at", id}) + "; if it is safe to repeat, run " +
-         suggest(suggested::kHistoryRepair, flags, {id});
+         migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", id}) +
+         "; if it is safe to repeat, run " + migration::suggest(migration::suggested::kHistoryRepair, flags, {id});
 }
 
-std::string kept_table_stays(const Snapshot& snapshot) {
-  const AppliedRow* last = nullptr;
-  for (const AppliedRow& row : snapshot.applied) {
+std::string kept_table_stays(const history::Snapshot& snapshot) {
+  const history::AppliedRow* last = nullptr;
+  for (const history::AppliedRow& row : snapshot.applied) {
     if (last == nullptr || compare_ids(row.step.id.value, last->step.id.value) > 0) last = &row;
   }
-  for (const ForeignHistory& kept : snapshot.foreign) {
+  for (const history::ForeignHistory& kept : snapshot.foreign) {
     if (!kept.kept || !kept.cumulative || last == nullptr) continue;
     const std::string says = kept.versions.empty() ? "none" : kept.versions.back();
     if (same_id(StepId{says}, last->step.id)) continue;
@@ -203,7 +211,7 @@ std::string kept_table_stays(const Snapshot& snapshot) {
   return "";
 }
 
-std::optional<Error> refuses_other_name(const std::string& place, const TargetOptions& options,
+std::optional<Error> refuses_other_name(const std::string& place, const db::TargetOptions& options,
                                         const std::string& recorded_name) {
   if (recorded_name.empty() || options.target.empty() || recorded_name == options.target) return std::nullopt;
   const std::string theirs = legible(recorded_name);
@@ -219,4 +227,4 @@ std::optional<Error> refuses_other_name(const std::string& place, const TargetOp
                std::nullopt};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

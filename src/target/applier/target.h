@@ -32,7 +32,7 @@
 #include "history/records.h"
 #include "migration/plan/plan.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 enum class BlockedPolicy : std::uint8_t { kWait, kTerminate };
 
@@ -58,10 +58,10 @@ struct Progress {
   int index = 0;     // 1-based
   int total = 0;
   int attempt = 0;
-  std::optional<Blocker> blocker;
-  Duration retry_in{0};                      // until the next attempt; 0: none is scheduled
-  Duration waited{0};                        // for locks, over all attempts at this step
-  const BackfillRecord* backfill = nullptr;  // of kBackfill; valid during the call
+  std::optional<db::Blocker> blocker;
+  Duration retry_in{0};                               // until the next attempt; 0: none is scheduled
+  Duration waited{0};                                 // for locks, over all attempts at this step
+  const history::BackfillRecord* backfill = nullptr;  // of kBackfill; valid during the call
 };
 
 using OnProgress = std::function<void(const Progress&)>;  // called on the calling thread, notices included
@@ -80,16 +80,16 @@ struct ClaimRequest {
 // Complete: the token is committed and no holder of the step lock is left. `previous` is the claim before this one,
 // also when this is a retry; the snapshot was read afterwards, with the outcome of the claimed round.
 struct Claimed {
-  Snapshot snapshot;
-  ClaimRow previous;
+  history::Snapshot snapshot;
+  history::ClaimRow previous;
 };
 struct ClaimRefused {
-  ClaimRow row;  // has a higher token, or the same one for another incarnation
+  history::ClaimRow row;  // has a higher token, or the same one for another incarnation
 };
 // wait_max has passed. `committed`: the token is committed, so older tokens can start nothing, but a non-transactional
 // step is still running.
 struct ClaimBlocked {
-  Blocker blocker;
+  db::Blocker blocker;
   bool committed = false;
 };
 struct ClaimCancelled {
@@ -153,7 +153,7 @@ struct Settled {
     kFencedOut,   // another process has claimed: see claim.token in the snapshot
   };
   What what = What::kNotApplied;
-  Snapshot snapshot;
+  history::Snapshot snapshot;
 };
 struct SettleCancelled {};
 using SettleResult = std::variant<Settled, SettleCancelled, Error>;
@@ -175,7 +175,7 @@ inline constexpr std::uint64_t kBreakGlassLeap = std::uint64_t{1} << 20;
 
 struct BreakGlassStarted {
   Token token;
-  Snapshot snapshot;
+  history::Snapshot snapshot;
 };
 using BreakGlassResult = std::variant<BreakGlassStarted, ClaimBlocked, ClaimCancelled, Error>;
 
@@ -191,8 +191,8 @@ struct BackfillWork {
   StepId id;
   IncarnationId incarnation;
   std::string who;
-  Duration time_max = Duration::max();    // checked between batches
-  std::vector<KnownStep> directory = {};  // needed only while another tool's table is kept
+  Duration time_max = Duration::max();             // checked between batches
+  std::vector<history::KnownStep> directory = {};  // needed only while another tool's table is kept
 };
 
 enum class BackfillEnd : std::uint8_t {
@@ -203,7 +203,7 @@ enum class BackfillEnd : std::uint8_t {
 };
 
 struct BackfillDecision {
-  BackfillControl control = BackfillControl::kRun;
+  history::BackfillControl control = history::BackfillControl::kRun;
   bool accept_edit = false;  // see IncompleteBackfill::edit_accepted
   std::string who;
   std::string reason;
@@ -215,12 +215,12 @@ class StepTarget {
   virtual ~StepTarget() = default;
 
   // REQUIRES: a completed claim with run.token and run.incarnation.
-  virtual ApplyResult apply_step(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                                 const OnProgress& progress, std::stop_token stop) = 0;
+  virtual ApplyResult apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
+                                 const ApplyOptions& options, const OnProgress& progress, std::stop_token stop) = 0;
 
   // Reconnects, waits for the old session to end, and reads the step's outcome, all within `wait_max`.
-  virtual SettleResult settle(const RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
-                              std::stop_token stop) = 0;
+  virtual SettleResult settle(const history::RunInfo& run, const Step& step, Duration wait_max,
+                              const OnProgress& progress, std::stop_token stop) = 0;
 };
 
 class Target : public StepTarget {
@@ -228,9 +228,9 @@ class Target : public StepTarget {
   // For messages: "PostgreSQL orders at db.example:5432", "SQLite /srv/app.db". No secret.
   [[nodiscard]] virtual std::string describe() const = 0;
 
-  virtual Result<Identity> identity() = 0;
+  virtual Result<db::Identity> identity() = 0;
   // The same, with the fence row taken from `seen`, a snapshot that was just read.
-  virtual Result<Identity> identity(const Snapshot& seen) = 0;
+  virtual Result<db::Identity> identity(const history::Snapshot& seen) = 0;
 
   // Whether non-transactional steps can be fenced, which a pooler prevents.
   struct Fencing {
@@ -244,9 +244,9 @@ class Target : public StepTarget {
   virtual Result<void> prepare() = 0;
 
   // Works before prepare() and with a read-only role. Never changes data or creates a file.
-  virtual Result<Snapshot> snapshot(const RoundId& round = {}) = 0;
-  virtual Result<std::vector<HistoryEntry>> history() = 0;
-  virtual Result<std::vector<AuditEntry>> audit() = 0;
+  virtual Result<history::Snapshot> snapshot(const RoundId& round = {}) = 0;
+  virtual Result<std::vector<history::HistoryEntry>> history() = 0;
+  virtual Result<std::vector<history::AuditEntry>> audit() = 0;
   // For PlanRequest::definitions.
   virtual Result<std::vector<std::string>> definitions() = 0;
   // The schema of a migration's unqualified objects; "" if none in the search path exists.
@@ -254,9 +254,9 @@ class Target : public StepTarget {
 
   // The history has only checksums. A local run notes more about the up steps that it is about to apply, for `redo`.
   // REQUIRES: prepare().
-  virtual Result<void> note_local_steps(const std::vector<PlannedStep>& steps) = 0;
+  virtual Result<void> note_local_steps(const std::vector<migration::PlannedStep>& steps) = 0;
   // nullopt: no local run has noted that text.
-  virtual Result<std::optional<AppliedFile>> local_step(const AppliedStep& step) = 0;
+  virtual Result<std::optional<migration::AppliedFile>> local_step(const migration::AppliedStep& step) = 0;
 
   // Records options.target in the fence row if it has no name yet. Call it once the daemon has accepted that name for
   // this database; claims do it too. Error TARGET_NAME_DIFFERS: the row has another name.
@@ -289,7 +289,7 @@ class Target : public StepTarget {
   // only what the tool has done to a kept table since, or the interrupted non-transactional step (up or down) that `at`
   // names.
   // Errors: FOREIGN_DIRTY, FOREIGN_UNKNOWN_VERSION, NOTHING_TO_ADOPT, HISTORY_NOT_EMPTY, STEP_UNKNOWN, STEP_RUNS.
-  virtual Result<Adoption> adopt(const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
+  virtual Result<Adoption> adopt(const std::vector<history::KnownStep>& directory, const std::optional<StepId>& at,
                                  std::string_view who) = 0;
   // Updates the stored checksum of an applied step, and returns the previous one. Error: STEP_UNKNOWN.
   virtual Result<std::string> accept(const StepId& step, const std::string& content, std::string_view who,
@@ -298,20 +298,22 @@ class Target : public StepTarget {
   // Lets interrupted non-transactional steps run again, after an operator has inspected them: those that the claimed
   // round started, and `steps` from any round. Audited. Their marks remain, as ended, until the steps restart. Returns
   // the marks as they were. REQUIRES: a completed claim. Error: CLAIM_LOST.
-  virtual Result<std::vector<BegunStep>> settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
-                                                      std::string_view reason) = 0;
+  virtual Result<std::vector<history::BegunStep>> settle_begun(const history::RunInfo& run,
+                                                               const std::vector<StepId>& steps,
+                                                               std::string_view reason) = 0;
   // The same without a claim, for when there is no daemon. Errors: STEP_NOT_BEGUN, STEP_RUNS.
-  virtual Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) = 0;
+  virtual Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) = 0;
   // An operator has verified that such a step is complete: replaces its mark with its history row, audited. `last` is
   // as in ApplyOptions. If run.incarnation is set, the claim must be this run's. Errors: CLAIM_LOST, STEP_NOT_BEGUN,
   // STEP_RUNS.
-  virtual Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) = 0;
+  virtual Result<void> record_begun(const history::RunInfo& run, const Step& step, bool last,
+                                    std::string_view reason) = 0;
   // Records a pending up step as applied without running it, audited. Waits for a running step's transaction.
   // REQUIRES: prepare(). Errors: STEP_APPLIED, STEP_RUNS.
-  virtual Result<void> mark_applied(const RunInfo& run, const Step& step, std::string_view reason) = 0;
+  virtual Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) = 0;
 
   // The incomplete backfills and those that are in the history, in the order of their ids. Works like snapshot().
-  virtual Result<std::vector<BackfillRecord>> backfills() = 0;
+  virtual Result<std::vector<history::BackfillRecord>> backfills() = 0;
   // Pauses, resumes or cancels one, audited. When it returns, no batch that started earlier can commit. Error:
   // BACKFILL_UNKNOWN.
   virtual Result<void> control_backfill(const StepId& id, const BackfillDecision& decision) = 0;
@@ -323,53 +325,54 @@ class Target : public StepTarget {
 
   // Environment for a wrapped tool: the names of round and token, and the session settings (not through a pooler, which
   // would refuse them). `pgoptions` is the value that the environment has now.
-  virtual Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const RunInfo& run,
+  virtual Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const history::RunInfo& run,
                                                                                     std::string_view pgoptions) = 0;
-  virtual Result<SessionsLeft> sessions_of(const RunInfo& run) = 0;
+  virtual Result<db::SessionsLeft> sessions_of(const history::RunInfo& run) = 0;
   // Terminates them until none is left or `wait_max` has passed.
-  virtual Result<SessionsLeft> end_sessions_of(const RunInfo& run, Duration wait_max) = 0;
+  virtual Result<db::SessionsLeft> end_sessions_of(const history::RunInfo& run, Duration wait_max) = 0;
 
   // Errors of the three: GUARD_NOT_POSSIBLE (not PostgreSQL), GUARD_NEEDS_SUPERUSER (kPermissionDenied).
-  virtual Result<DdlGuard> ddl_guard() = 0;
+  virtual Result<db::DdlGuard> ddl_guard() = 0;
   // Replaces any existing guard. Audited, as is its removal. REQUIRES: prepare().
-  virtual Result<void> install_ddl_guard(const DdlGuard& guard, std::string_view who, std::string_view reason) = 0;
+  virtual Result<void> install_ddl_guard(const db::DdlGuard& guard, std::string_view who, std::string_view reason) = 0;
   // False: there was none.
   virtual Result<bool> remove_ddl_guard(std::string_view who, std::string_view reason) = 0;
   // What install_ddl_guard() runs, for a superuser to run by hand.
-  virtual Result<std::string> ddl_guard_script(const DdlGuard& guard) = 0;
+  virtual Result<std::string> ddl_guard_script(const db::DdlGuard& guard) = 0;
 
   // Checks the usual causes of failure: privileges, pooler, clock, version and other tools' tables.
-  virtual std::vector<Finding> diagnose() = 0;
+  virtual std::vector<db::Finding> diagnose() = 0;
 };
 
 // Accepts postgresql://…, sqlite:///absolute/path and other tools' forms of them (address/). Connects, or opens an
 // existing SQLite file. Errors (exit 66): DATABASE_URL_INVALID (kInvalidArgument), DATABASE_UNREACHABLE (kUnavailable),
 // DATABASE_REFUSED (kPermissionDenied).
-Result<std::unique_ptr<Target>> open_target(const std::string& url, const TargetOptions& options = {});
+Result<std::unique_ptr<Target>> open_target(const std::string& url, const db::TargetOptions& options = {});
 
 // As Target::diagnose(), even if the database cannot be opened.
-std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions& options = {});
+std::vector<db::Finding> diagnose_target(const std::string& url, const db::TargetOptions& options = {});
 
 // The error that asks for `history adopt`: another tool has a history and Syzygy's is empty, or the tool has changed a
 // kept table (detected only with `directory`). nullopt: nothing to adopt.
-std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory = {},
-                                       const CommandFlags& flags = {});
+std::optional<Error> refuses_unadopted(const history::Snapshot& snapshot,
+                                       const std::vector<history::KnownStep>& directory = {},
+                                       const migration::CommandFlags& flags = {});
 
 // SCHEMA_DIFFERS, if the history describes another schema than the one that this connection would migrate.
 // SCHEMA_EMPTIED, if the schema has lost all its tables, as after DROP SCHEMA.
-std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
-                                          const Snapshot& snapshot);
+std::optional<Error> refuses_other_schema(const std::string& place, const db::TargetOptions& options,
+                                          const history::Snapshot& snapshot);
 
 // The message for a step with an unknown outcome: which round started it, and what to do.
-std::string left_unfinished(const BegunStep& mark, const CommandFlags& flags = {});
+std::string left_unfinished(const history::BegunStep& mark, const migration::CommandFlags& flags = {});
 
 // "golang-migrate's public.schema_migrations stays at 3 ..." if a kept table cannot represent the history; otherwise
 // "".
-std::string kept_table_stays(const Snapshot& snapshot);
+std::string kept_table_stays(const history::Snapshot& snapshot);
 
 // TARGET_NAME_DIFFERS, if `recorded_name` (the name in the fence row) and options.target are both set and differ.
 // `place` is Target::describe().
-std::optional<Error> refuses_other_name(const std::string& place, const TargetOptions& options,
+std::optional<Error> refuses_other_name(const std::string& place, const db::TargetOptions& options,
                                         const std::string& recorded_name);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -3,20 +3,20 @@
 #include <memory>
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-TargetSession::TargetSession(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options)
+TargetSession::TargetSession(std::unique_ptr<db::Driver> driver, Replicas replicas, db::TargetOptions options)
     : options_(std::move(options)),
       db_(std::move(driver)),
       replicas_(std::move(replicas)),
       ledger_(*db_, options_.application),
       backfills_(*db_, options_.application) {}
 
-Result<Identity> TargetSession::read_identity() {
+Result<db::Identity> TargetSession::read_identity() {
   if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
   auto here = db_->identity();
   if (here) identity_ = *here;
   return here;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

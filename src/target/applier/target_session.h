@@ -16,23 +16,23 @@
 #include "history/backfill_table.h"
 #include "history/ledger.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class TargetSession {
  public:
-  TargetSession(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options);
+  TargetSession(std::unique_ptr<db::Driver> driver, Replicas replicas, db::TargetOptions options);
 
-  [[nodiscard]] const TargetOptions& options() const { return options_; }
+  [[nodiscard]] const db::TargetOptions& options() const { return options_; }
   [[nodiscard]] std::string describe() const { return db_->describe(); }
-  Driver& db() { return *db_; }
+  db::Driver& db() { return *db_; }
   Replicas& replicas() { return replicas_; }
-  Ledger& ledger() { return ledger_; }
-  BackfillTable& backfills() { return backfills_; }
+  history::Ledger& ledger() { return ledger_; }
+  history::BackfillTable& backfills() { return backfills_; }
 
   // Connects, and reads the identity without what the fence row says. REQUIRES: no transaction.
-  Result<Identity> read_identity();
+  Result<db::Identity> read_identity();
   // The last one read, for use inside a transaction.
-  [[nodiscard]] const Identity& identity() const { return identity_; }
+  [[nodiscard]] const db::Identity& identity() const { return identity_; }
 
   // During a break-glass run this session holds the step lock, so a new session cannot replace it.
   [[nodiscard]] bool in_break_glass() const { return break_glass_; }
@@ -41,25 +41,25 @@ class TargetSession {
   // Runs `call`, which must be repeatable. Retries it after a lock timeout, and once on a new session if the idle one
   // has died. `doing` completes "could not ...".
   template <class T>
-  Result<T> with_retries(std::string_view doing, const std::function<Sql<T>()>& call);
+  Result<T> with_retries(std::string_view doing, const std::function<db::Sql<T>()>& call);
 
  private:
-  TargetOptions options_;
-  std::unique_ptr<Driver> db_;
+  db::TargetOptions options_;
+  std::unique_ptr<db::Driver> db_;
   Replicas replicas_;
-  Ledger ledger_;
-  BackfillTable backfills_;
-  Identity identity_;
+  history::Ledger ledger_;
+  history::BackfillTable backfills_;
+  db::Identity identity_;
   bool break_glass_ = false;
 };
 
 template <class T>
-Result<T> TargetSession::with_retries(std::string_view doing, const std::function<Sql<T>()>& call) {
+Result<T> TargetSession::with_retries(std::string_view doing, const std::function<db::Sql<T>()>& call) {
   bool fresh = !db_->connected();
-  Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
+  db::Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
   for (int attempt = 1;; ++attempt) {
     if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
-    Sql<T> result = call();
+    db::Sql<T> result = call();
     if (result) {
       if constexpr (std::is_void_v<T>) {
         return {};
@@ -70,14 +70,14 @@ Result<T> TargetSession::with_retries(std::string_view doing, const std::functio
     db_->rollback();
     // An idle session may have died. In a break-glass run a new session would lack the lock, so settle() has to take it
     // again.
-    if (result.error().kind == SqlError::Kind::kLost && !std::exchange(fresh, true) && !break_glass_) continue;
+    if (result.error().kind == db::SqlError::Kind::kLost && !std::exchange(fresh, true) && !break_glass_) continue;
     // SQLite also blocks readers while a writer commits.
-    if (result.error().kind == SqlError::Kind::kLockTimeout && attempt < options_.lock_attempts) {
-      static_cast<void>(pause(backoff.next(), {}));
+    if (result.error().kind == db::SqlError::Kind::kLockTimeout && attempt < options_.lock_attempts) {
+      static_cast<void>(db::pause(backoff.next(), {}));
       continue;
     }
-    return std::unexpected(to_error(result.error(), *db_, doing));
+    return std::unexpected(db::to_error(result.error(), *db_, doing));
   }
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

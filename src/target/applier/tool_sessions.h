@@ -10,20 +10,20 @@
 
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class ToolSessions {
  public:
   explicit ToolSessions(TargetSession& session) : session_(session) {}
 
-  Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const RunInfo& run,
+  Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const history::RunInfo& run,
                                                                             std::string_view pgoptions);
-  Result<SessionsLeft> sessions_of(const RunInfo& run);
-  Result<SessionsLeft> end_sessions_of(const RunInfo& run, Duration wait_max);
+  Result<db::SessionsLeft> sessions_of(const history::RunInfo& run);
+  Result<db::SessionsLeft> end_sessions_of(const history::RunInfo& run, Duration wait_max);
 
  private:
   TargetSession& session_;
-  Driver& db_ = session_.db();
+  db::Driver& db_ = session_.db();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

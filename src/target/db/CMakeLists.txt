@@ -1,7 +1,7 @@
 set(package ${CMAKE_SOURCE_DIR}/client/python/syzygy_client)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/shared_sql_files.cpp)
 add_custom_command(OUTPUT ${embedded}
-  COMMAND ${CMAKE_COMMAND} -D OUT=${embedded} -D HEADER=db/shared_sql.h -D NAMESPACE=syzygy::migration
+  COMMAND ${CMAKE_COMMAND} -D OUT=${embedded} -D HEADER=db/shared_sql.h -D NAMESPACE=syzygy::db
     "-DFILES=kLedgerSql=${package}/ledger.sql;kLocksSql=${package}/locks.sql" -P ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
   DEPENDS ${package}/ledger.sql ${package}/locks.sql ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
   VERBATIM)

@@ -14,7 +14,7 @@
 #include "db/connection.h"
 #include "migration/sql/batched_statement.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // Of the table that a statement changes. Names are as name_of() gives them.
 struct TableFacts {
@@ -62,7 +62,7 @@ class Backfilling {
  public:
   virtual ~Backfilling() = default;
 
-  [[nodiscard]] virtual Dialect dialect() const = 0;
+  [[nodiscard]] virtual migration::Dialect dialect() const = 0;
 
   // The settings on which the meaning of a statement depends, in a form to store, so that every worker uses the same.
   virtual Sql<std::string> current_settings() = 0;
@@ -73,9 +73,10 @@ class Backfilling {
   // Deferred. Where the database can, it cancels a later statement of the transaction that takes longer.
   virtual Sql<void> limit_statement_time(Duration max) = 0;
 
-  virtual Sql<TableFacts> describe_table(const std::string& settings, const BatchedStatement& statement) = 0;
-  virtual Sql<std::vector<Definition>> look_up(const std::string& settings, const BatchedStatement& statement,
-                                               const std::vector<ObjectName>& relations,
+  virtual Sql<TableFacts> describe_table(const std::string& settings, const migration::BatchedStatement& statement) = 0;
+  virtual Sql<std::vector<Definition>> look_up(const std::string& settings,
+                                               const migration::BatchedStatement& statement,
+                                               const std::vector<migration::ObjectName>& relations,
                                                const std::vector<std::string>& functions) = 0;
   // `from` is SQL. Exact for a small table.
   virtual Sql<std::uint64_t> estimate_rows(const std::string& settings, const std::string& from) = 0;
@@ -92,4 +93,4 @@ class Backfilling {
   virtual Sql<void> copy_privileges(const std::string& from, const std::string& to) = 0;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

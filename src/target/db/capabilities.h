@@ -14,13 +14,13 @@
 #include "db/connection.h"
 #include "db/table_locks.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // An existing table that one of the locks of a LockRequest applies to.
 struct FoundLock {
   std::size_t wanted = 0;  // index in LockRequest::wanted
   std::string table;       // as the database numbers it
-  LockMode mode = LockMode::kNone;
+  migration::LockMode mode = migration::LockMode::kNone;
   bool certain = false;  // the statement will lock it, and acquire() can lock it first
 };
 
@@ -54,7 +54,7 @@ class TableLocking {
   // The holders alone, for a physical standby of the server that was surveyed.
   virtual Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>& locks) = 0;
   // A session that holds any lock on a table that the statement names.
-  virtual Sql<std::optional<Blocker>> holder_of(const Analysis& analysis) = 0;
+  virtual Sql<std::optional<Blocker>> holder_of(const migration::Analysis& analysis) = 0;
   // Best effort: the role may lack the privilege.
   virtual void end_autovacuum(int pid) = 0;
   // Deferred. Locks the tables in order, and gives up before the server would abort another session as deadlocked.
@@ -71,11 +71,11 @@ class Recovery {
   // How many transactions this session has begun, from an arbitrary start. nullopt: unknown.
   virtual std::optional<std::uint64_t> transactions_begun() = 0;
   // The statement that completes this one, if it was interrupted and cannot be repeated.
-  virtual Sql<std::optional<std::string>> rest_of(const Analysis& analysis) = 0;
+  virtual Sql<std::optional<std::string>> rest_of(const migration::Analysis& analysis) = 0;
   // The session that is building the statement's index right now. The index is INVALID until then, and must stay.
-  virtual Sql<std::optional<Blocker>> index_builder(const Analysis& analysis) = 0;
+  virtual Sql<std::optional<Blocker>> index_builder(const migration::Analysis& analysis) = 0;
   // Drops the INVALID indexes that a failed run of the statement left, and returns their names.
-  virtual Sql<std::vector<std::string>> drop_invalid_indexes(const Analysis& analysis) = 0;
+  virtual Sql<std::vector<std::string>> drop_invalid_indexes(const migration::Analysis& analysis) = 0;
   // A condition that holds until the server is restarted, recovers from a crash, or is replaced.
   virtual Sql<Query> same_server() = 0;
 };
@@ -140,4 +140,4 @@ class Replication {
   virtual Sql<std::uint64_t> log_position() = 0;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

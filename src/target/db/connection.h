@@ -23,7 +23,7 @@
 #include "base/time.h"
 #include "db/types.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // The purpose of a statement, for error reports.
 struct Origin {
@@ -160,4 +160,4 @@ class Connection {
   virtual Sql<void> prepare_outside(Duration lock_timeout) = 0;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

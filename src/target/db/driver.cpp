@@ -6,7 +6,7 @@
 #include "base/name.h"
 #include "base/sha256.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 std::string_view to_string(DdlGuard::Mode mode) {
   switch (mode) {
@@ -70,4 +70,4 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
   return {code, std::move(reason), std::move(message), std::move(metadata), std::nullopt};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

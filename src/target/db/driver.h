@@ -17,7 +17,7 @@
 #include "db/types.h"
 #include "migration/plan/plan.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // The fragments in which Syzygy's own SQL differs between databases.
 class SqlSyntax {
@@ -69,7 +69,7 @@ class Catalog {
   // `table` is spelled as in ForeignTable.
   virtual Sql<bool> has_table(const std::string& table) = 0;
   // The objects that belong neither to the system, to an extension nor to Syzygy.
-  virtual Sql<std::vector<ExistingObject>> existing_objects() = 0;
+  virtual Sql<std::vector<migration::ExistingObject>> existing_objects() = 0;
   // A query for the views, routines, triggers, foreign keys and the like, as a CREATE or ALTER statement in each row.
   // The statements have the names that an object uses, and need not be valid SQL.
   [[nodiscard]] virtual Query definitions() const = 0;
@@ -132,7 +132,7 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   // Commands that fix the error, or "". REQUIRES: no transaction, because it may query the database.
   virtual std::string advice(const SqlError& error) = 0;
   // The same for a statement of a migration. `atomic`: it ran in the step's transaction.
-  virtual std::string advice(const SqlError& error, const Analysis& analysis, bool atomic) = 0;
+  virtual std::string advice(const SqlError& error, const migration::Analysis& analysis, bool atomic) = 0;
   virtual std::vector<Finding> diagnose() = 0;
 };
 
@@ -146,4 +146,4 @@ Result<std::unique_ptr<Driver>> sqlite_driver(const std::string& url, const Targ
 // has "read_only". REQUIRES: no transaction.
 Error to_error(const SqlError& error, Driver& driver, std::string_view doing);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

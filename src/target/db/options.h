@@ -12,7 +12,7 @@
 #include "migration/plan/suggestion.h"
 #include "migration/source/project.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // The history table of the directory's own tool, for a database without one.
 struct NewTable {
@@ -32,12 +32,12 @@ struct BackfillOptions {
 };
 
 struct TargetOptions {
-  std::string application = "default";  // one fence row, one history per application
-  std::string target;                   // the target's name; empty: not checked
-  std::string rebind_command;           // the `target rebind` command for messages; empty: a generic one
-  std::string schema = "syzygy";        // of Syzygy's tables; on SQLite, their prefix
-  ProjectSchemas schemas = {};          // of the migrations (PostgreSQL); a search_path in the URL overrides them
-  Duration connect_timeout{10'000};     // for one attempt to connect
+  std::string application = "default";     // one fence row, one history per application
+  std::string target;                      // the target's name; empty: not checked
+  std::string rebind_command;              // the `target rebind` command for messages; empty: a generic one
+  std::string schema = "syzygy";           // of Syzygy's tables; on SQLite, their prefix
+  migration::ProjectSchemas schemas = {};  // of the migrations (PostgreSQL); a search_path in the URL overrides them
+  Duration connect_timeout{10'000};        // for one attempt to connect
   // How long open_target() retries a server that is unreachable or not ready. 0: one attempt.
   Duration reach_within{0};
   std::function<void(const std::string& why)> on_unreachable =
@@ -67,8 +67,8 @@ struct TargetOptions {
   // A shell command that prints PostgreSQL's password. It is run for each new connection, and overrides the URL's.
   std::string password_command = {};
   BackfillOptions backfill = {};
-  CommandFlags command_flags = {};  // for the commands that messages suggest
+  migration::CommandFlags command_flags = {};  // for the commands that messages suggest
   std::optional<NewTable> new_table = std::nullopt;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

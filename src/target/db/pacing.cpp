@@ -4,7 +4,7 @@
 #include <condition_variable>
 #include <mutex>
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 std::mt19937_64& generator() {
@@ -46,4 +46,4 @@ std::string random_hex(int digits) {
   return text;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -11,7 +11,7 @@
 
 #include "base/time.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 using Steady = std::chrono::steady_clock;
 
@@ -43,4 +43,4 @@ std::string random_hex(int digits);
 
 inline Duration since(Steady::time_point start) { return std::chrono::duration_cast<Duration>(Steady::now() - start); }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -1,6 +1,6 @@
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 std::string quoted_identifier(std::string_view name) {
   std::string quoted = "\"";
@@ -11,7 +11,7 @@ std::string quoted_identifier(std::string_view name) {
   return quoted + "\"";
 }
 
-std::string quoted_name(const ObjectName& name) {
+std::string quoted_name(const migration::ObjectName& name) {
   return (name.schema.empty() ? "" : quoted_identifier(name.schema) + ".") + quoted_identifier(name.name);
 }
 
@@ -25,4 +25,4 @@ std::string quoted_literal(std::string_view text) {
   return quoted + "'";
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

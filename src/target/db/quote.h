@@ -6,10 +6,10 @@
 
 #include "migration/sql/analysis.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 std::string quoted_identifier(std::string_view name);
-std::string quoted_name(const ObjectName& name);  // with its schema, if it has one
+std::string quoted_name(const migration::ObjectName& name);  // with its schema, if it has one
 std::string quoted_literal(std::string_view text);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 using NamedStatements = std::map<std::string, std::string>;
@@ -33,4 +33,4 @@ const std::string& shared_sql(const std::string& name) {
   return kAll.at(name);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 extern const std::string_view kLedgerSql;  // ledger.sql, which also describes the format
 extern const std::string_view kLocksSql;   // locks.sql
@@ -13,4 +13,4 @@ extern const std::string_view kLocksSql;   // locks.sql
 // The statement of that name in either file, without comments. REQUIRES: it exists.
 const std::string& shared_sql(const std::string& name);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

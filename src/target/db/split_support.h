@@ -13,7 +13,7 @@
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/validation.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 struct TableLayout {
   std::uint64_t pages = 0;    // of the largest partition
@@ -34,18 +34,18 @@ class SplitSupport {
   virtual ~SplitSupport() = default;
 
   virtual Sql<TableLayout> read_layout(const std::string& table) = 0;
-  virtual Sql<SideEffects> read_side_effects(const Backfill& backfill) = 0;
+  virtual Sql<SideEffects> read_side_effects(const migration::Backfill& backfill) = 0;
   // The condition that a row is in the pages from `from` up to `end`.
   [[nodiscard]] virtual std::string in_pages(const TableLayout& layout, std::uint64_t from,
                                              std::uint64_t end) const = 0;
   // Fills up to `limit` of the remaining rows. It reads the whole table, and locks only what it finds.
-  [[nodiscard]] virtual std::string fill_remaining(const Backfill& backfill, int limit) const = 0;
+  [[nodiscard]] virtual std::string fill_remaining(const migration::Backfill& backfill, int limit) const = 0;
   // The condition that this statement has found no row. REQUIRES: its transaction.
   [[nodiscard]] virtual std::string none_filled() const = 0;
 
   // The check that proves a copied column equal to its original, derived from the live catalog. `index` is that of the
   // swap's statement, and makes the constraint's name unique.
-  virtual Sql<Validation> verification_for(const LegacySwap& swap, std::size_t index) = 0;
+  virtual Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) = 0;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

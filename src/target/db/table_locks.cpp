@@ -6,7 +6,7 @@
 #include "db/quote.h"
 #include "migration/rules/linter.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr int kOldestServer = 12;
@@ -18,33 +18,35 @@ constexpr Duration kBusyMax{2'000};    // of polling a table that is never free
 constexpr Duration kQuickPause{10};    // while the holders may be short transactions
 constexpr Duration kSteadyPause{100};  // while a long transaction holds the lock
 
-TableLock::Certain certain_locks(const Action& action) {
-  const ObjectKind object = action.object.kind;
+TableLock::Certain certain_locks(const migration::Action& action) {
+  const migration::ObjectKind object = action.object.kind;
   switch (action.kind) {
-    case ActionKind::kAddColumn:
-    case ActionKind::kDropColumn:
-    case ActionKind::kAlterColumnType:
-    case ActionKind::kSetNotNull:
-    case ActionKind::kDropNotNull:
-    case ActionKind::kSetDefault:
-    case ActionKind::kDropDefault:
-    case ActionKind::kDropConstraint:
+    case migration::ActionKind::kAddColumn:
+    case migration::ActionKind::kDropColumn:
+    case migration::ActionKind::kAlterColumnType:
+    case migration::ActionKind::kSetNotNull:
+    case migration::ActionKind::kDropNotNull:
+    case migration::ActionKind::kSetDefault:
+    case migration::ActionKind::kDropDefault:
+    case migration::ActionKind::kDropConstraint:
       return {true, true, true};
-    case ActionKind::kAddConstraint:  // a unique index takes a weaker lock on partitions
-      return {true, action.constraint == ConstraintKind::kCheck || action.constraint == ConstraintKind::kForeignKey,
+    case migration::ActionKind::kAddConstraint:  // a unique index takes a weaker lock on partitions
+      return {true,
+              action.constraint == migration::ConstraintKind::kCheck ||
+                  action.constraint == migration::ConstraintKind::kForeignKey,
               false};
-    case ActionKind::kTruncate:
+    case migration::ActionKind::kTruncate:
       return {true, true, false};
-    case ActionKind::kRename:
-    case ActionKind::kSetSchema:
-    case ActionKind::kAlterOther:
-    case ActionKind::kDetachPartition:
+    case migration::ActionKind::kRename:
+    case migration::ActionKind::kSetSchema:
+    case migration::ActionKind::kAlterOther:
+    case migration::ActionKind::kDetachPartition:
       return {true, false, false};
-    case ActionKind::kCreate:
-    case ActionKind::kReplace:
-      return {true, object == ObjectKind::kIndex, false};
-    case ActionKind::kDrop:
-      if (object == ObjectKind::kTable || object == ObjectKind::kIndex) return {true, true, true};
+    case migration::ActionKind::kCreate:
+    case migration::ActionKind::kReplace:
+      return {true, object == migration::ObjectKind::kIndex, false};
+    case migration::ActionKind::kDrop:
+      if (object == migration::ObjectKind::kTable || object == migration::ObjectKind::kIndex) return {true, true, true};
       return {!action.if_exists, false, false};
     default:
       return {};
@@ -56,94 +58,102 @@ class TableLocks {
   std::vector<TableLock> found;
 
   // `runs`: the action is not inside a routine or behind a condition.
-  void look(const Action& action, bool runs) {
+  void look(const migration::Action& action, bool runs) {
     if (action.temporary) return;
-    const bool creates = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kTable;
+    const bool creates =
+        action.kind == migration::ActionKind::kCreate && action.object.kind == migration::ObjectKind::kTable;
     const bool others_run = runs && !action.if_exists;
     look_at_table(action, runs);
     look_at_other(action, others_run);
     look_at_dependents(action);
-    for (const Action& part : action.parts)
-      look(part, others_run && (creates || action.kind == ActionKind::kAddColumn));
+    for (const migration::Action& part : action.parts)
+      look(part, others_run && (creates || action.kind == migration::ActionKind::kAddColumn));
   }
 
  private:
-  void add(const ObjectName& table, LockMode mode, TableLock more = {}) {
-    if (table.name.empty() || mode < LockMode::kShareUpdateExclusive) return;
+  void add(const migration::ObjectName& table, migration::LockMode mode, TableLock more = {}) {
+    if (table.name.empty() || mode < migration::LockMode::kShareUpdateExclusive) return;
     more.table = quoted_name(table);
     more.mode = mode;
     if (std::ranges::find(found, more) == found.end()) found.push_back(std::move(more));
   }
 
-  void look_at_table(const Action& action, bool runs) {
+  void look_at_table(const migration::Action& action, bool runs) {
     TableLock lock;
     if (runs) lock.certain = certain_locks(action);
-    if (action.kind == ActionKind::kDropConstraint && action.cascade) lock.certain.partners = false;
+    if (action.kind == migration::ActionKind::kDropConstraint && action.cascade) lock.certain.partners = false;
     switch (action.kind) {
-      case ActionKind::kDrop:
-      case ActionKind::kTruncate:
-        if (action.object.kind == ObjectKind::kTable) lock.partners = TableLock::Partners::kAll;
+      case migration::ActionKind::kDrop:
+      case migration::ActionKind::kTruncate:
+        if (action.object.kind == migration::ObjectKind::kTable) lock.partners = TableLock::Partners::kAll;
         break;
-      case ActionKind::kDropConstraint:
+      case migration::ActionKind::kDropConstraint:
         lock.partners = action.cascade ? TableLock::Partners::kAll : TableLock::Partners::kOfConstraint;
         lock.part = action.part;
         break;
-      case ActionKind::kDropColumn:
-      case ActionKind::kAlterColumnType:
+      case migration::ActionKind::kDropColumn:
+      case migration::ActionKind::kAlterColumnType:
         lock.partners = TableLock::Partners::kOfColumn;
         lock.part = action.part;
         break;
-      case ActionKind::kAttachPartition:
-      case ActionKind::kDetachPartition:
+      case migration::ActionKind::kAttachPartition:
+      case migration::ActionKind::kDetachPartition:
         lock.with_partitions = false;
         lock.with_default_one = true;
         break;
       default:
         break;
     }
-    add(action.on.name.empty() ? action.object : action.on, lock_of(action, kOldestServer), std::move(lock));
+    add(action.on.name.empty() ? action.object : action.on, migration::lock_of(action, kOldestServer), std::move(lock));
   }
 
-  void look_at_other(const Action& action, bool runs) {
+  void look_at_other(const migration::Action& action, bool runs) {
     TableLock lock;
     lock.certain.table = runs;
-    if (action.other.kind == ObjectKind::kSequence) return add(action.other, LockMode::kShareRowExclusive);
-    if (action.detail == ActionDetail::kInherit || action.detail == ActionDetail::kNoInherit) return;  // of the parent
-    const bool refers = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kAddConstraint;
-    if (refers) return add(action.other, LockMode::kShareRowExclusive, lock);
-    const bool detaches = action.kind == ActionKind::kDetachPartition && !action.concurrently;
-    if (action.kind == ActionKind::kAttachPartition || detaches)
-      return add(action.other, LockMode::kAccessExclusive, lock);
-    if (action.kind == ActionKind::kCreate && action.detail == ActionDetail::kPartitionOf) {
+    if (action.other.kind == migration::ObjectKind::kSequence)
+      return add(action.other, migration::LockMode::kShareRowExclusive);
+    if (action.detail == migration::ActionDetail::kInherit || action.detail == migration::ActionDetail::kNoInherit)
+      return;  // of the parent
+    const bool refers =
+        action.kind == migration::ActionKind::kAddColumn || action.kind == migration::ActionKind::kAddConstraint;
+    if (refers) return add(action.other, migration::LockMode::kShareRowExclusive, lock);
+    const bool detaches = action.kind == migration::ActionKind::kDetachPartition && !action.concurrently;
+    if (action.kind == migration::ActionKind::kAttachPartition || detaches)
+      return add(action.other, migration::LockMode::kAccessExclusive, lock);
+    if (action.kind == migration::ActionKind::kCreate && action.detail == migration::ActionDetail::kPartitionOf) {
       lock.with_partitions = false;
       lock.with_default_one = true;
-      add(action.other, LockMode::kAccessExclusive, lock);
+      add(action.other, migration::LockMode::kAccessExclusive, lock);
     }
   }
 
   // A domain's new constraint is checked in every table that uses it.
-  void look_at_dependents(const Action& action) {
-    const ActionKind kind = action.kind;
+  void look_at_dependents(const migration::Action& action) {
+    const migration::ActionKind kind = action.kind;
     TableLock lock;
     lock.dependents_of = action.object.kind;
     lock.with_partitions = false;  // they are dependents
-    lock.with_default_one = kind == ActionKind::kDrop;
-    const bool validates = kind == ActionKind::kSetNotNull || kind == ActionKind::kValidateConstraint ||
-                           (kind == ActionKind::kAddConstraint && !action.not_valid);
-    if (validates && action.object.kind == ObjectKind::kDomain) return add(action.object, LockMode::kShare, lock);
-    if (kind == ActionKind::kDropColumn) lock.part = action.part;
-    const bool drops_table = kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable;  // or a partition
-    if (drops_table || (action.cascade && (kind == ActionKind::kDrop || kind == ActionKind::kDropColumn))) {
-      add(action.object, LockMode::kAccessExclusive, lock);
+    lock.with_default_one = kind == migration::ActionKind::kDrop;
+    const bool validates = kind == migration::ActionKind::kSetNotNull ||
+                           kind == migration::ActionKind::kValidateConstraint ||
+                           (kind == migration::ActionKind::kAddConstraint && !action.not_valid);
+    if (validates && action.object.kind == migration::ObjectKind::kDomain)
+      return add(action.object, migration::LockMode::kShare, lock);
+    if (kind == migration::ActionKind::kDropColumn) lock.part = action.part;
+    const bool drops_table =
+        kind == migration::ActionKind::kDrop && action.object.kind == migration::ObjectKind::kTable;  // or a partition
+    if (drops_table ||
+        (action.cascade && (kind == migration::ActionKind::kDrop || kind == migration::ActionKind::kDropColumn))) {
+      add(action.object, migration::LockMode::kAccessExclusive, lock);
     }
   }
 };
 
 }  // namespace
 
-std::vector<TableLock> table_locks(const Analysis& analysis) {
+std::vector<TableLock> table_locks(const migration::Analysis& analysis) {
   TableLocks locks;
-  for (const Action& action : analysis.actions) locks.look(action, true);
+  for (const migration::Action& action : analysis.actions) locks.look(action, true);
   return std::move(locks.found);
 }
 
@@ -185,4 +195,4 @@ Duration Approach::wait() const {
 
 Duration Approach::pause() const { return long_one_ ? kSteadyPause : kQuickPause; }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

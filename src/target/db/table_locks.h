@@ -16,14 +16,14 @@
 #include "migration/rules/rule.h"
 #include "migration/sql/analysis.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 struct TableLock {
   // What else is locked as strongly: the tables at the other end of foreign keys.
   enum class Partners : std::uint8_t { kNone, kAll, kOfConstraint, kOfColumn };
 
   std::string table;  // as SQL spells it; also an index, which stands for its table
-  LockMode mode = LockMode::kNone;
+  migration::LockMode mode = migration::LockMode::kNone;
   Partners partners = Partners::kNone;
   std::string part = {};          // that constraint or column
   bool with_partitions = true;    // and whatever inherits from it
@@ -40,7 +40,7 @@ struct TableLock {
   };
   Certain certain = {};
   // If set, `table` names an object of this kind, and `part` perhaps its column. The lock is on what depends on it.
-  ObjectKind dependents_of = ObjectKind::kNone;
+  migration::ObjectKind dependents_of = migration::ObjectKind::kNone;
 
   friend auto operator<=>(const TableLock&, const TableLock&) = default;
 };
@@ -57,10 +57,10 @@ struct LockRequest {
 };
 
 // Empty if it takes no blocking lock, or if the tables cannot be determined.
-std::vector<TableLock> table_locks(const Analysis& analysis);
+std::vector<TableLock> table_locks(const migration::Analysis& analysis);
 
 // True if waiting for this lock blocks other sessions' writes, and perhaps their reads.
-inline bool holds_others_up(LockMode mode) { return mode >= LockMode::kShare; }
+inline bool holds_others_up(migration::LockMode mode) { return mode >= migration::LockMode::kShare; }
 bool holds_others_up(const LockRequest& request);
 
 // Decides when to request a lock. `now` is monotonic, from any origin.
@@ -89,4 +89,4 @@ class Approach {
   int refusals_ = 0;  // consecutive timeouts without a long holder
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

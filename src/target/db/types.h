@@ -8,7 +8,7 @@
 
 #include "base/ids.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // The election under which a process may change the database.
 struct Grant {
@@ -67,4 +67,4 @@ struct SessionsLeft {
 // The application_name of the sessions of a wrapped tool: at most 63 bytes, naming round and token.
 std::string session_name(const RoundId& round, Token token);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -8,7 +8,7 @@
 
 #include "history/records.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 struct AcceptedChange {
   std::string was;
@@ -27,4 +27,4 @@ inline std::optional<AcceptedChange> accepted_change(const AuditEntry& entry) {
                         entry.detail.substr(middle + kMiddle.size())};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 BackfillState BackfillRecord::state() const {
   if (complete) return BackfillState::kComplete;
@@ -24,7 +24,7 @@ std::optional<Duration> BackfillRecord::time_left() const {
   return Duration{static_cast<Duration::rep>((total - done) * 1'000 / rate)};
 }
 
-IncompleteBackfill BackfillRecord::for_planner() const {
+migration::IncompleteBackfill BackfillRecord::for_planner() const {
   return {step, statement, key, background, !position.empty(), control == BackfillControl::kCancel, edit_accepted};
 }
 
@@ -44,4 +44,4 @@ std::string_view throttle_name(activity::Throttle by) {
   return kNames.at(static_cast<std::size_t>(by));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -14,7 +14,7 @@
 #include "base/time.h"
 #include "migration/plan/backfills.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 // An operator's last decision.
 enum class BackfillControl : std::uint8_t { kRun, kPause, kCancel };
@@ -76,11 +76,11 @@ struct BackfillRecord {
   [[nodiscard]] double percent() const;  // below 100 until it is complete
   // At the last rate. nullopt: unknown.
   [[nodiscard]] std::optional<Duration> time_left() const;
-  [[nodiscard]] IncompleteBackfill for_planner() const;
+  [[nodiscard]] migration::IncompleteBackfill for_planner() const;
 };
 
 std::string_view to_string(BackfillState state);
 std::string_view to_string(BackfillControl control);    // "run", "pause", "cancel"
 std::string_view throttle_name(activity::Throttle by);  // "", "replica_lag", "wal_rate", "query", "round"
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

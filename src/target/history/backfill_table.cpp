@@ -8,7 +8,7 @@
 #include "history/ledger.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 // The columns are the fields of BackfillRecord. `at` is the last heartbeat.
@@ -43,7 +43,7 @@ Enum enumerator_named(const std::string& text, Enum last, Name name_of_one) {
 }
 
 // The row has kBackfillColumns, then the idle time, the age, and whether the step has a mark.
-BackfillRecord backfill_from(const Row& row) {
+BackfillRecord backfill_from(const db::Row& row) {
   auto column = row.begin();
   const auto text = [&]() -> const std::string& { return *column++; };
   const auto number = [&] { return static_cast<std::uint64_t>(std::max(0LL, std::atoll(text().c_str()))); };
@@ -62,7 +62,7 @@ BackfillRecord backfill_from(const Row& row) {
   record.table = text();
   record.statement = text();
   record.settings = text();
-  const TokenList key(Dialect::kPostgres, text());
+  const migration::TokenList key(migration::Dialect::kPostgres, text());
   for (std::size_t i = 0; i < key.size(); i += 2) record.key.push_back(key.name(i));
   record.last_key = text();
   record.position = text();
@@ -89,17 +89,17 @@ BackfillRecord backfill_from(const Row& row) {
 
 }  // namespace
 
-Sql<bool> BackfillTable::exists() {
+db::Sql<bool> BackfillTable::exists() {
   const std::string name = db_.table("backfill");
-  return db_.has_table(db_.backfilling().dialect() == Dialect::kSqlite ? quoted_identifier(name) : name);
+  return db_.has_table(db_.backfilling().dialect() == migration::Dialect::kSqlite ? db::quoted_identifier(name) : name);
 }
 
-Sql<void> BackfillTable::create() {
+db::Sql<void> BackfillTable::create() {
   const auto alone = db_.lock_for_prepare();
   if (!alone) return std::unexpected(alone.error());
   if (!*alone) {
     return std::unexpected(
-        SqlError{SqlError::Kind::kLockTimeout, "another process is creating Syzygy's tables", "", 0});
+        db::SqlError{db::SqlError::Kind::kLockTimeout, "another process is creating Syzygy's tables", "", 0});
   }
   auto done = db_.write({db_.ddl(kBackfillLayout)});
   return done ? db_.backfilling().copy_privileges(db_.table("begun"), db_.table("backfill")) : done;
@@ -110,7 +110,7 @@ std::string BackfillTable::has_mark() const {
          " m where m.application = b.application and m.key = b.key and m.round = '')";
 }
 
-Sql<std::vector<BackfillRecord>> BackfillTable::all() {
+db::Sql<std::vector<BackfillRecord>> BackfillTable::all() {
   const std::string now = db_.millis(db_.now());
   const auto rows = db_.query(
       std::string("select ") + kBackfillColumns + ", " + now + " - " + db_.millis("at") + ", " + now + " - " +
@@ -121,14 +121,14 @@ Sql<std::vector<BackfillRecord>> BackfillTable::all() {
       {application_});
   if (!rows) return std::unexpected(rows.error());
   std::vector<BackfillRecord> records;
-  for (const Row& row : *rows) records.push_back(backfill_from(row));
+  for (const db::Row& row : *rows) records.push_back(backfill_from(row));
   std::ranges::sort(records, [](const BackfillRecord& one, const BackfillRecord& other) {
     return compare_ids(one.step.id.value, other.step.id.value) < 0;
   });
   return records;
 }
 
-Sql<std::optional<BackfillRecord>> BackfillTable::incomplete(const StepId& id) {
+db::Sql<std::optional<BackfillRecord>> BackfillTable::incomplete(const StepId& id) {
   auto records = all();
   if (!records) return std::unexpected(records.error());
   for (BackfillRecord& record : *records) {
@@ -137,7 +137,8 @@ Sql<std::optional<BackfillRecord>> BackfillTable::incomplete(const StepId& id) {
   return std::nullopt;
 }
 
-Query BackfillTable::row_where(const StepId& id, const std::string& condition, std::vector<std::string> params) const {
+db::Query BackfillTable::row_where(const StepId& id, const std::string& condition,
+                                   std::vector<std::string> params) const {
   params.insert(params.begin(), {application_, step_key(id)});
   return {"exists (select 1 from " + db_.table("backfill") + " b where application = $1 and key = $2 and " + condition +
               ")",
@@ -145,43 +146,43 @@ Query BackfillTable::row_where(const StepId& id, const std::string& condition, s
 }
 
 // Two statements, so that the condition sees what the previous holder of the row has committed.
-Sql<void> BackfillTable::lock_and_require(const StepId& id, const Query& condition) {
+db::Sql<void> BackfillTable::lock_and_require(const StepId& id, const db::Query& condition) {
   auto locked = db_.write(
       {"select 1 from " + db_.table("backfill") + " where application = $1 and key = $2" + db_.row_lock(false),
        {application_, step_key(id)}});
   return locked ? db_.require(condition) : locked;
 }
 
-Sql<void> BackfillTable::require_revision(const BackfillRecord& seen) {
+db::Sql<void> BackfillTable::require_revision(const BackfillRecord& seen) {
   const StepId& id = seen.step.id;
   return lock_and_require(id, row_where(id, "revision = $3 and " + has_mark(), {std::to_string(seen.revision)}));
 }
 
-Sql<void> BackfillTable::require_worker(const BackfillRecord& held) {
+db::Sql<void> BackfillTable::require_worker(const BackfillRecord& held) {
   const StepId& id = held.step.id;
   return lock_and_require(id, row_where(id, "revision = $3 and incarnation = $4 and " + has_mark(),
                                         {std::to_string(held.revision), held.incarnation.value}));
 }
 
-Query BackfillTable::is_absent(const StepId& id) const {
-  Query condition = row_where(id, has_mark(), {});
+db::Query BackfillTable::is_absent(const StepId& id) const {
+  db::Query condition = row_where(id, has_mark(), {});
   condition.sql = "not " + condition.sql;
   return condition;
 }
 
-Query BackfillTable::has_position(const StepId& id, const std::string& position) const {
+db::Query BackfillTable::has_position(const StepId& id, const std::string& position) const {
   return row_where(id, "position = $3", {position});
 }
 
-Query BackfillTable::is_free_for(const StepId& id, const IncarnationId& worker) const {
+db::Query BackfillTable::is_free_for(const StepId& id, const IncarnationId& worker) const {
   return row_where(id,
                    "(incarnation in ('', $3) or " + db_.millis(db_.now()) + " - " + db_.millis("at") + " >= lease_ms)",
                    {worker.value});
 }
 
-Sql<void> BackfillTable::update(const StepId& id, const Columns& columns, const std::string& also,
-                                const Columns& only_if) {
-  Query query{"update " + db_.table("backfill") + " set " + also, {application_, step_key(id)}};
+db::Sql<void> BackfillTable::update(const StepId& id, const Columns& columns, const std::string& also,
+                                    const Columns& only_if) {
+  db::Query query{"update " + db_.table("backfill") + " set " + also, {application_, step_key(id)}};
   const auto add = [&](std::string_view before, const Columns& some) {
     for (const auto& [name, value] : some) {
       query.params.push_back(value);
@@ -194,11 +195,11 @@ Sql<void> BackfillTable::update(const StepId& id, const Columns& columns, const 
   return db_.write(query);
 }
 
-Sql<void> BackfillTable::write_started(const BackfillRecord& record, bool from_start) {
+db::Sql<void> BackfillTable::write_started(const BackfillRecord& record, bool from_start) {
   const Step& step = record.step;
   const std::string table = db_.table("backfill");
   const std::vector<std::string> row{application_, step_key(step.id)};
-  Sql<void> done;
+  db::Sql<void> done;
   if (from_start) {
     done = db_.write({"delete from " + table + " where application = $1 and key = $2", row});
     if (done) {
@@ -209,7 +210,7 @@ Sql<void> BackfillTable::write_started(const BackfillRecord& record, bool from_s
     if (done) done = write_progress(record);
   }
   std::vector<std::string> key;
-  for (const std::string& column : record.key) key.push_back(quoted_identifier(column));
+  for (const std::string& column : record.key) key.push_back(db::quoted_identifier(column));
   if (done) {
     done = update(step.id,
                   {{"step", step.id.value},
@@ -223,7 +224,7 @@ Sql<void> BackfillTable::write_started(const BackfillRecord& record, bool from_s
                    {"table_name", record.table},
                    {"statement", record.statement},
                    {"settings", record.settings},
-                   {"key_columns", join_key(key)},
+                   {"key_columns", migration::join_key(key)},
                    {"last_key", record.last_key},
                    {"control", std::string(to_string(record.control))},
                    {"changed_by", record.changed_by},
@@ -233,7 +234,7 @@ Sql<void> BackfillTable::write_started(const BackfillRecord& record, bool from_s
   return done ? write_claimed(record) : done;
 }
 
-Sql<void> BackfillTable::write_claimed(const BackfillRecord& record) {
+db::Sql<void> BackfillTable::write_claimed(const BackfillRecord& record) {
   return update(record.step.id,
                 {{"revision", std::to_string(record.revision)},
                  {"incarnation", record.incarnation.value},
@@ -242,7 +243,7 @@ Sql<void> BackfillTable::write_claimed(const BackfillRecord& record) {
                 "error = '', throttle = '', detail = '', at = " + db_.now());
 }
 
-Sql<void> BackfillTable::write_progress(const BackfillRecord& record) {
+db::Sql<void> BackfillTable::write_progress(const BackfillRecord& record) {
   return update(record.step.id,
                 {{"position", record.position},
                  {"done", std::to_string(record.done)},
@@ -254,12 +255,12 @@ Sql<void> BackfillTable::write_progress(const BackfillRecord& record) {
                 "at = " + db_.now());
 }
 
-Sql<void> BackfillTable::write_released(const BackfillRecord& record) {
+db::Sql<void> BackfillTable::write_released(const BackfillRecord& record) {
   return update(record.step.id, {{"error", record.error}}, "incarnation = '', throttle = '', detail = ''",
                 {{"incarnation", record.incarnation.value}});
 }
 
-Sql<void> BackfillTable::write_control(const BackfillRecord& record) {
+db::Sql<void> BackfillTable::write_control(const BackfillRecord& record) {
   return update(record.step.id,
                 {{"control", std::string(to_string(record.control))},
                  {"edit_accepted", record.edit_accepted ? "1" : "0"},
@@ -268,4 +269,4 @@ Sql<void> BackfillTable::write_control(const BackfillRecord& record) {
                 "revision = revision + 1");
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -15,51 +15,52 @@
 #include "db/driver.h"
 #include "history/backfill_record.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 class BackfillTable {
  public:
-  BackfillTable(Driver& driver, std::string application) : db_(driver), application_(std::move(application)) {}
+  BackfillTable(db::Driver& driver, std::string application) : db_(driver), application_(std::move(application)) {}
 
-  Sql<bool> exists();
+  db::Sql<bool> exists();
   // With the privileges of Syzygy's other tables. kLockTimeout: another process is creating one of them.
-  Sql<void> create();
+  db::Sql<void> create();
 
   // ---- the rest REQUIRES that the table exists
-  Sql<std::vector<BackfillRecord>> all();  // in the order of their ids
-  Sql<std::optional<BackfillRecord>> incomplete(const StepId& id);
+  db::Sql<std::vector<BackfillRecord>> all();  // in the order of their ids
+  db::Sql<std::optional<BackfillRecord>> incomplete(const StepId& id);
 
   // Locks the row, and requires that the backfill is incomplete and still has the revision of `seen`.
-  Sql<void> require_revision(const BackfillRecord& seen);
+  db::Sql<void> require_revision(const BackfillRecord& seen);
   // Likewise, and that the same worker has it. After a failover, a revision alone could be given out twice.
-  Sql<void> require_worker(const BackfillRecord& held);
+  db::Sql<void> require_worker(const BackfillRecord& held);
   // Conditions for Connection::require().
-  [[nodiscard]] Query is_absent(const StepId& id) const;  // no incomplete backfill has that id
-  [[nodiscard]] Query has_position(const StepId& id, const std::string& position) const;
-  [[nodiscard]] Query is_free_for(const StepId& id, const IncarnationId& worker) const;
+  [[nodiscard]] db::Query is_absent(const StepId& id) const;  // no incomplete backfill has that id
+  [[nodiscard]] db::Query has_position(const StepId& id, const std::string& position) const;
+  [[nodiscard]] db::Query is_free_for(const StepId& id, const IncarnationId& worker) const;
 
   // Writes the definition, the controls and the fence. An existing cursor stays unless `from_start`.
-  Sql<void> write_started(const BackfillRecord& record, bool from_start);
+  db::Sql<void> write_started(const BackfillRecord& record, bool from_start);
   // Writes the fence alone, and clears the error.
-  Sql<void> write_claimed(const BackfillRecord& record);
+  db::Sql<void> write_claimed(const BackfillRecord& record);
   // Writes the cursor, the estimates and the throttle, which is also the worker's heartbeat.
-  Sql<void> write_progress(const BackfillRecord& record);
+  db::Sql<void> write_progress(const BackfillRecord& record);
   // Gives up the row, with record.error, unless another worker has it.
-  Sql<void> write_released(const BackfillRecord& record);
-  Sql<void> write_control(const BackfillRecord& record);
+  db::Sql<void> write_released(const BackfillRecord& record);
+  db::Sql<void> write_control(const BackfillRecord& record);
 
  private:
   using Columns = std::vector<std::pair<std::string_view, std::string>>;  // name and value
 
   [[nodiscard]] std::string has_mark() const;
   // `condition` is about the row `b`, and its parameters begin at $3.
-  [[nodiscard]] Query row_where(const StepId& id, const std::string& condition, std::vector<std::string> params) const;
-  Sql<void> lock_and_require(const StepId& id, const Query& condition);
+  [[nodiscard]] db::Query row_where(const StepId& id, const std::string& condition,
+                                    std::vector<std::string> params) const;
+  db::Sql<void> lock_and_require(const StepId& id, const db::Query& condition);
   // `also` is SQL: further assignments.
-  Sql<void> update(const StepId& id, const Columns& columns, const std::string& also, const Columns& only_if = {});
+  db::Sql<void> update(const StepId& id, const Columns& columns, const std::string& also, const Columns& only_if = {});
 
-  Driver& db_;
+  db::Driver& db_;
   std::string application_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -10,7 +10,7 @@
 #include "history/ledger.h"
 #include "migration/source/order.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 const KnownStep* find(const std::vector<KnownStep>& directory, const StepId& id) {
@@ -72,8 +72,8 @@ class RecordedVersions {
 
   [[nodiscard]] bool in_baseline(const KnownStep& step) const {
     std::string_view version = step.id.value;
-    if (version.ends_with(kBaselineSuffix)) version.remove_suffix(kBaselineSuffix.size());
-    return !theirs_.baseline.empty() && compare_versions(version, theirs_.baseline, step.text_order) <= 0;
+    if (version.ends_with(migration::kBaselineSuffix)) version.remove_suffix(migration::kBaselineSuffix.size());
+    return !theirs_.baseline.empty() && migration::compare_versions(version, theirs_.baseline, step.text_order) <= 0;
   }
 
  private:
@@ -90,35 +90,37 @@ std::optional<std::string> first_unknown(const ForeignHistory& theirs, const std
   for (const std::string& version : theirs.programs) known.insert(step_key(StepId{version}));
   const bool text_order = !directory.empty() && directory.front().text_order;
   for (const std::string& version : versions_in(theirs, directory)) {
-    const bool covered = !theirs.baseline.empty() && compare_versions(version, theirs.baseline, text_order) <= 0;
+    const bool covered =
+        !theirs.baseline.empty() && migration::compare_versions(version, theirs.baseline, text_order) <= 0;
     if (!covered && !known.contains(step_key(StepId{version}))) return version;
   }
   return std::nullopt;
 }
 
 // `table` as SQL spells it: app.flyway_schema_history, "My app".history
-bool is_at(std::string table, const ProjectSchemas& schemas) {
+bool is_at(std::string table, const migration::ProjectSchemas& schemas) {
   std::erase(table, '"');
   return table == schemas.first + "." + schemas.history;
 }
 
 }  // namespace
 
-Query foreign_candidates(const Driver& db) {
+db::Query foreign_candidates(const db::Driver& db) {
   std::set<std::string> marks;  // a column of each tool's table that few others have
   for (const ForeignTool* tool : foreign_tools()) marks.insert(words_of(tool->columns).front());
   return db.tables_with({marks.begin(), marks.end()});
 }
 
-Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates, const ProjectSchemas& schemas) {
-  std::vector<Driver::ForeignTable> tables;
-  for (const Row& row : candidates) {
+db::Sql<std::vector<ForeignHistory>> read_foreign(db::Driver& db, const db::Rows& candidates,
+                                                  const migration::ProjectSchemas& schemas) {
+  std::vector<db::Driver::ForeignTable> tables;
+  for (const db::Row& row : candidates) {
     if (tables.empty() || tables.back().table != row[0]) tables.push_back({row[0], row[1], {}, {}, row[4] == "t"});
     tables.back().columns.push_back(row[2]);
     tables.back().types.push_back(row[3]);
   }
   std::vector<ForeignHistory> histories;
-  for (const Driver::ForeignTable& table : tables) {
+  for (const db::Driver::ForeignTable& table : tables) {
     const auto tool = tool_of(db, table);
     if (!tool) return std::unexpected(tool.error());
     if (*tool == nullptr) continue;
@@ -181,7 +183,7 @@ std::string dirty_history_message(const ForeignHistory& theirs) {
 
 Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& foreign,
                                              const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
-                                             const CommandFlags& flags) {
+                                             const migration::CommandFlags& flags) {
   if (at.has_value()) {
     if (at->value == "zero") return std::vector<KnownStep>{};
     const KnownStep* last = find(directory, *at);
@@ -213,8 +215,8 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
         (which.empty() || foreign.size() == 1 ? "This database has no readable history table of another tool" +
                                                     (which.empty() ? std::string() : " (found: " + which + ")")
                                               : "This database has several history tables: " + which) +
-            ". Name the last applied migration: " + suggest(suggested::kHistoryAdopt, flags, {"--at", "ID"}) +
-            " (or --at zero).");
+            ". Name the last applied migration: " +
+            migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", "ID"}) + " (or --at zero).");
   }
   const ForeignHistory& theirs = *usable.front();
   if (theirs.dirty) {
@@ -255,13 +257,13 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
   const ForeignTool* tool = foreign_tool(kept.tool);
   const bool reverts = tool == nullptr || tool->reverts;
   // A database that Syzygy began with Flyway's B3__ has no rows for the migrations that it replaces.
-  const bool began_here = ours.contains(step_key(StepId{kept.baseline + std::string(kBaselineSuffix)}));
+  const bool began_here = ours.contains(step_key(StepId{kept.baseline + std::string(migration::kBaselineSuffix)}));
   for (const KnownStep& step : directory) {
     if (began_here && recorded.in_baseline(step)) continue;
     const bool theirs = recorded.applied(step);
     const bool here = ours.contains(step_key(step.id));
     if (theirs && !here) drift.applied.push_back(step);
-    if (reverts && here && !theirs && !step.repeatable && !stays_in_a_gap && has_number(step.id)) {
+    if (reverts && here && !theirs && !step.repeatable && !stays_in_a_gap && migration::has_number(step.id)) {
       drift.reverted.push_back(step.id);
     }
   }
@@ -278,9 +280,9 @@ std::optional<KeptTable> kept_table(std::string_view text) {
   return KeptTable{std::string(text.substr(0, space)), std::string(text.substr(space + 1))};
 }
 
-std::vector<Query> queries_to_keep(const SqlSyntax& db, const KeptTable& kept, const Step& step,
-                                   const std::vector<KnownStep>& directory, const std::vector<StepId>& applied,
-                                   Duration took, const std::string& who) {
+std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable& kept, const Step& step,
+                                       const std::vector<KnownStep>& directory, const std::vector<StepId>& applied,
+                                       Duration took, const std::string& who) {
   const ForeignTool* tool = foreign_tool(kept.tool);
   if (tool == nullptr || tool->keep == nullptr) return {};
   const KnownStep* found = find(directory, step.id);
@@ -293,8 +295,8 @@ std::vector<Query> queries_to_keep(const SqlSyntax& db, const KeptTable& kept, c
                       .took_ms = db.took(took),
                       .who = who};
   if (tool->knows != nullptr && !tool->knows(done.step)) return {};  // the directory is not that tool's any more
-  std::vector<Query> queries = tool->keep(done);
-  for (Query& query : queries) query.sql = with_table(query.sql, kept.table);
+  std::vector<db::Query> queries = tool->keep(done);
+  for (db::Query& query : queries) query.sql = with_table(query.sql, kept.table);
   return queries;
 }
 
@@ -311,4 +313,4 @@ ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const st
   return {true, version};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -12,20 +12,21 @@
 #include "history/records.h"
 #include "migration/plan/suggestion.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 // Finds the tables that may be other tools' histories.
-Query foreign_candidates(const Driver& db);
+db::Query foreign_candidates(const db::Driver& db);
 
 // `candidates` are the rows of that query. If the project's settings name a table and it exists, that tool's other
 // tables are taken to belong to other projects.
-Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates, const ProjectSchemas& schemas);
+db::Sql<std::vector<ForeignHistory>> read_foreign(db::Driver& db, const db::Rows& candidates,
+                                                  const migration::ProjectSchemas& schemas);
 
 // The steps to record as applied, in directory order. `at` overrides the table with everything up to that id; "zero"
 // means nothing. Errors: FOREIGN_DIRTY, FOREIGN_UNKNOWN_VERSION, NOTHING_TO_ADOPT, STEP_UNKNOWN.
 Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& foreign,
                                              const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
-                                             const CommandFlags& flags = {});
+                                             const migration::CommandFlags& flags = {});
 
 // The table that records exactly the adopted steps and can be kept. nullptr if there is none.
 const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, const std::vector<KnownStep>& directory,
@@ -61,9 +62,9 @@ std::optional<KeptTable> kept_table(std::string_view text);
 
 // The statements that record in a kept table that `step` was applied or reverted. `applied` is Syzygy's history
 // including that step. None if the table cannot represent it (golang-migrate's single row, after a gap).
-std::vector<Query> queries_to_keep(const SqlSyntax& db, const KeptTable& kept, const Step& step,
-                                   const std::vector<KnownStep>& directory, const std::vector<StepId>& applied,
-                                   Duration took, const std::string& who);
+std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable& kept, const Step& step,
+                                       const std::vector<KnownStep>& directory, const std::vector<StepId>& applied,
+                                       Duration took, const std::string& who);
 
 // The value for golang-migrate's single row: the last applied version, if the applied steps are a prefix of the
 // directory. Otherwise `possible` is false, and the row must not change.
@@ -73,4 +74,4 @@ struct ForeignVersion {
 };
 ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const std::vector<StepId>& applied);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -7,7 +7,7 @@
 #include "db/pacing.h"
 #include "db/shared_sql.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 static_assert(kRecentMax == 256);  // as "recent" in ledger.sql
@@ -18,8 +18,8 @@ void fill_in(std::string& sql, std::string_view what, std::string_view with) {
   }
 }
 
-std::string ledger_sql(const Driver& db, const std::string& name) {
-  std::string sql = db.ddl(shared_sql(name));
+std::string ledger_sql(const db::Driver& db, const std::string& name) {
+  std::string sql = db.ddl(db::shared_sql(name));
   fill_in(sql, "{now}", db.now());
   fill_in(sql, "{ms}", db.millis("at"));
   sql.erase(sql.find_last_not_of(" \n") + 1);
@@ -27,7 +27,7 @@ std::string ledger_sql(const Driver& db, const std::string& name) {
 }
 
 // The statements that upgrade the previous layout to `version`.
-std::vector<std::string> layout_sql(const Driver& db, int version) {
+std::vector<std::string> layout_sql(const db::Driver& db, int version) {
   std::vector<std::string> statements;
   std::string text = ledger_sql(db, "layout " + std::to_string(version));
   for (std::size_t end = text.find(';'); end != std::string::npos; end = text.find(';')) {
@@ -60,25 +60,25 @@ std::optional<Stage> stage_of(const std::string& text) {
   return std::nullopt;
 }
 
-std::optional<OutcomeRow> outcome_from(const Rows& rows) {
+std::optional<OutcomeRow> outcome_from(const db::Rows& rows) {
   if (rows.empty()) return std::nullopt;
-  const Row& row = rows.front();
+  const db::Row& row = rows.front();
   return OutcomeRow{RoundId{row[0]}, token_of(row[1]), row[2] == "succeeded" ? Outcome::kSucceeded : Outcome::kFailed};
 }
 
-Sql<int> version_from(const Rows& rows) {
+db::Sql<int> version_from(const db::Rows& rows) {
   const int version = rows.empty() ? 0 : std::atoi(rows[0][0].c_str());
   if (version <= kLedgerVersion) return version;
-  return std::unexpected(SqlError{SqlError::Kind::kRefused,
-                                  "Syzygy's tables have version " + std::to_string(version) +
-                                      ", but this program supports versions up to " + std::to_string(kLedgerVersion) +
-                                      "; upgrade syzygy",
-                                  "", 0});
+  return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused,
+                                      "Syzygy's tables have version " + std::to_string(version) +
+                                          ", but this program supports versions up to " +
+                                          std::to_string(kLedgerVersion) + "; upgrade syzygy",
+                                      "", 0});
 }
 
-std::optional<Ledger::Fence> fence_from(const Rows& rows) {
+std::optional<Ledger::Fence> fence_from(const db::Rows& rows) {
   if (rows.empty()) return std::nullopt;
-  const Row& row = rows.front();
+  const db::Row& row = rows.front();
   const auto claim_at = [&](std::size_t i) {
     return ClaimRow{token_of(row[i]), IncarnationId{row[i + 1]}, RoundId{row[i + 2]}, truth(row[i + 3]),
                     truth(row[i + 4])};
@@ -86,9 +86,9 @@ std::optional<Ledger::Fence> fence_from(const Rows& rows) {
   return Ledger::Fence{row[0], claim_at(1), claim_at(6), truth(row[11]), row[12], row[13]};
 }
 
-std::vector<AppliedRow> applied_from(const Rows& rows) {
+std::vector<AppliedRow> applied_from(const db::Rows& rows) {
   std::vector<AppliedRow> applied;
-  for (const Row& row : rows) {
+  for (const db::Row& row : rows) {
     AppliedRow& one = applied.emplace_back();
     one.step.id = StepId{row[0]};
     one.step.content = row[2];
@@ -102,18 +102,18 @@ std::vector<AppliedRow> applied_from(const Rows& rows) {
   return applied;
 }
 
-std::vector<Step> recent_from(const Rows& rows) {
+std::vector<Step> recent_from(const db::Rows& rows) {
   std::vector<Step> steps;
-  for (const Row& row : rows) {
+  for (const db::Row& row : rows) {
     // Whether it ran in a transaction is not recorded, and no caller needs it.
     steps.push_back({StepId{row[0]}, direction_of(row[1]), stage_of(row[2]).value_or(Stage::kPreDeploy), row[3], true});
   }
   return steps;
 }
 
-std::vector<BegunStep> begun_from(const Rows& rows) {
+std::vector<BegunStep> begun_from(const db::Rows& rows) {
   std::vector<BegunStep> begun;
-  for (const Row& row : rows) {
+  for (const db::Row& row : rows) {
     const std::size_t line = row[6].find('\n');
     begun.push_back({StepId{row[0]}, direction_of(row[1]), RoundId{row[2]}, token_of(row[3]), instant_of(row[4]),
                      row[5], line == std::string::npos ? "" : row[6].substr(line + 1)});
@@ -150,24 +150,24 @@ bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.
 
 bool is_of_keyed_backfill(const BegunStep& mark) { return mark.reached.starts_with(kKeyedBackfill); }
 
-bool is_copied(const std::string& id, const Identity& here) {
+bool is_copied(const std::string& id, const db::Identity& here) {
   const auto at = id.find('@');
   return here.place_is_its_own && at != std::string::npos && id.substr(at + 1) != here.place;
 }
 
-Sql<void> Ledger::write(std::string_view sql, const std::vector<std::string>& params) {
+db::Sql<void> Ledger::write(std::string_view sql, const std::vector<std::string>& params) {
   return db_.write({std::string(sql), params});
 }
 
-Sql<bool> Ledger::find_tables() {
+db::Sql<bool> Ledger::find_tables() {
   const auto found = db_.find_ours(std::exchange(failed_, false));
   if (!found) return std::unexpected(found.error());
-  if (!found->readable) return std::unexpected(SqlError{SqlError::Kind::kRights, found->words, "", 0});
+  if (!found->readable) return std::unexpected(db::SqlError{db::SqlError::Kind::kRights, found->words, "", 0});
   has_target_ = found->has_target;
   return found->schema;
 }
 
-Sql<int> Ledger::version() {
+db::Sql<int> Ledger::version() {
   const auto found = find_tables();
   if (!found) return std::unexpected(found.error());
   if (!*found) return 0;
@@ -177,10 +177,10 @@ Sql<int> Ledger::version() {
   return version_from(*rows);
 }
 
-Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) {
+db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query& also) {
   const auto found = find_tables();
   if (!found) return std::unexpected(found.error());
-  std::vector<Query> queries{also};
+  std::vector<db::Query> queries{also};
   if (*found) {
     queries.push_back({ledger_sql(db_, "version")});
     queries.push_back({fence_sql(), {application_}});
@@ -188,7 +188,7 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
       queries.push_back({ledger_sql(db_, name), {application_}});
     }
     queries.push_back({ledger_sql(db_, "outcome"), {application_, round.value}});
-    if (const Visibility* visibility = db_.visibility()) {
+    if (const db::Visibility* visibility = db_.visibility()) {
       queries.push_back(
           {std::string("select a.detail, a.reason, w.schema, w.default_of, a.detail = any (w.path), w.occupied, ") +
                "a.step = " + kHasTables + " and not " + visibility->has_tables("a.detail") + " and not " +
@@ -204,12 +204,12 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
   auto all = db_.query_all(queries);
   if (!all) {
     failed_ = true;
-    if (all.error().kind != SqlError::Kind::kRefused) return std::unexpected(all.error());
+    if (all.error().kind != db::SqlError::Kind::kRefused) return std::unexpected(all.error());
     db_.rollback();
     const auto known = version();  // a newer layout is the better explanation
     return std::unexpected(known ? all.error() : known.error());
   }
-  const std::vector<Rows>& rows = *all;
+  const std::vector<db::Rows>& rows = *all;
   Contents contents;
   contents.also = rows[0];
   contents.has_tables = *found;
@@ -237,9 +237,9 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
 
 // A schema counts as moved, not as another one, if it was renamed or if the role's default search path was changed.
 // An empty schema that hides the recorded one is always another: it lacks what the history says is applied.
-Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows, bool step_begun) {
+db::Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const db::Rows& rows, bool step_begun) {
   if (rows.empty()) return std::nullopt;
-  const Row& row = rows.front();
+  const db::Row& row = rows.front();
   const bool same_default = !row[1].empty() && row[1] == row[3];
   const bool on_path = truth(row[4]);
   const bool occupied = truth(row[5]);
@@ -262,8 +262,8 @@ std::string Ledger::last_schema_sql() const {
          " order by seq desc limit 1";
 }
 
-Sql<void> Ledger::write_schema(std::string_view who) {
-  const Visibility* visibility = db_.visibility();
+db::Sql<void> Ledger::write_schema(std::string_view who) {
+  const db::Visibility* visibility = db_.visibility();
   if (visibility == nullptr) return {};
   return write("insert into " + t("audit") + " (application, what, step, detail, who, reason, token, at) select $1, " +
                    kSchemaRow + ", w.step, w.schema, $2, w.default_of, 0, " + db_.now() +
@@ -274,11 +274,11 @@ Sql<void> Ledger::write_schema(std::string_view who) {
                {application_, std::string(who)});
 }
 
-Sql<void> Ledger::lock_row() {
+db::Sql<void> Ledger::lock_row() {
   return write("select 1 from " + t("fence") + " where application = $1" + db_.row_lock(false), {application_});
 }
 
-Sql<void> Ledger::require_claim(const RunInfo& run) {
+db::Sql<void> Ledger::require_claim(const RunInfo& run) {
   const std::string row = "select 1 from " + t("fence") + " where application = $1";
   // Two statements, so that the conditions that follow see what the previous holder of the row has committed.
   if (auto locked = lock_row(); !locked) return locked;
@@ -286,7 +286,7 @@ Sql<void> Ledger::require_claim(const RunInfo& run) {
                       {application_, text_of(run.token), run.incarnation.value}});
 }
 
-Query Ledger::is_done(const Step& step) const {
+db::Query Ledger::is_done(const Step& step) const {
   const bool up = step.direction == Direction::kUp;
   const std::string recorded = "(exists (" + ledger_sql(db_, "is applied") + ") or exists (select 1 from " +
                                t("begun") + " where application = $1 and key = $2 and incarnation " +
@@ -296,32 +296,32 @@ Query Ledger::is_done(const Step& step) const {
            reached_text(RunInfo{}, up ? queued_text(step) : std::string(kKeyedBackfill) + "%")}};
 }
 
-Query Ledger::is_pending(const Step& step) const {
-  Query condition = is_done(step);
+db::Query Ledger::is_pending(const Step& step) const {
+  db::Query condition = is_done(step);
   condition.sql = "not (" + condition.sql + ") and not exists (select 1 from " + t("begun") +
                   " where application = $1 and key = $2 and failed = '')";
   return condition;
 }
 
-Query Ledger::has_reached(const RunInfo& run, const StepId& id, std::string_view reached) const {
+db::Query Ledger::has_reached(const RunInfo& run, const StepId& id, std::string_view reached) const {
   return {"exists (select 1 from " + t("begun") + " where application = $1 and key = $2 and incarnation = $3)",
           {application_, step_key(id), reached_text(run, reached)}};
 }
 
-Query Ledger::keeps(const std::string& kept_table, std::size_t applied) const {
+db::Query Ledger::keeps(const std::string& kept_table, std::size_t applied) const {
   return {"exists (select 1 from " + t("fence") + " where application = $1 and kept_table = $2) and ($2 = '' or " +
               std::to_string(applied) + " = (select count(*) from " + t("history") + " where " + kIsApplied + "))",
           {application_, kept_table}};
 }
 
-Sql<std::optional<std::string>> Ledger::id() {
+db::Sql<std::optional<std::string>> Ledger::id() {
   auto rows = db_.query(ledger_sql(db_, "id"), {application_});
   if (!rows) return std::unexpected(rows.error());
   if (rows->empty()) return std::nullopt;
   return rows->front()[0];
 }
 
-Sql<int> Ledger::begin_layout() {
+db::Sql<int> Ledger::begin_layout() {
   const auto found = find_tables();
   if (!found) return std::unexpected(found.error());
   // A schema-only copy has the tables without their rows.
@@ -331,9 +331,9 @@ Sql<int> Ledger::begin_layout() {
   return layout;
 }
 
-Sql<bool> Ledger::prepare(const Identity& here) {
-  const std::string minted = random_hex(32) + (here.place.empty() ? "" : "@" + here.place);
-  const auto attempt = [&]() -> Sql<bool> {
+db::Sql<bool> Ledger::prepare(const db::Identity& here) {
+  const std::string minted = db::random_hex(32) + (here.place.empty() ? "" : "@" + here.place);
+  const auto attempt = [&]() -> db::Sql<bool> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     auto mine = db_.lock_for_prepare();
     if (!mine) return std::unexpected(mine.error());
@@ -366,7 +366,7 @@ Sql<bool> Ledger::prepare(const Identity& here) {
   return done;
 }
 
-Sql<void> Ledger::reset_copied_fence(const Fence& copied, const std::string& minted) {
+db::Sql<void> Ledger::reset_copied_fence(const Fence& copied, const std::string& minted) {
   auto done = write(ledger_sql(db_, "begin anew"), {application_, minted});
   if (done) done = forget_claims();
   if (!done) return done;
@@ -383,54 +383,54 @@ std::string Ledger::fence_sql() const {
   return sql;
 }
 
-Sql<std::optional<Ledger::Fence>> Ledger::read_fence(const std::string& suffix) {
+db::Sql<std::optional<Ledger::Fence>> Ledger::read_fence(const std::string& suffix) {
   auto rows = db_.query(fence_sql() + suffix, {application_});
   if (!rows) return std::unexpected(rows.error());
   return fence_from(*rows);
 }
 
-Sql<std::optional<Ledger::Fence>> Ledger::fence() { return read_fence(""); }
+db::Sql<std::optional<Ledger::Fence>> Ledger::fence() { return read_fence(""); }
 
-Sql<std::optional<Ledger::Fence>> Ledger::lock_fence(bool nowait) { return read_fence(db_.row_lock(nowait)); }
+db::Sql<std::optional<Ledger::Fence>> Ledger::lock_fence(bool nowait) { return read_fence(db_.row_lock(nowait)); }
 
-Sql<std::optional<Coordinated>> Ledger::coordinated(const Identity& here) {
+db::Sql<std::optional<Coordinated>> Ledger::coordinated(const db::Identity& here) {
   auto rows = db_.query(std::string("select application, ") + (has_target_ ? "target" : "''") + ", id, round from " +
                             t("fence") + " order by application <> $1, application",
                         {application_});
   if (!rows) return std::unexpected(rows.error());
-  for (const Row& row : *rows) {
+  for (const db::Row& row : *rows) {
     const bool claimed = !row[3].empty() && !row[3].starts_with(kLocalRoundPrefix);
     if ((claimed || !row[1].empty()) && !is_copied(row[2], here)) return Coordinated{row[0], row[1]};
   }
   return std::nullopt;
 }
 
-Sql<std::vector<AppliedRow>> Ledger::applied() {
+db::Sql<std::vector<AppliedRow>> Ledger::applied() {
   auto rows = db_.query(ledger_sql(db_, "applied"), {application_});
   if (!rows) return std::unexpected(rows.error());
   return applied_from(*rows);
 }
 
-Sql<bool> Ledger::is_applied(const StepId& id) {
+db::Sql<bool> Ledger::is_applied(const StepId& id) {
   auto rows = db_.query(ledger_sql(db_, "is applied"), {application_, step_key(id)});
   if (!rows) return std::unexpected(rows.error());
   return !rows->empty();
 }
 
-Sql<std::vector<BegunStep>> Ledger::begun() {
+db::Sql<std::vector<BegunStep>> Ledger::begun() {
   auto rows = db_.query(ledger_sql(db_, "begun"), {application_});
   if (!rows) return std::unexpected(rows.error());
   return begun_from(*rows);
 }
 
-Sql<std::optional<BegunStep>> Ledger::begun(const StepId& id) {
+db::Sql<std::optional<BegunStep>> Ledger::begun(const StepId& id) {
   auto rows = db_.query(ledger_sql(db_, "begun step"), {application_, step_key(id)});
   if (!rows) return std::unexpected(rows.error());
   if (rows->empty()) return std::nullopt;
   return begun_from(*rows).front();
 }
 
-Sql<std::vector<HistoryEntry>> Ledger::history() {
+db::Sql<std::vector<HistoryEntry>> Ledger::history() {
   auto rows = db_.query("select step, direction, stage, content, who, " + db_.millis("at") +
                             ", took_ms, round, token, reverted_by is not null, adopted from " + t("history") +
                             " where application = $1 order by seq",
@@ -438,26 +438,26 @@ Sql<std::vector<HistoryEntry>> Ledger::history() {
   if (!rows) return std::unexpected(rows.error());
   std::vector<HistoryEntry> entries;
   entries.reserve(rows->size());
-  for (const Row& row : *rows) {
+  for (const db::Row& row : *rows) {
     entries.push_back({StepId{row[0]}, direction_of(row[1]), stage_of(row[2]), row[3], row[4], instant_of(row[5]),
                        duration_of(row[6]), RoundId{row[7]}, token_of(row[8]), truth(row[9]), truth(row[10])});
   }
   return entries;
 }
 
-Sql<std::vector<AuditEntry>> Ledger::audit() {
+db::Sql<std::vector<AuditEntry>> Ledger::audit() {
   auto rows = db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " + t("audit") +
                             " where application = $1 and what <> " + kSchemaRow + " order by seq",
                         {application_});
   if (!rows) return std::unexpected(rows.error());
   std::vector<AuditEntry> entries;
-  for (const Row& row : *rows) {
+  for (const db::Row& row : *rows) {
     entries.push_back({row[0], StepId{row[1]}, row[2], row[3], row[4], instant_of(row[5]), token_of(row[6])});
   }
   return entries;
 }
 
-Sql<std::optional<Token>> Ledger::open_claim() {
+db::Sql<std::optional<Token>> Ledger::open_claim() {
   const auto rows = db_.query("select token from " + t("fence") +
                                   " f where application = $1 and round <> '' and not exists (select 1 from " +
                                   t("outcome") + " o where o.application = f.application and o.round = f.round)",
@@ -467,41 +467,41 @@ Sql<std::optional<Token>> Ledger::open_claim() {
   return token_of(rows->front()[0]);
 }
 
-Sql<void> Ledger::write_claim(const ClaimRow& claim, const ClaimRow& previous) {
+db::Sql<void> Ledger::write_claim(const ClaimRow& claim, const ClaimRow& previous) {
   return write(ledger_sql(db_, "claim"),
                {application_, text_of(claim.token), claim.incarnation.value, claim.round.value, text_of(claim.fenced),
                 text_of(claim.ended), text_of(previous.token), previous.incarnation.value, previous.round.value,
                 text_of(previous.fenced), text_of(previous.ended)});
 }
 
-Sql<void> Ledger::write_ended() { return write(ledger_sql(db_, "end"), {application_}); }
+db::Sql<void> Ledger::write_ended() { return write(ledger_sql(db_, "end"), {application_}); }
 
-Sql<void> Ledger::write_target(std::string_view name) {
+db::Sql<void> Ledger::write_target(std::string_view name) {
   return write(ledger_sql(db_, "name target"), {application_, std::string(name)});
 }
 
-Sql<void> Ledger::forget_claims() {
+db::Sql<void> Ledger::forget_claims() {
   if (auto done = write_claim(ClaimRow{}, ClaimRow{}); !done) return done;
   // The outcomes remain, but the newest is found by its token, and the next token will be low.
   return write(ledger_sql(db_, "forget tokens"), {application_});
 }
 
-Sql<void> Ledger::write_begun(const RunInfo& run, const Step& step) {
+db::Sql<void> Ledger::write_begun(const RunInfo& run, const Step& step) {
   if (auto gone = forget_begun(step.id); !gone) return gone;
   return write(ledger_sql(db_, "begin step"),
                {application_, step_key(step.id), step.id.value, std::string(to_string(step.direction)), run.round.value,
                 text_of(run.token), run.incarnation.value});
 }
 
-Sql<void> Ledger::forget_begun(const StepId& id) {
+db::Sql<void> Ledger::forget_begun(const StepId& id) {
   return write(ledger_sql(db_, "forget begun"), {application_, step_key(id)});
 }
 
-Sql<void> Ledger::write_begun_ended(const StepId& id, std::string_view words) {
+db::Sql<void> Ledger::write_begun_ended(const StepId& id, std::string_view words) {
   return write(ledger_sql(db_, "begun ended"), {application_, step_key(id), std::string(words)});
 }
 
-Sql<void> Ledger::write_backfill_begun(const RunInfo& run, const Step& step) {
+db::Sql<void> Ledger::write_backfill_begun(const RunInfo& run, const Step& step) {
   RunInfo without_round;
   without_round.token = run.token;
   auto done = write_begun(without_round, step);
@@ -509,23 +509,23 @@ Sql<void> Ledger::write_backfill_begun(const RunInfo& run, const Step& step) {
   return done && run.first_deployment ? mark_first_deployment(run) : done;
 }
 
-Sql<void> Ledger::write_keyed_backfill(const Step& step, bool queued) {
+db::Sql<void> Ledger::write_keyed_backfill(const Step& step, bool queued) {
   return write_reached(RunInfo{}, step.id, queued ? queued_text(step) : std::string(kKeyedBackfill));
 }
 
-Sql<void> Ledger::write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
-                                std::string_view only_if) {
+db::Sql<void> Ledger::write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
+                                    std::string_view only_if) {
   return write(ledger_sql(db_, "begun reached") + (only_if.empty() ? "" : " and ") + std::string(only_if),
                {application_, step_key(id), reached_text(run, reached)});
 }
 
-Sql<void> Ledger::write_reverted(const std::string& key, std::string_view which) {
+db::Sql<void> Ledger::write_reverted(const std::string& key, std::string_view which) {
   return write("update " + t("history") + " set reverted_by = (select max(seq) from " + t("history") +
                    " where application = $1 and key = $2) where " + kIsApplied + " and " + std::string(which),
                {application_, key});
 }
 
-Sql<void> Ledger::write_history(const RunInfo& run, const Step& step, Duration took) {
+db::Sql<void> Ledger::write_history(const RunInfo& run, const Step& step, Duration took) {
   const std::string key = step_key(step.id);
   std::string insert = ledger_sql(db_, "history");
   fill_in(insert, "$8", db_.took(took));
@@ -541,12 +541,12 @@ Sql<void> Ledger::write_history(const RunInfo& run, const Step& step, Duration t
   return write_reverted(key, "key <> $2 and substr(key, 1, " + length + ") = substr($2, 1, " + length + ")");
 }
 
-Sql<void> Ledger::write_outcome(const RunInfo& run, Outcome outcome) {
+db::Sql<void> Ledger::write_outcome(const RunInfo& run, Outcome outcome) {
   return write(ledger_sql(db_, "write outcome"), {application_, run.round.value, text_of(run.token),
                                                   outcome == Outcome::kSucceeded ? "succeeded" : "failed"});
 }
 
-Sql<void> Ledger::write_adopted(const KnownStep& step, std::string_view who) {
+db::Sql<void> Ledger::write_adopted(const KnownStep& step, std::string_view who) {
   if (auto gone = forget_begun(step.id); !gone) return gone;
   return write("insert into " + t("history") +
                    " (application, step, key, direction, stage, content, who, at, took_ms, round, token, adopted) "
@@ -555,7 +555,7 @@ Sql<void> Ledger::write_adopted(const KnownStep& step, std::string_view who) {
                {application_, step.id.value, step_key(step.id), step.content, std::string(who)});
 }
 
-Sql<void> Ledger::write_adopted_revert(const StepId& id, std::string_view who) {
+db::Sql<void> Ledger::write_adopted_revert(const StepId& id, std::string_view who) {
   if (auto gone = forget_begun(id); !gone) return gone;
   auto done = write("insert into " + t("history") +
                         " (application, step, key, direction, stage, content, who, at, took_ms, round, token, adopted) "
@@ -565,25 +565,25 @@ Sql<void> Ledger::write_adopted_revert(const StepId& id, std::string_view who) {
   return done ? write_reverted(step_key(id), "key = $2") : done;
 }
 
-Sql<void> Ledger::write_adoption(const std::string& kept_table) {
+db::Sql<void> Ledger::write_adoption(const std::string& kept_table) {
   return write("update " + t("fence") + " set adopted = true, kept_table = $2 where application = $1",
                {application_, kept_table});
 }
 
-Query Ledger::set_kept_table(const std::string& kept_table) const {
+db::Query Ledger::set_kept_table(const std::string& kept_table) const {
   return {"update " + t("fence") + " set kept_table = $2 where application = $1", {application_, kept_table}};
 }
 
-Sql<std::vector<std::string>> Ledger::tables_of_others() {
+db::Sql<std::vector<std::string>> Ledger::tables_of_others() {
   const auto rows =
       db_.query("select kept_table from " + t("fence") + " where application <> $1 and not adopted", {application_});
   if (!rows) return std::unexpected(rows.error());
   std::vector<std::string> tables;
-  for (const Row& row : *rows) tables.push_back(row[0]);
+  for (const db::Row& row : *rows) tables.push_back(row[0]);
   return tables;
 }
 
-Sql<void> Ledger::write_content(const StepId& id, const std::string& content) {
+db::Sql<void> Ledger::write_content(const StepId& id, const std::string& content) {
   return write("update " + t("history") +
                    " set content = $3 where application = $1 and key = $2 and direction = 'up' and reverted_by is null",
                {application_, step_key(id), content});
@@ -594,13 +594,13 @@ std::string Ledger::first_deployment_sql() const {
          t("outcome") + " where application = $1 and outcome = 'succeeded') limit 1";
 }
 
-Sql<bool> Ledger::first_deployment_in_progress() {
+db::Sql<bool> Ledger::first_deployment_in_progress() {
   auto rows = db_.query(first_deployment_sql(), {application_, std::string(kFirstDeployment)});
   if (!rows) return std::unexpected(rows.error());
   return !rows->empty();
 }
 
-Sql<void> Ledger::mark_first_deployment(const RunInfo& run) {
+db::Sql<void> Ledger::mark_first_deployment(const RunInfo& run) {
   return write("insert into " + t("audit") +
                    " (application, what, step, detail, who, reason, token, at) select $1, $2, '', "
                    "'applies both stages', $3, 'no earlier release has used this database', "
@@ -609,9 +609,9 @@ Sql<void> Ledger::mark_first_deployment(const RunInfo& run) {
                {application_, std::string(kFirstDeployment), run.who, text_of(run.token)});
 }
 
-Sql<void> Ledger::write_audit(const AuditEntry& entry) {
+db::Sql<void> Ledger::write_audit(const AuditEntry& entry) {
   return write(ledger_sql(db_, "audit"), {application_, entry.what, entry.step.value, entry.detail, entry.who,
                                           entry.reason, text_of(entry.token)});
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -13,7 +13,7 @@
 #include "db/driver.h"
 #include "history/records.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 inline constexpr int kLedgerVersion = 2;
 
@@ -28,19 +28,19 @@ bool is_of_keyed_backfill(const BegunStep& mark);
 
 // True if `id` was generated in another database, so that `here` is a clone or a restored dump. False if that cannot be
 // determined.
-bool is_copied(const std::string& id, const Identity& here);
+bool is_copied(const std::string& id, const db::Identity& here);
 
 class Ledger {
  public:
-  Ledger(Driver& driver, std::string application) : db_(driver), application_(std::move(application)) {}
+  Ledger(db::Driver& driver, std::string application) : db_(driver), application_(std::move(application)) {}
 
   // 0: Syzygy's tables do not exist, or are empty.
-  Sql<int> version();
+  db::Sql<int> version();
   // Creates or upgrades the tables in its own transaction, and resets a fence row that was copied from another database
   // than `here`. False: another process is doing so; try again.
-  Sql<bool> prepare(const Identity& here);
+  db::Sql<bool> prepare(const db::Identity& here);
   // The generated id of this application's row, if it exists. Needs no transaction.
-  Sql<std::optional<std::string>> id();
+  db::Sql<std::optional<std::string>> id();
 
   // ---- reads. REQUIRES: version() has returned a value other than 0. Older layouts can be read.
   struct Fence {
@@ -51,22 +51,22 @@ class Ledger {
     std::string kept_table;  // another tool's table that is kept in sync
     std::string target;      // the target's name; empty until the first join or claim that names it
   };
-  Sql<std::optional<Fence>> fence();
+  db::Sql<std::optional<Fence>> fence();
   // As fence(), locked until the end of the transaction.
-  Sql<std::optional<Fence>> lock_fence(bool nowait);
+  db::Sql<std::optional<Fence>> lock_fence(bool nowait);
   // The first application, this one or another, that is bound to a target or was last claimed by a run that was not
   // local. Rows that were copied from another database than `here` do not count.
-  Sql<std::optional<Coordinated>> coordinated(const Identity& here);
-  Sql<std::vector<AppliedRow>> applied();
-  Sql<bool> is_applied(const StepId& id);
-  Sql<std::vector<BegunStep>> begun();
-  Sql<std::optional<BegunStep>> begun(const StepId& id);
-  Sql<std::vector<HistoryEntry>> history();
-  Sql<std::vector<AuditEntry>> audit();
+  db::Sql<std::optional<Coordinated>> coordinated(const db::Identity& here);
+  db::Sql<std::vector<AppliedRow>> applied();
+  db::Sql<bool> is_applied(const StepId& id);
+  db::Sql<std::vector<BegunStep>> begun();
+  db::Sql<std::optional<BegunStep>> begun(const StepId& id);
+  db::Sql<std::vector<HistoryEntry>> history();
+  db::Sql<std::vector<AuditEntry>> audit();
   // The tables that Syzygy has created for the tools of other applications, as Fence::kept_table names them.
-  Sql<std::vector<std::string>> tables_of_others();
+  db::Sql<std::vector<std::string>> tables_of_others();
   // The token of the last claim, unless its round has succeeded. Such a round is being applied, or has failed.
-  Sql<std::optional<Token>> open_claim();
+  db::Sql<std::optional<Token>> open_claim();
 
   struct Contents {
     bool has_tables = false;
@@ -77,76 +77,76 @@ class Ledger {
     std::optional<OutcomeRow> last_outcome;
     std::optional<OutcomeRow> outcome;
     std::optional<OtherSchema> other_schema;
-    Rows also;
+    db::Rows also;
   };
   // Everything that a plan needs, and the rows of `also`, in one round trip. REQUIRES: a transaction, but no version().
-  Sql<Contents> read_all(const RoundId& round, const Query& also);
+  db::Sql<Contents> read_all(const RoundId& round, const db::Query& also);
 
   // ---- conditions for Connection::require()
   // Locks the fence row, and requires that it holds this claim. Deferred.
-  Sql<void> require_claim(const RunInfo& run);
+  db::Sql<void> require_claim(const RunInfo& run);
   // Locks the fence row, regardless of its claim. Deferred.
-  Sql<void> lock_row();
+  db::Sql<void> lock_row();
   // As is_done() in records.h.
-  [[nodiscard]] Query is_done(const Step& step) const;
+  [[nodiscard]] db::Query is_done(const Step& step) const;
   // The step is not done, and no run has left it with an unknown outcome.
-  [[nodiscard]] Query is_pending(const Step& step) const;
-  [[nodiscard]] Query has_reached(const RunInfo& run, const StepId& id, std::string_view reached) const;
+  [[nodiscard]] db::Query is_pending(const Step& step) const;
+  [[nodiscard]] db::Query has_reached(const RunInfo& run, const StepId& id, std::string_view reached) const;
   // The fence row names this table of another tool. If there is one, `applied` steps are applied.
-  [[nodiscard]] Query keeps(const std::string& kept_table, std::size_t applied) const;
+  [[nodiscard]] db::Query keeps(const std::string& kept_table, std::size_t applied) const;
 
   // ---- writes, all deferred (db/connection.h). REQUIRES: a transaction that holds the fence row.
-  Sql<void> write_claim(const ClaimRow& claim, const ClaimRow& previous);
-  Sql<void> write_ended();
-  Sql<void> write_target(std::string_view name);
+  db::Sql<void> write_claim(const ClaimRow& claim, const ClaimRow& previous);
+  db::Sql<void> write_ended();
+  db::Sql<void> write_target(std::string_view name);
   // Resets the token and discards the last claim, for a database in which no claim can be active.
-  Sql<void> forget_claims();
-  Sql<void> write_begun(const RunInfo& run, const Step& step);
-  Sql<void> forget_begun(const StepId& id);
-  Sql<void> write_begun_ended(const StepId& id, std::string_view words);
+  db::Sql<void> forget_claims();
+  db::Sql<void> write_begun(const RunInfo& run, const Step& step);
+  db::Sql<void> forget_begun(const StepId& id);
+  db::Sql<void> write_begun_ended(const StepId& id, std::string_view words);
   // The mark of a backfill. It names no round and has ended, because the next run resumes without an operator.
-  Sql<void> write_backfill_begun(const RunInfo& run, const Step& step);
+  db::Sql<void> write_backfill_begun(const RunInfo& run, const Step& step);
   // Then, for -- syzygy:backfill. A `queued` step counts as done.
-  Sql<void> write_keyed_backfill(const Step& step, bool queued);
+  db::Sql<void> write_keyed_backfill(const Step& step, bool queued);
   // See BegunStep::reached. After a standalone statement it may be written outside a transaction. `only_if` is SQL.
-  Sql<void> write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
-                          std::string_view only_if = {});
+  db::Sql<void> write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
+                              std::string_view only_if = {});
   // Inserts the step's row. A down also marks its up as reverted, and a repeatable step its previous version. REQUIRES:
   // forget_begun().
-  Sql<void> write_history(const RunInfo& run, const Step& step, Duration took);
-  Sql<void> write_outcome(const RunInfo& run, Outcome outcome);
-  Sql<void> write_adopted(const KnownStep& step, std::string_view who);
-  Sql<void> write_adopted_revert(const StepId& id, std::string_view who);
-  Sql<void> write_adoption(const std::string& kept_table);
+  db::Sql<void> write_history(const RunInfo& run, const Step& step, Duration took);
+  db::Sql<void> write_outcome(const RunInfo& run, Outcome outcome);
+  db::Sql<void> write_adopted(const KnownStep& step, std::string_view who);
+  db::Sql<void> write_adopted_revert(const StepId& id, std::string_view who);
+  db::Sql<void> write_adoption(const std::string& kept_table);
   // The statement that starts or (with an empty name) stops keeping a table that was not adopted.
-  [[nodiscard]] Query set_kept_table(const std::string& kept_table) const;
-  Sql<void> write_content(const StepId& id, const std::string& content);
+  [[nodiscard]] db::Query set_kept_table(const std::string& kept_table) const;
+  db::Sql<void> write_content(const StepId& id, const std::string& content);
   // Records the schema in which this session creates objects, and whether it has tables, if either has changed.
-  Sql<void> write_schema(std::string_view who);
-  Sql<void> write_audit(const AuditEntry& entry);
+  db::Sql<void> write_schema(std::string_view who);
+  db::Sql<void> write_audit(const AuditEntry& entry);
   // A first deployment that applies both stages has begun, and no round has succeeded since.
-  Sql<bool> first_deployment_in_progress();
-  Sql<void> mark_first_deployment(const RunInfo& run);  // once
+  db::Sql<bool> first_deployment_in_progress();
+  db::Sql<void> mark_first_deployment(const RunInfo& run);  // once
 
  private:
-  Sql<bool> find_tables();
+  db::Sql<bool> find_tables();
   // For a database without a version: returns the layout from which to upgrade.
-  Sql<int> begin_layout();
-  Sql<std::optional<OtherSchema>> compare_schemas(const Rows& rows, bool step_begun);
+  db::Sql<int> begin_layout();
+  db::Sql<std::optional<OtherSchema>> compare_schemas(const db::Rows& rows, bool step_begun);
   [[nodiscard]] std::string fence_sql() const;
   [[nodiscard]] std::string last_schema_sql() const;
   [[nodiscard]] std::string first_deployment_sql() const;
   // Marks the applied steps that match `which` as reverted by the newest row of `key`. Both may use $1 and $2 = `key`.
-  Sql<void> write_reverted(const std::string& key, std::string_view which);
-  Sql<void> reset_copied_fence(const Fence& copied, const std::string& minted);
-  Sql<std::optional<Fence>> read_fence(const std::string& suffix);
+  db::Sql<void> write_reverted(const std::string& key, std::string_view which);
+  db::Sql<void> reset_copied_fence(const Fence& copied, const std::string& minted);
+  db::Sql<std::optional<Fence>> read_fence(const std::string& suffix);
   [[nodiscard]] std::string t(std::string_view name) const { return db_.table(name); }
-  Sql<void> write(std::string_view sql, const std::vector<std::string>& params = {});
+  db::Sql<void> write(std::string_view sql, const std::vector<std::string>& params = {});
 
-  Driver& db_;
+  db::Driver& db_;
   std::string application_;
   bool has_target_ = true;  // the fence has that column
   bool failed_ = false;     // the last read failed, so the tables may be gone
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

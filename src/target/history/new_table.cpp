@@ -10,7 +10,7 @@
 #include "history/foreign/tool.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 // A table as its tool creates it by default.
@@ -88,24 +88,25 @@ constexpr std::array kTableDefinitions = {
 };
 
 // Whether the text has CREATE `kind` [IF NOT EXISTS] [SCHEMA.]`name`.
-bool creates_object(Dialect dialect, std::string_view text, std::string_view kind, std::string_view name) {
+bool creates_object(migration::Dialect dialect, std::string_view text, std::string_view kind, std::string_view name) {
   if (name.empty() || !text.contains(name)) return false;
-  Lexer lexer(dialect, text);
+  migration::Lexer lexer(dialect, text);
   while (auto token = lexer.next_visible()) {
     if (!token->is("CREATE")) continue;
     token = lexer.next_visible();
     if (!token || !token->is(kind)) continue;
-    while ((token = lexer.next_visible()) && token->kind != LexemeKind::kOpen &&
-           token->kind != LexemeKind::kSemicolon) {
-      const bool is_name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
-      if (is_name && name_of(dialect, *token) == name) return true;
+    while ((token = lexer.next_visible()) && token->kind != migration::LexemeKind::kOpen &&
+           token->kind != migration::LexemeKind::kSemicolon) {
+      const bool is_name =
+          token->kind == migration::LexemeKind::kWord || token->kind == migration::LexemeKind::kQuotedName;
+      if (is_name && migration::name_of(dialect, *token) == name) return true;
       if (token->is("AS")) break;
     }
   }
   return false;
 }
 
-bool needs_int8(const std::vector<Migration>& directory) {
+bool needs_int8(const std::vector<migration::Migration>& directory) {
   return compare_ids(directory.back().id.value, std::to_string(std::numeric_limits<std::int32_t>::max())) > 0;
 }
 
@@ -117,22 +118,23 @@ std::string in_quotes(std::string_view name) {
 
 }  // namespace
 
-std::optional<NewTable> new_table_for(const Project& project, const std::vector<Migration>& directory, Dialect dialect,
-                                      bool has_search_path) {
+std::optional<db::NewTable> new_table_for(const migration::Project& project,
+                                          const std::vector<migration::Migration>& directory,
+                                          migration::Dialect dialect, bool has_search_path) {
   const auto found = std::ranges::find(kTableDefinitions, std::string_view(project.format), &TableDefinition::format);
   if (!project.certain || found == kTableDefinitions.end() || directory.empty()) return std::nullopt;
-  const bool sqlite = dialect == Dialect::kSqlite;
+  const bool sqlite = dialect == migration::Dialect::kSqlite;
   std::string_view columns = sqlite ? found->sqlite : found->postgres;
   if (columns.empty()) return std::nullopt;
   if (found->tool == &kRefineryTable && needs_int8(directory)) columns = kRefineryInt8Columns;
   // Atlas uses a schema of its own only if the URL names none.
   const std::string_view schema = sqlite || (found->tool == &kAtlasTable && has_search_path) ? "" : found->schema;
 
-  NewTable table;
+  db::NewTable table;
   table.tool = found->tool->name;
   table.name = project.schemas.history.empty() ? std::string(found->name) : project.schemas.history;
   table.spelled = (schema.empty() ? "" : std::string(schema) + ".") + in_quotes(table.name);
-  const bool created_by_migration = std::ranges::any_of(directory, [&](const Migration& one) {
+  const bool created_by_migration = std::ranges::any_of(directory, [&](const migration::Migration& one) {
     return creates_object(dialect, one.up.text, "TABLE", table.name) ||
            creates_object(dialect, one.up.text, "SCHEMA", schema);
   });
@@ -145,4 +147,4 @@ std::optional<NewTable> new_table_for(const Project& project, const std::vector<
   return table;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -10,11 +10,12 @@
 #include "migration/source/project.h"
 #include "migration/source/source.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 // nullopt if the format is not certain or has no table. `create` is empty if a migration creates the table or its
 // schema itself, as a dump does. `has_search_path`: the database URL sets one.
-std::optional<NewTable> new_table_for(const Project& project, const std::vector<Migration>& directory, Dialect dialect,
-                                      bool has_search_path);
+std::optional<db::NewTable> new_table_for(const migration::Project& project,
+                                          const std::vector<migration::Migration>& directory,
+                                          migration::Dialect dialect, bool has_search_path);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
-std::vector<KnownStep> known_steps(const std::vector<Migration>& directory) {
+std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& directory) {
   std::vector<KnownStep> steps;
   steps.reserve(directory.size());
-  for (const Migration& migration : directory) {
+  for (const migration::Migration& migration : directory) {
     steps.push_back({migration.id, migration.up.content, migration.name, migration.script, migration.checksum,
                      migration.statements, migration.repeatable, migration.text_order});
     if (migration.records_text && !migration.up.cannot_run) steps.back().text = migration.up.text;
@@ -25,8 +25,8 @@ bool is_done(const Snapshot& snapshot, const Step& step) {
   return up && backfill->background && backfill->step.content == step.content;
 }
 
-std::vector<AppliedStep> applied_steps(const Snapshot& snapshot) {
-  std::vector<AppliedStep> steps;
+std::vector<migration::AppliedStep> applied_steps(const Snapshot& snapshot) {
+  std::vector<migration::AppliedStep> steps;
   steps.reserve(snapshot.applied.size());
   for (const AppliedRow& row : snapshot.applied) steps.push_back(row.step);
   for (const BackfillRecord& backfill : snapshot.backfills) {
@@ -35,10 +35,10 @@ std::vector<AppliedStep> applied_steps(const Snapshot& snapshot) {
   return steps;
 }
 
-std::vector<IncompleteBackfill> incomplete_backfills(const Snapshot& snapshot) {
-  std::vector<IncompleteBackfill> backfills;
+std::vector<migration::IncompleteBackfill> incomplete_backfills(const Snapshot& snapshot) {
+  std::vector<migration::IncompleteBackfill> backfills;
   for (const BackfillRecord& record : snapshot.backfills) backfills.push_back(record.for_planner());
   return backfills;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

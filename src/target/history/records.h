@@ -17,7 +17,7 @@
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 // A migration of the directory, for other tools' tables and for adopting them. Its version is the number in its id.
 struct KnownStep {
@@ -32,7 +32,7 @@ struct KnownStep {
   bool text_order = false;                         // as in Migration
   std::optional<std::string> text = std::nullopt;  // of the up direction, if its tool records it
 };
-std::vector<KnownStep> known_steps(const std::vector<Migration>& directory);
+std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& directory);
 
 // The applier and its election.
 struct RunInfo {
@@ -43,12 +43,12 @@ struct RunInfo {
   bool first_deployment = false;     // applies both stages; its first step records that for FirstDeployment
   std::vector<KnownStep> directory;  // all of it, in order: needed while another tool's table is kept
 
-  [[nodiscard]] Grant grant() const { return {round, token, incarnation}; }
+  [[nodiscard]] db::Grant grant() const { return {round, token, incarnation}; }
 };
 
 // A step that is applied and has not been reverted. An adopted one has no stage (plan.h).
 struct AppliedRow {
-  AppliedStep step;
+  migration::AppliedStep step;
   std::string who;
   Instant at;
   Duration took{0};
@@ -146,9 +146,9 @@ struct Snapshot {
   std::vector<Step> recent;
   std::vector<BegunStep> begun;
   std::optional<OutcomeRow> last_outcome;
-  std::optional<OutcomeRow> outcome;                // of the round that was asked for
-  bool adopted = false;                             // adopt() was called, so other tools' tables no longer block a run
-  std::optional<FirstDeployment> first_deployment;  // nullopt: this application has used the database
+  std::optional<OutcomeRow> outcome;  // of the round that was asked for
+  bool adopted = false;               // adopt() was called, so other tools' tables no longer block a run
+  std::optional<migration::FirstDeployment> first_deployment;  // nullopt: this application has used the database
   std::vector<ForeignHistory> foreign;
   std::optional<OtherSchema> other_schema = std::nullopt;
   std::vector<BackfillRecord> backfills = {};  // the incomplete ones of -- syzygy:backfill; none is in `applied`
@@ -158,8 +158,8 @@ struct Snapshot {
 bool is_done(const Snapshot& snapshot, const Step& step);
 
 // As make_plan() wants them. The first includes the queued backfills.
-std::vector<AppliedStep> applied_steps(const Snapshot& snapshot);
-std::vector<IncompleteBackfill> incomplete_backfills(const Snapshot& snapshot);
+std::vector<migration::AppliedStep> applied_steps(const Snapshot& snapshot);
+std::vector<migration::IncompleteBackfill> incomplete_backfills(const Snapshot& snapshot);
 
 // One line of the log that `syzygy history` shows: ups and downs, in order.
 struct HistoryEntry {
@@ -187,4 +187,4 @@ struct AuditEntry {
   Token token;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

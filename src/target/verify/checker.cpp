@@ -13,7 +13,7 @@
 namespace syzygy::verify {
 namespace {
 
-using migration::quoted_literal;
+using db::quoted_literal;
 
 constexpr const char* kStatementName = "syzygy_statement";
 constexpr std::string_view kNoMatchingIndex = "42P10";
@@ -67,7 +67,7 @@ std::size_t byte_of_position(std::string_view text, std::size_t position) {
 
 // Empty for CALL, which has no plan. The arguments do not affect a generic plan.
 std::string explain_command(std::string_view text, std::size_t parameters) {
-  Lexer lexer(Dialect::kPostgres, text);
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
   auto token = lexer.next_visible();
   if (token && token->is("CALL")) return "";
   while (token && !token->is("INSERT")) token = lexer.next_visible();
@@ -88,7 +88,7 @@ Checker::Checker(ScratchDatabase& database, const SearchPaths& search_paths)
                   database.reset_settings, kPlannerSettings));
 }
 
-migration::Sql<void> Checker::end() {
+db::Sql<void> Checker::end() {
   run(nested_ ? "rollback to savepoint syzygy_checks; release savepoint syzygy_checks" : "rollback");
   if (failure_) return std::unexpected(*failure_);
   return {};
@@ -145,7 +145,7 @@ std::vector<Problem> Checker::recheck(const Recorded& recorded, const IndexDefin
   if (refusal) return {broken_by(*refusal)};
 
   // The server infers other types after a column's type has changed, but a running client still sends the old ones.
-  migration::StatementDescription description = describe();
+  db::StatementDescription description = describe();
   if (description.parameters != recorded.before.parameters) {
     discard();
     if (const auto typed = prepare({recorded.form.text, client_types(recorded.before)})) {
@@ -169,7 +169,7 @@ std::vector<Problem> Checker::recheck(const Recorded& recorded, const IndexDefin
 const IndexDefinitions& Checker::indexes() {
   if (!indexes_) {
     indexes_.emplace();
-    for (const migration::Row& row : query(kIndexDefinitions, {})) indexes_->emplace(row[0], row[1]);
+    for (const db::Row& row : query(kIndexDefinitions, {})) indexes_->emplace(row[0], row[1]);
   }
   return *indexes_;
 }
@@ -186,9 +186,9 @@ std::optional<Refusal> Checker::assume(const std::string& role, bool as_role) {
       "rollback to savepoint syzygy_role; select pg_catalog.set_config('search_path', pg_catalog.replace("
       "coalesce({}, {} || pg_catalog.current_setting('search_path')), '\"$user\"', {}), true); ",
       database_.sets_search_path ? "null" : fmt::format(kLoginPath, quoted_literal(role)), quoted_literal(first),
-      quoted_literal(migration::quoted_identifier(role.empty() ? "$user" : role)));
-  if (as_role) sql += "set role " + migration::quoted_identifier(role) + "; ";
-  migration::Replies replies;
+      quoted_literal(db::quoted_identifier(role.empty() ? "$user" : role)));
+  if (as_role) sql += "set role " + db::quoted_identifier(role) + "; ";
+  db::Replies replies;
   const auto done = session_.script(sql + "savepoint syzygy_statement", replies, nullptr);
   if (!done) return refusal_of(done.error(), replies);
   assumed_.emplace(role, as_role);
@@ -196,7 +196,7 @@ std::optional<Refusal> Checker::assume(const std::string& role, bool as_role) {
 }
 
 std::optional<Refusal> Checker::prepare(const Preparable& form) {
-  migration::Replies replies;
+  db::Replies replies;
   const auto done = session_.prepare(kStatementName, form.text, form.types, replies);
   prepared_ = done.has_value();
   if (done) return std::nullopt;
@@ -206,18 +206,18 @@ std::optional<Refusal> Checker::prepare(const Preparable& form) {
   return refusal;
 }
 
-migration::StatementDescription Checker::describe() {
+db::StatementDescription Checker::describe() {
   auto description = session_.describe(kStatementName);
   if (description) return std::move(*description);
   if (!failure_) failure_ = description.error();
   return {};
 }
 
-Observation Checker::observe(const Preparable& form, migration::StatementDescription description) {
+Observation Checker::observe(const Preparable& form, db::StatementDescription description) {
   Observation seen;
   seen.parameters = std::move(description.parameters);
   if (const std::string explain = explain_command(form.text, seen.parameters.size()); !explain.empty()) {
-    migration::Replies replies;
+    db::Replies replies;
     if (const auto done = session_.script(fmt::format("{}; {}", explain, kDiscard), replies, nullptr); !done) {
       seen.plan_refusal = refusal_of(done.error(), replies);
     } else {
@@ -260,7 +260,7 @@ const std::string& Checker::type_name(std::uint32_t type, int modifier) {
 const std::map<std::size_t, std::string>& Checker::required_columns(const TableInsert& insert) {
   const auto [columns, added] = required_columns_.try_emplace({insert.schema, insert.table});
   if (added) {
-    for (const migration::Row& row : query(kRequiredColumns, {insert.schema, insert.table})) {
+    for (const db::Row& row : query(kRequiredColumns, {insert.schema, insert.table})) {
       columns->second.emplace(std::strtoul(row[0].c_str(), nullptr, 10), row[1]);
     }
   }
@@ -270,7 +270,7 @@ const std::map<std::size_t, std::string>& Checker::required_columns(const TableI
 const RowCopies& Checker::row_copies(const std::pair<std::string, std::string>& change) {
   const auto [copies, added] = row_copies_.try_emplace(change);
   if (!added) return copies->second;
-  for (const migration::Row& row : query(kRowTriggers, {change.first, change.second})) {
+  for (const db::Row& row : query(kRowTriggers, {change.first, change.second})) {
     for (const std::string& sql : row_copies_in(row[2], row[1])) {
       const auto refusal = prepare({sql});
       if (!refusal) discard();
@@ -282,20 +282,20 @@ const RowCopies& Checker::row_copies(const std::pair<std::string, std::string>& 
 }
 
 void Checker::run(const std::string& sql) {
-  migration::Replies replies;
+  db::Replies replies;
   const auto done = session_.script(sql, replies, nullptr);
   if (!done && !failure_) failure_ = done.error();
 }
 
-migration::Rows Checker::query(std::string_view sql, const std::vector<std::string>& params) {
+db::Rows Checker::query(std::string_view sql, const std::vector<std::string>& params) {
   auto rows = session_.one(sql, params);
   if (rows) return std::move(*rows);
   if (!failure_) failure_ = rows.error();
   return {};
 }
 
-Refusal Checker::refusal_of(const migration::SqlError& error, const migration::Replies& replies) {
-  if (error.kind == migration::SqlError::Kind::kLost && !failure_) failure_ = error;
+Refusal Checker::refusal_of(const db::SqlError& error, const db::Replies& replies) {
+  if (error.kind == db::SqlError::Kind::kLost && !failure_) failure_ = error;
   return {error.state, replies.primary.empty() ? error.words : replies.primary};
 }
 

@@ -44,7 +44,7 @@ class Checker {
  public:
   // Begins the checks. The schema must not change before end().
   Checker(ScratchDatabase& database, const SearchPaths& search_paths);
-  migration::Sql<void> end();
+  db::Sql<void> end();
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
 
   // Both are fastest if consecutive statements have the same role.
@@ -72,8 +72,8 @@ class Checker {
   std::optional<Refusal> assume(const std::string& role, bool as_role);
   std::optional<Refusal> prepare(const Preparable& form);
   // Of the statement that was last prepared, which observe() discards.
-  migration::StatementDescription describe();
-  Observation observe(const Preparable& form, migration::StatementDescription description);
+  db::StatementDescription describe();
+  Observation observe(const Preparable& form, db::StatementDescription description);
   void discard();
 
   const std::string& type_name(std::uint32_t type, int modifier);
@@ -82,16 +82,16 @@ class Checker {
 
   // For SQL of our own, whose failure ends the checks.
   void run(const std::string& sql);
-  migration::Rows query(std::string_view sql, const std::vector<std::string>& params);
-  Refusal refusal_of(const migration::SqlError& error, const migration::Replies& replies);
+  db::Rows query(std::string_view sql, const std::vector<std::string>& params);
+  Refusal refusal_of(const db::SqlError& error, const db::Replies& replies);
 
   ScratchDatabase& database_;
   const SearchPaths& search_paths_;
-  migration::PostgresSession& session_;
+  db::PostgresSession& session_;
   bool nested_;  // in a migration's transaction
   bool prepared_ = false;
   std::optional<std::pair<std::string, bool>> assumed_;
-  std::optional<migration::SqlError> failure_;
+  std::optional<db::SqlError> failure_;
   std::optional<IndexDefinitions> indexes_;
   std::map<std::pair<std::uint32_t, int>, std::string> type_names_;
   std::map<std::pair<std::string, std::string>, std::map<std::size_t, std::string>> required_columns_;

@@ -15,50 +15,50 @@ namespace {
 constexpr std::size_t kQueryHalfMax = 150;     // bytes of a query's start, and of its end, in a message
 constexpr std::size_t kSourceLineMax = 2'000;  // bytes kept on each side of a finding's place
 
-const Rule kBrokenQuery{
+const migration::Rule kBrokenQuery{
     .id = "broken-query",
     .title = "A query of the workload fails before the deployment",
-    .group = HazardGroup::kBreaksOldCode,
-    .severity = Severity::kError,
+    .group = migration::HazardGroup::kBreaksOldCode,
+    .severity = migration::Severity::kError,
     .triggers = "A query that works on the current schema is refused after a pre-deploy migration.",
     .why = "The running release sends this query, and keeps doing so until the deployment has finished.",
     .safe = "Change the query in an earlier release, or move the statement to a post-deploy migration.",
 };
-const Rule kMustBeGone{
+const migration::Rule kMustBeGone{
     .id = "must-be-gone",
     .title = "A query of the workload fails after the deployment",
-    .group = HazardGroup::kBreaksOldCode,
-    .severity = Severity::kNote,
+    .group = migration::HazardGroup::kBreaksOldCode,
+    .severity = migration::Severity::kNote,
     .triggers = "A query that works on the current schema is refused after a post-deploy migration.",
     .why = "The release gate waits for old instances, but not for other clients such as scheduled jobs and reports.",
     .safe =
         "Check that neither the new release nor another client sends it, and apply the migration with --unused-for.",
 };
-const Rule kResultType{
+const migration::Rule kResultType{
     .id = "result-type",
     .title = "The result of a query changes its type",
-    .group = HazardGroup::kBreaksOldCode,
-    .severity = Severity::kWarning,
+    .group = migration::HazardGroup::kBreaksOldCode,
+    .severity = migration::Severity::kWarning,
     .triggers = "A query returns other columns or types after a migration.",
     .why =
         "A client that has prepared the query gets \"cached plan must not change result type\" until it prepares "
         "again.",
     .safe = "Name the columns in the query, or check that the client does not keep prepared statements.",
 };
-const Rule kLostIndex{
+const migration::Rule kLostIndex{
     .id = "lost-index",
     .title = "A query loses its index",
-    .group = HazardGroup::kBreaksOldCode,
-    .severity = Severity::kWarning,
+    .group = migration::HazardGroup::kBreaksOldCode,
+    .severity = migration::Severity::kWarning,
     .triggers = "A query searched a table with an index that a migration removes, and no other index can replace it.",
     .why = "The query becomes as slow as the table is large.",
     .safe = "Keep the index until the query is gone, or create its replacement first.",
 };
-const Rule kSkippedStatement{
+const migration::Rule kSkippedStatement{
     .id = "skipped-statement",
     .title = "A pending statement was not verified",
-    .group = HazardGroup::kBreaksOldCode,
-    .severity = Severity::kWarning,
+    .group = migration::HazardGroup::kBreaksOldCode,
+    .severity = migration::Severity::kWarning,
     .triggers = "A pending statement that may change the schema cannot run safely on the scratch server.",
     .why = "The workload is checked without its changes, so a query that it breaks is not reported.",
     .safe = "Move its schema changes to statements of their own. If it has none, accept it with --write-baseline.",
@@ -73,7 +73,7 @@ std::size_t character_start(std::string_view text, std::size_t at) {
   return at;
 }
 
-const Rule& rule_of(const Regression& regression) {
+const migration::Rule& rule_of(const Regression& regression) {
   if (regression.problem.kind == Problem::Kind::kResultType) return kResultType;
   if (regression.problem.kind == Problem::Kind::kLostIndex) return kLostIndex;
   return regression.step->step.stage == Stage::kPostDeploy ? kMustBeGone : kBrokenQuery;
@@ -87,7 +87,7 @@ std::string query_named(const workload::WorkloadStatement& statement, const std:
   return text;
 }
 
-std::string message_of(const Regression& regression, const Rule& rule, const std::string& workload_path) {
+std::string message_of(const Regression& regression, const migration::Rule& rule, const std::string& workload_path) {
   const char* effect = &rule == &kResultType  ? "changes the result of"
                        : &rule == &kLostIndex ? "removes the index of"
                                               : "breaks";
@@ -98,36 +98,40 @@ std::string message_of(const Regression& regression, const Rule& rule, const std
 }
 
 // In an ALTER TABLE with several commands, the one about the column that the problem names.
-std::size_t offset_of_cause(const Statement& statement, const Analysis& analysis, const Problem& problem) {
-  const Action* cause = nullptr;
-  for (const Action& action : analysis.actions) {
+std::size_t offset_of_cause(const migration::Statement& statement, const migration::Analysis& analysis,
+                            const Problem& problem) {
+  const migration::Action* cause = nullptr;
+  for (const migration::Action& action : analysis.actions) {
     if (action.part.empty() || !problem.detail.contains(action.part)) continue;
     if (cause == nullptr || action.part.size() > cause->part.size()) cause = &action;
   }
-  return analysis.alters_table && cause != nullptr ? offset_of(Dialect::kPostgres, statement.text, *cause) : 0;
+  return analysis.alters_table && cause != nullptr
+             ? migration::offset_of(migration::Dialect::kPostgres, statement.text, *cause)
+             : 0;
 }
 
-void set_source(Finding& finding, const Statement& statement, std::size_t offset) {
+void set_source(migration::Finding& finding, const migration::Statement& statement, std::size_t offset) {
   const std::string_view text = statement.text;
   const std::size_t line_start = text.substr(0, offset).rfind('\n') + 1;  // 0 in the first line
   const std::size_t begin = offset - line_start > kSourceLineMax ? offset : line_start;
   const std::size_t end =
       character_start(text, std::min({text.find('\n', offset), text.size(), offset + kSourceLineMax}));
-  finding.place = place_in(statement, offset);
+  finding.place = migration::place_in(statement, offset);
   finding.line = text.substr(begin, end - begin);
-  finding.line_column = place_in(statement, begin).column;
+  finding.line_column = migration::place_in(statement, begin).column;
   finding.length = end - offset;
 }
 
-Finding finding_of(const Regression& regression, const workload::Workload& workload, const std::string& workload_path) {
-  const Rule& rule = rule_of(regression);
-  const PlannedStep& step = *regression.step;
-  Finding finding;
+migration::Finding finding_of(const Regression& regression, const workload::Workload& workload,
+                              const std::string& workload_path) {
+  const migration::Rule& rule = rule_of(regression);
+  const migration::PlannedStep& step = *regression.step;
+  migration::Finding finding;
   finding.rule = &rule;
   finding.severity = rule.severity;
   finding.id = step.step.id;
   finding.file = step.file;
-  const Statement& statement = step.statements[regression.index];
+  const migration::Statement& statement = step.statements[regression.index];
   set_source(finding, statement, offset_of_cause(statement, step.analyses[regression.index], regression.problem));
   finding.message = message_of(regression, rule, workload_path);
   finding.safe = rule.safe;
@@ -151,9 +155,9 @@ bool is_finding(const Skipped& skipped, const Steps& steps) {
          before(skipped.step, steps.pending.data() + steps.pending.size());
 }
 
-Finding finding_of(const Skipped& skipped) {
-  const Statement& statement = skipped.step->statements[skipped.index];
-  Finding finding;
+migration::Finding finding_of(const Skipped& skipped) {
+  const migration::Statement& statement = skipped.step->statements[skipped.index];
+  migration::Finding finding;
   finding.rule = &kSkippedStatement;
   finding.severity = kSkippedStatement.severity;
   finding.id = skipped.step->step.id;
@@ -187,14 +191,14 @@ std::vector<std::string> assumptions_of(const Verification& verification, const 
         "the applied migrations that are not in the directory do not matter ({}, the first is {}; check with --schema)",
         steps.not_in_directory.size(), shown(steps.not_in_directory.front().value)));
   }
-  for (const PlannedStep& step : steps.pending) {
+  for (const migration::PlannedStep& step : steps.pending) {
     if (step.step.stage != Stage::kUnknown) continue;
     assumed.push_back(shown(step.file) +
                       " runs before the deployment, because it has no stage (set one with -- syzygy:stage)");
   }
   for (const Skipped& skipped : verification.skipped) {
     if (is_finding(skipped, steps)) continue;
-    const std::string where = at(skipped.step->file, skipped.step->statements[skipped.index].place);
+    const std::string where = migration::at(skipped.step->file, skipped.step->statements[skipped.index].place);
     assumed.push_back("no query depends on " + shown(where) + ", which was skipped because " + skipped.why);
   }
   if (verification.without_privileges > 0) {
@@ -212,7 +216,7 @@ std::vector<std::string> assumptions_of(const Verification& verification, const 
 
 }  // namespace
 
-std::span<const Rule* const> verification_rules() {
+std::span<const migration::Rule* const> verification_rules() {
   static constexpr std::array kRules{&kBrokenQuery, &kMustBeGone, &kResultType, &kLostIndex, &kSkippedStatement};
   return kRules;
 }
@@ -226,15 +230,15 @@ std::string reset_commands(const workload::Workload& workload, const workload::W
 }
 
 std::string abbreviated(const std::string& statement) {
-  std::string line = excerpt(Dialect::kPostgres, statement, 2 * statement.size() + 4);
+  std::string line = migration::excerpt(migration::Dialect::kPostgres, statement, 2 * statement.size() + 4);
   if (line.size() <= 2 * kQueryHalfMax) return line;
   return line.substr(0, character_start(line, kQueryHalfMax)) + " ... " +
          line.substr(character_start(line, line.size() - kQueryHalfMax));
 }
 
-LintReport report_of(const Verification& verification, const Steps& steps, const workload::Workload& workload,
-                     const std::string& workload_path) {
-  LintReport report;
+migration::LintReport report_of(const Verification& verification, const Steps& steps,
+                                const workload::Workload& workload, const std::string& workload_path) {
+  migration::LintReport report;
   for (const Regression& regression : verification.regressions) {
     report.findings.push_back(finding_of(regression, workload, workload_path));
     if (regression.problem.denied && steps.dump && verification.migrated_as.empty()) {

@@ -10,12 +10,12 @@
 namespace syzygy::verify {
 
 // They are not among all_rules(), because they have no check of their own.
-std::span<const Rule* const> verification_rules();
+std::span<const migration::Rule* const> verification_rules();
 
 // One finding per regression, in the same order, and then one per skipped pending statement that may change the schema.
 // `workload_path` names the lines of a .sql workload.
-LintReport report_of(const Verification& verification, const Steps& steps, const workload::Workload& workload,
-                     const std::string& workload_path);
+migration::LintReport report_of(const Verification& verification, const Steps& steps,
+                                const workload::Workload& workload, const std::string& workload_path);
 
 // The statement on one line. A long one loses its middle, which is usually a list of columns.
 std::string abbreviated(const std::string& statement);

@@ -62,7 +62,7 @@ std::string isolation_script() {
   const std::string body =
       fmt::format("begin raise exception 'this would act outside the temporary database' using errcode = '{}'; end",
                   kIsolatedState);
-  return fmt::format(kIsolation, migration::quoted_literal(body));
+  return fmt::format(kIsolation, db::quoted_literal(body));
 }
 
 }  // namespace syzygy::verify

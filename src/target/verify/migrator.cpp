@@ -20,33 +20,35 @@ namespace {
 constexpr const char* kReachesOutside = "it would affect the scratch server outside the temporary database";
 constexpr const char* kCommitsItself = "it commits its own transactions, so its effects cannot be confined";
 
-bool is_one_of(const Lexeme& token, std::initializer_list<std::string_view> words) {
+bool is_one_of(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
 }
 
 bool controls_transaction(std::string_view text) {
-  Lexer lexer(Dialect::kPostgres, text);
-  const Lexeme first = lexer.next_visible().value_or(Lexeme{});
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
+  const migration::Lexeme first = lexer.next_visible().value_or(migration::Lexeme{});
   return is_one_of(first, {"BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "SAVEPOINT", "RELEASE"});
 }
 
 // CREATE INDEX CONCURRENTLY and its like, which change only their own table. A DO block may contain more.
-bool is_concurrent(std::string_view text, const Analysis& analysis) {
-  const Lexeme first = Lexer(Dialect::kPostgres, text).next_visible().value_or(Lexeme{});
-  return is_one_of(first, {"CREATE", "DROP", "ALTER"}) && std::ranges::any_of(analysis.actions, &Action::concurrently);
+bool is_concurrent(std::string_view text, const migration::Analysis& analysis) {
+  const migration::Lexeme first =
+      migration::Lexer(migration::Dialect::kPostgres, text).next_visible().value_or(migration::Lexeme{});
+  return is_one_of(first, {"CREATE", "DROP", "ALTER"}) &&
+         std::ranges::any_of(analysis.actions, &migration::Action::concurrently);
 }
 
 // The blocks that `split` writes commit, and change only their own table.
 bool is_generated_block(std::string_view text) {
-  return read_validation(text).has_value() || read_backfill(text).has_value();
+  return migration::read_validation(text).has_value() || migration::read_backfill(text).has_value();
 }
 
 // What the guards cannot stop (COPY to a file), cannot run in a transaction, or names what only production has.
 bool is_about_the_server(std::string_view text) {
-  Lexer lexer(Dialect::kPostgres, text);
-  const Lexeme first = lexer.next_visible().value_or(Lexeme{});
-  const Lexeme second = lexer.next_visible().value_or(Lexeme{});
-  const Lexeme third = lexer.next_visible().value_or(Lexeme{});
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
+  const migration::Lexeme first = lexer.next_visible().value_or(migration::Lexeme{});
+  const migration::Lexeme second = lexer.next_visible().value_or(migration::Lexeme{});
+  const migration::Lexeme third = lexer.next_visible().value_or(migration::Lexeme{});
   if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
     return is_one_of(second, {"DATABASE", "TABLESPACE", "SUBSCRIPTION", "SYSTEM"}) ||
            (second.is("USER") && third.is("MAPPING"));
@@ -56,7 +58,7 @@ bool is_about_the_server(std::string_view text) {
 }
 
 // Such a function is missing if an administrator, rather than a migration, has installed its extension.
-bool is_isolated(const migration::SqlError& error, std::string_view text) {
+bool is_isolated(const db::SqlError& error, std::string_view text) {
   const bool undefined_function = error.state == "42883";
   return error.state == kIsolatedState ||
          (undefined_function && (text.contains("dblink") || text.contains("pg_stat_statements_reset")));
@@ -64,9 +66,9 @@ bool is_isolated(const migration::SqlError& error, std::string_view text) {
 
 // Of a statement that was skipped. A GRANT, REVOKE or COMMENT is skipped only if its object is shared.
 bool may_change_schema(std::string_view text) {
-  Lexer lexer(Dialect::kPostgres, text);
-  const Lexeme first = lexer.next_visible().value_or(Lexeme{});
-  const Lexeme second = lexer.next_visible().value_or(Lexeme{});
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
+  const migration::Lexeme first = lexer.next_visible().value_or(migration::Lexeme{});
+  const migration::Lexeme second = lexer.next_visible().value_or(migration::Lexeme{});
   if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
     return !is_one_of(second, {"DATABASE", "GROUP", "ROLE", "SUBSCRIPTION", "SYSTEM", "TABLESPACE", "USER"});
   }
@@ -75,19 +77,20 @@ bool may_change_schema(std::string_view text) {
 
 // REQUIRES: it is a CREATE TABLE ... AS or a CREATE MATERIALIZED VIEW.
 std::string with_no_data(const std::string& text) {
-  Lexer lexer(Dialect::kPostgres, text);
-  Lexeme previous;
-  Lexeme last;
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
+  migration::Lexeme previous;
+  migration::Lexeme last;
   while (const auto token = lexer.next_visible()) previous = std::exchange(last, *token);
   const bool with_data = previous.is("WITH") && last.is("DATA");
   return text.substr(0, with_data ? previous.offset : last.end()) + " WITH NO DATA";
 }
 
-void add_roles(const std::vector<Action>& actions, std::set<std::string>& named, std::set<std::string>& created) {
-  for (const Action& action : actions) {
+void add_roles(const std::vector<migration::Action>& actions, std::set<std::string>& named,
+               std::set<std::string>& created) {
+  for (const migration::Action& action : actions) {
     named.insert(action.roles.begin(), action.roles.end());
-    if (action.on.kind == ObjectKind::kRole) named.insert(action.on.name);
-    if (action.object.kind == ObjectKind::kRole && action.kind == ActionKind::kCreate)
+    if (action.on.kind == migration::ObjectKind::kRole) named.insert(action.on.name);
+    if (action.object.kind == migration::ObjectKind::kRole && action.kind == migration::ActionKind::kCreate)
       created.insert(action.object.name);
     if (action.setting == "role" || action.setting == "session_authorization") named.insert(action.new_name);
     add_roles(action.parts, named, created);
@@ -95,13 +98,13 @@ void add_roles(const std::vector<Action>& actions, std::set<std::string>& named,
 }
 
 // The analysis sees into DO blocks, and the tree has the roles that no rule cares about, such as owners.
-std::set<std::string> roles_needed_by(std::string_view text, const Analysis& analysis) {
+std::set<std::string> roles_needed_by(std::string_view text, const migration::Analysis& analysis) {
   std::set<std::string> named;
   std::set<std::string> created{""};
   add_roles(analysis.actions, named, created);
-  if (const auto tree = parse_postgres(text)) {
-    tree->root().walk([&](std::string_view, const JsonValue& node) {
-      named.insert(postgres::text(node, "rolename"));
+  if (const auto tree = migration::parse_postgres(text)) {
+    tree->root().walk([&](std::string_view, const migration::JsonValue& node) {
+      named.insert(migration::postgres::text(node, "rolename"));
       return true;
     });
   }
@@ -112,7 +115,7 @@ std::set<std::string> roles_needed_by(std::string_view text, const Analysis& ana
 std::string in_default_tablespace(std::string_view text) {
   std::string changed;
   std::size_t copied = 0;
-  Lexer lexer(Dialect::kPostgres, text);
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
   while (const auto token = lexer.next_visible()) {
     const auto name = token->is("TABLESPACE") ? lexer.next_visible() : std::nullopt;
     if (!name) continue;
@@ -123,15 +126,15 @@ std::string in_default_tablespace(std::string_view text) {
 }
 
 // undefined_object; SET reports invalid_parameter_value instead.
-bool lacks_an_object(const migration::Sql<bool>& result) {
+bool lacks_an_object(const db::Sql<bool>& result) {
   return !result && (result.error().state == "42704" || result.error().state == "22023");
 }
 
 }  // namespace
 
-Result<void> Migrator::load_dump(const PlannedStep& dump) { return run_step(dump, "", {}); }
+Result<void> Migrator::load_dump(const migration::PlannedStep& dump) { return run_step(dump, "", {}); }
 
-Result<void> Migrator::apply(const PlannedStep& step, const AfterStatement& after) {
+Result<void> Migrator::apply(const migration::PlannedStep& step, const AfterStatement& after) {
   return run_step(step, database_.begin_migration, after);
 }
 
@@ -141,10 +144,11 @@ Result<void> Migrator::create_role(const std::string& role) {
   return {};
 }
 
-Result<void> Migrator::run_step(const PlannedStep& step, const std::string& begin, const AfterStatement& after) {
-  migration::PostgresSession& session = *database_.session;
-  const auto failed = [&](const std::string& where, const migration::SqlError& error) {
-    if (error.kind == migration::SqlError::Kind::kCancelled || error.kind == migration::SqlError::Kind::kLost) {
+Result<void> Migrator::run_step(const migration::PlannedStep& step, const std::string& begin,
+                                const AfterStatement& after) {
+  db::PostgresSession& session = *database_.session;
+  const auto failed = [&](const std::string& where, const db::SqlError& error) {
+    if (error.kind == db::SqlError::Kind::kCancelled || error.kind == db::SqlError::Kind::kLost) {
       return scratch_failure("run " + where, error);
     }
     return failure(ErrorCode::kFailedPrecondition, "MIGRATION_FAILED",
@@ -155,9 +159,9 @@ Result<void> Migrator::run_step(const PlannedStep& step, const std::string& begi
   if (!done) return scratch_failure("begin " + step.file, done.error());
   for (std::size_t i = 0; i < step.statements.size(); ++i) {
     if (stop_.stop_requested()) return stopped();
-    const Statement& statement = step.statements[i];
+    const migration::Statement& statement = step.statements[i];
     const auto why_skipped = run_statement(statement.text, step.analyses[i]);
-    if (!why_skipped) return failed(at(step.file, statement.place), why_skipped.error());
+    if (!why_skipped) return failed(migration::at(step.file, statement.place), why_skipped.error());
     if (!why_skipped->empty()) skipped_.push_back({&step, i, *why_skipped, may_change_schema(statement.text)});
     if (!after) continue;
     if (auto looked = after(i); !looked) return looked;
@@ -167,12 +171,12 @@ Result<void> Migrator::run_step(const PlannedStep& step, const std::string& begi
   return {};
 }
 
-migration::Sql<std::string> Migrator::run_statement(const std::string& text, const Analysis& analysis) {
-  migration::PostgresSession& session = *database_.session;
-  const auto run_directly = [&]() -> migration::Sql<std::string> {
-    migration::RunOptions options;
+db::Sql<std::string> Migrator::run_statement(const std::string& text, const migration::Analysis& analysis) {
+  db::PostgresSession& session = *database_.session;
+  const auto run_directly = [&]() -> db::Sql<std::string> {
+    db::RunOptions options;
     options.stop = stop_;
-    if (auto done = session.run(text, migration::LongWait{options}); !done) return std::unexpected(done.error());
+    if (auto done = session.run(text, db::LongWait{options}); !done) return std::unexpected(done.error());
     return "";
   };
   if (is_about_the_server(text)) return kReachesOutside;
@@ -181,30 +185,33 @@ migration::Sql<std::string> Migrator::run_statement(const std::string& text, con
   if (confined) return *confined ? "" : kReachesOutside;
   if (is_isolated(confined.error(), text)) {
     // Later statements may need the relation. An empty materialized view has lost nothing that a query could notice.
-    const Action& first = analysis.actions.front();
-    if (first.detail != ActionDetail::kAsQuery) return kReachesOutside;
+    const migration::Action& first = analysis.actions.front();
+    if (first.detail != migration::ActionDetail::kAsQuery) return kReachesOutside;
     const bool created = run_confined(session, with_no_data(text), stop_).value_or(false);
-    return created && first.object.kind == ObjectKind::kMaterializedView ? "" : kReachesOutside;
+    return created && first.object.kind == migration::ObjectKind::kMaterializedView ? "" : kReachesOutside;
   }
 
   const std::string& state = confined.error().state;
   const bool needs_own_transaction = state == "25001";
   if (needs_own_transaction && !session.in_transaction() && is_concurrent(text, analysis)) return run_directly();
-  const auto only = [&](std::initializer_list<ActionKind> kinds) {
+  const auto only = [&](std::initializer_list<migration::ActionKind> kinds) {
     return analysis.actions.size() == 1 && std::ranges::find(kinds, analysis.actions[0].kind) != kinds.end();
   };
   // VACUUM, SET TRANSACTION, a setting of another version or a role that the server already has do not affect queries.
-  if (needs_own_transaction && only({ActionKind::kMaintenance, ActionKind::kReindex, ActionKind::kSession})) return "";
-  if (lacks_an_object(confined) && only({ActionKind::kSession})) return "";
-  if (state == "42710" && only({ActionKind::kCreate}) && analysis.actions[0].object.kind == ObjectKind::kRole)
+  if (needs_own_transaction &&
+      only({migration::ActionKind::kMaintenance, migration::ActionKind::kReindex, migration::ActionKind::kSession}))
+    return "";
+  if (lacks_an_object(confined) && only({migration::ActionKind::kSession})) return "";
+  if (state == "42710" && only({migration::ActionKind::kCreate}) &&
+      analysis.actions[0].object.kind == migration::ObjectKind::kRole)
     return "";
   if (state == "3D000") return kReachesOutside;  // it names another database
   if (state == "2D000" && !session.in_transaction()) return kCommitsItself;
   return std::unexpected(confined.error());
 }
 
-migration::Sql<bool> Migrator::run_with_substitutes(const std::string& text, const Analysis& analysis) {
-  migration::PostgresSession& session = *database_.session;
+db::Sql<bool> Migrator::run_with_substitutes(const std::string& text, const migration::Analysis& analysis) {
+  db::PostgresSession& session = *database_.session;
   auto result = run_confined(session, text, stop_);
   if (!lacks_an_object(result)) return result;
   // Only now: a statement may create a role itself, or test whether it exists.

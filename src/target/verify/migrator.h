@@ -20,7 +20,7 @@
 namespace syzygy::verify {
 
 struct Skipped {
-  const PlannedStep* step = nullptr;
+  const migration::PlannedStep* step = nullptr;
   std::size_t index = 0;  // of its statement
   std::string why;
   bool may_change_schema = false;  // it is not only about roles, the server or rows
@@ -34,18 +34,18 @@ class Migrator {
   Migrator(ScratchDatabase& database, std::stop_token stop) : database_(database), stop_(std::move(stop)) {}
 
   // Errors of the three: MIGRATION_FAILED, with the file and line; those of scratch_failure().
-  Result<void> load_dump(const PlannedStep& dump);  // as the superuser
-  Result<void> apply(const PlannedStep& step, const AfterStatement& after = {});
+  Result<void> load_dump(const migration::PlannedStep& dump);  // as the superuser
+  Result<void> apply(const migration::PlannedStep& step, const AfterStatement& after = {});
   Result<void> create_role(const std::string& role);  // unless it exists
 
   // The skipped statements that may affect queries. They point to the steps that were passed in.
   [[nodiscard]] const std::vector<Skipped>& skipped() const { return skipped_; }
 
  private:
-  Result<void> run_step(const PlannedStep& step, const std::string& begin, const AfterStatement& after);
+  Result<void> run_step(const migration::PlannedStep& step, const std::string& begin, const AfterStatement& after);
   // The reason for which it was skipped, if that is worth reporting.
-  migration::Sql<std::string> run_statement(const std::string& text, const Analysis& analysis);
-  migration::Sql<bool> run_with_substitutes(const std::string& text, const Analysis& analysis);
+  db::Sql<std::string> run_statement(const std::string& text, const migration::Analysis& analysis);
+  db::Sql<bool> run_with_substitutes(const std::string& text, const migration::Analysis& analysis);
 
   ScratchDatabase& database_;
   std::stop_token stop_;

@@ -24,7 +24,7 @@ constexpr std::array<std::uint32_t, 11> kGuessedTypes{kTextOid, 23, 16, 1186, 11
 
 constexpr std::string_view kIndeterminateType = "42P18";
 
-struct Piece : Lexeme {
+struct Piece : migration::Lexeme {
   std::size_t parameter = 0;  // n for $n
 };
 
@@ -37,10 +37,10 @@ std::size_t leading_number(std::string_view digits) {
 // The visible tokens, with each parameter as one.
 std::vector<Piece> pieces_of(std::string_view text) {
   std::vector<Piece> pieces;
-  Lexer lexer(Dialect::kPostgres, text);
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
   while (const auto token = lexer.next_visible()) {
     const bool after_dollar = !pieces.empty() && pieces.back().text == "$" && pieces.back().end() == token->offset;
-    if (after_dollar && token->kind == LexemeKind::kNumber) {
+    if (after_dollar && token->kind == migration::LexemeKind::kNumber) {
       pieces.back().text = text.substr(pieces.back().offset, token->text.size() + 1);
       pieces.back().parameter = leading_number(token->text);
     } else {
@@ -50,7 +50,7 @@ std::vector<Piece> pieces_of(std::string_view text) {
   return pieces;
 }
 
-bool is_any(const Lexeme& token, std::initializer_list<std::string_view> words) {
+bool is_any(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
 }
 
@@ -72,24 +72,26 @@ void type_unused_parameters(Preparable& form) {
 std::optional<std::size_t> type_name_start(std::span<const Piece> before) {
   const auto drop = [&](std::size_t count) { before = before.first(before.size() - count); };
   if (before.size() > 3 && before.back().is("ZONE")) drop(3);
-  if (!before.empty() && before.back().kind == LexemeKind::kClose) {
-    while (before.size() > 1 && before.back().kind != LexemeKind::kOpen) drop(1);
+  if (!before.empty() && before.back().kind == migration::LexemeKind::kClose) {
+    while (before.size() > 1 && before.back().kind != migration::LexemeKind::kOpen) drop(1);
     drop(1);
   }
   if (before.size() > 1 && is_any(before.back(), {"PRECISION", "VARYING"})) drop(1);
   while (before.size() > 2 && before[before.size() - 2].text == ".") drop(2);
   if (before.empty()) return std::nullopt;
-  const bool is_name = before.back().kind == LexemeKind::kWord || before.back().kind == LexemeKind::kQuotedName;
+  const bool is_name =
+      before.back().kind == migration::LexemeKind::kWord || before.back().kind == migration::LexemeKind::kQuotedName;
   return is_name ? std::optional(before.size() - 1) : std::nullopt;
 }
 
 // For a syntax error at a parameter, where the grammar needs a literal.
 std::optional<std::string> without_typed_literal(const std::string& text, std::size_t offset) {
   const std::vector<Piece> pieces = pieces_of(text);
-  const auto found = std::ranges::find(pieces, offset, &Lexeme::offset);
+  const auto found = std::ranges::find(pieces, offset, &migration::Lexeme::offset);
   if (found == pieces.end() || found->parameter == 0) return std::nullopt;
   const std::span<const Piece> before(pieces.begin(), found);
-  if (before.size() >= 2 && before.back().kind == LexemeKind::kOpen && before[before.size() - 2].is("EXTRACT")) {
+  if (before.size() >= 2 && before.back().kind == migration::LexemeKind::kOpen &&
+      before[before.size() - 2].is("EXTRACT")) {
     return text.substr(0, offset) + "epoch" + text.substr(found->end());
   }
   const auto start = type_name_start(before);

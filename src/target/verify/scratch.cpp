@@ -36,28 +36,27 @@ std::unexpected<Error> unsuitable(const std::string& why) {
 
 std::unexpected<Error> stopped() { return failure(ErrorCode::kCancelled, "STOPPED", "interrupted by a signal"); }
 
-std::unexpected<Error> scratch_failure(std::string_view doing, const migration::SqlError& error) {
-  if (error.kind == migration::SqlError::Kind::kCancelled) return stopped();
+std::unexpected<Error> scratch_failure(std::string_view doing, const db::SqlError& error) {
+  if (error.kind == db::SqlError::Kind::kCancelled) return stopped();
   return failure(ErrorCode::kUnavailable, "SCRATCH_FAILED",
                  fmt::format("could not {} on the scratch server: {}. Check the server's log, then rerun this command",
                              doing, error.words));
 }
 
-migration::Sql<migration::Rows> run_script(migration::PostgresSession& session, const std::string& sql,
-                                           const std::stop_token& stop) {
-  migration::RunOptions options;
+db::Sql<db::Rows> run_script(db::PostgresSession& session, const std::string& sql, const std::stop_token& stop) {
+  db::RunOptions options;
   options.stop = stop;
-  const migration::LongWait wait{options};
-  migration::Replies replies;
+  const db::LongWait wait{options};
+  db::Replies replies;
   if (auto done = session.script(sql, replies, &wait); !done) return std::unexpected(std::move(done.error()));
-  return replies.rows.empty() ? migration::Rows{} : std::move(replies.rows.back());
+  return replies.rows.empty() ? db::Rows{} : std::move(replies.rows.back());
 }
 
-Scratch::Scratch(ScratchOptions options, migration::PostgresAddress address)
+Scratch::Scratch(ScratchOptions options, db::PostgresAddress address)
     : options_(std::move(options)), address_(std::move(address)) {}
 
 Result<Scratch> Scratch::open(ScratchOptions options) {
-  auto address = migration::read_postgres_url(options.url, migration::PostgresAddress{}.timeout, "--scratch");
+  auto address = db::read_postgres_url(options.url, db::PostgresAddress{}.timeout, "--scratch");
   if (!address) return std::unexpected(address.error());
   address->password_command = options.password_command;
   Scratch scratch(std::move(options), std::move(*address));
@@ -74,9 +73,9 @@ Result<Scratch> Scratch::open(ScratchOptions options) {
 }
 
 Result<void> Scratch::connect(const std::stop_token& quit) {
-  migration::PostgresLimits limits;
+  db::PostgresLimits limits;
   limits.quit = quit;
-  auto session = migration::PostgresSession::open(address_, limits);
+  auto session = db::PostgresSession::open(address_, limits);
   if (!session) return std::unexpected(session.error());
   admin_ = std::move(*session);
   address_ = admin_->beside(address_);
@@ -100,14 +99,14 @@ Result<bool> Scratch::try_lock() {
 }
 
 Result<void> Scratch::await_lock() {
-  const migration::Deadline deadline(kScratchWaitMax);
-  migration::Backoff delays(Duration{50}, Duration{1'000});
+  const db::Deadline deadline(kScratchWaitMax);
+  db::Backoff delays(Duration{50}, Duration{1'000});
   for (bool first = true; !deadline.over(); first = false) {
     const auto locked = try_lock();
     if (!locked) return std::unexpected(locked.error());
     if (*locked) return {};
     if (first) options_.warn("waiting for another verification on " + address_.place);
-    if (!migration::pause(delays.next(), options_.quit)) return stopped();
+    if (!db::pause(delays.next(), options_.quit)) return stopped();
   }
   return failure(ErrorCode::kDeadlineExceeded, "SCRATCH_BUSY",
                  "timed out after 10m waiting for other verifications on " + address_.place +
@@ -115,11 +114,11 @@ Result<void> Scratch::await_lock() {
 }
 
 Result<void> Scratch::drop_everything() {
-  const auto drops = [&](const std::string& query) -> migration::Sql<void> {
+  const auto drops = [&](const std::string& query) -> db::Sql<void> {
     const auto commands = run_script(*admin_, query);
     if (!commands) return std::unexpected(commands.error());
-    migration::Sql<void> result;
-    for (const migration::Row& command : *commands) {
+    db::Sql<void> result;
+    for (const db::Row& command : *commands) {
       if (const auto done = run_script(*admin_, command[0]); !done) result = std::unexpected(done.error());
     }
     return result;
@@ -133,7 +132,7 @@ Result<void> Scratch::drop_everything() {
   const std::string own_roles =
       "select pg_catalog.format('drop role %I', rolname) from pg_catalog.pg_roles "
       "where pg_catalog.shobj_description(oid, 'pg_authid') = " +
-      migration::quoted_literal(kOwnRoleComment);
+      db::quoted_literal(kOwnRoleComment);
   auto roles = drops(own_roles);
   if (!roles) roles = drops(own_roles);  // the grantor of a membership can go only after the member
   if (!roles) options_.warn("could not remove a temporary role from the scratch server: " + roles.error().words);
@@ -159,16 +158,16 @@ bool Scratch::migrate_as(const std::string& role) {
 Result<ScratchDatabase> Scratch::create_database() {
   if (auto dropped = drop_everything(); !dropped) return std::unexpected(dropped.error());
   if (options_.quit.stop_requested()) return stopped();
-  const std::string name = std::string(kDatabasePrefix) + migration::random_hex(kDatabaseDigits);
+  const std::string name = std::string(kDatabasePrefix) + db::random_hex(kDatabaseDigits);
   const auto created = run_script(*admin_, "create database " + name + " template template0");
   if (!created) return scratch_failure("create a temporary database", created.error());
 
-  migration::PostgresAddress address = address_;
+  db::PostgresAddress address = address_;
   std::erase_if(address.keywords, [](const auto& pair) { return pair.first == "dbname"; });
   address.keywords.emplace_back("dbname", name);
-  migration::PostgresLimits limits;
+  db::PostgresLimits limits;
   limits.quit = options_.quit;
-  auto session = migration::PostgresSession::open(address, limits);
+  auto session = db::PostgresSession::open(address, limits);
   if (!session) return std::unexpected(session.error());
   ScratchDatabase database = configured(std::move(*session));
 
@@ -178,15 +177,15 @@ Result<ScratchDatabase> Scratch::create_database() {
                   kWithoutTimeouts, name, guard_functions(), isolation_script());
   for (const auto& [setting, value] : address_.settings) {
     if (setting != "role") continue;
-    setup += fmt::format("; {}; alter database {} owner to {}", create_role_call(value), name,
-                         migration::quoted_identifier(value));
+    setup +=
+        fmt::format("; {}; alter database {} owner to {}", create_role_call(value), name, db::quoted_identifier(value));
   }
   const auto installed = run_script(*database.session, setup, options_.quit);
   if (!installed) return scratch_failure("set up the temporary database", installed.error());
   return database;
 }
 
-ScratchDatabase Scratch::configured(std::unique_ptr<migration::PostgresSession> session) const {
+ScratchDatabase Scratch::configured(std::unique_ptr<db::PostgresSession> session) const {
   ScratchDatabase database;
   database.session = std::move(session);
   // A dump may contain the DDL guard, which accepts a session that gives a reason.
@@ -196,18 +195,17 @@ ScratchDatabase Scratch::configured(std::unique_ptr<migration::PostgresSession> 
       kWithoutTimeouts);
   for (const auto& [setting, value] : address_.settings) {
     database.sets_search_path = database.sets_search_path || setting == "search_path";
-    (setting == "role" ? database.begin_migration : database.reset_settings) +=
-        fmt::format("; select pg_catalog.set_config({}, {}, false)", migration::quoted_literal(setting),
-                    migration::quoted_literal(value));
+    (setting == "role" ? database.begin_migration : database.reset_settings) += fmt::format(
+        "; select pg_catalog.set_config({}, {}, false)", db::quoted_literal(setting), db::quoted_literal(value));
   }
   if (!options_.schemas.first.empty() && !database.sets_search_path) {
     database.sets_search_path = true;
     database.reset_settings += fmt::format(
         "; select pg_catalog.set_config('search_path', {} || pg_catalog.current_setting('search_path'), false)",
-        migration::quoted_literal(migration::quoted_identifier(options_.schemas.first) + ", "));
+        db::quoted_literal(db::quoted_identifier(options_.schemas.first) + ", "));
   }
   for (const std::string& schema : options_.schemas.all) {
-    database.begin_migration += "; create schema if not exists " + migration::quoted_identifier(schema);
+    database.begin_migration += "; create schema if not exists " + db::quoted_identifier(schema);
   }
   return database;
 }

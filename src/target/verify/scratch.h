@@ -23,14 +23,14 @@ inline constexpr Duration kScratchWaitMax{std::chrono::minutes{10}};  // for oth
 struct ScratchOptions {
   std::string url;  // of a superuser; its `role` and `search_path` apply to the migrations
   std::string password_command;
-  ProjectSchemas schemas;
+  migration::ProjectSchemas schemas;
   std::stop_token quit;
   std::function<void(const std::string&)> warn;
 };
 
 // An empty database with the functions of server_guard.h and isolation.h.
 struct ScratchDatabase {
-  std::unique_ptr<migration::PostgresSession> session;
+  std::unique_ptr<db::PostgresSession> session;
   std::string reset_settings;   // SQL that returns the session to the superuser and to its initial settings
   std::string begin_migration;  // SQL that precedes each migration: it sets the role and creates the project's schemas
   bool sets_search_path = false;  // the URL or the project does, which overrides a role's
@@ -51,24 +51,23 @@ class Scratch {
   [[nodiscard]] int server_version() const { return admin_->server_version(); }
 
  private:
-  Scratch(ScratchOptions options, migration::PostgresAddress address);
+  Scratch(ScratchOptions options, db::PostgresAddress address);
   Result<void> connect(const std::stop_token& quit);
   Result<bool> try_lock();
   Result<void> await_lock();
   Result<void> drop_everything();
-  [[nodiscard]] ScratchDatabase configured(std::unique_ptr<migration::PostgresSession> session) const;
+  [[nodiscard]] ScratchDatabase configured(std::unique_ptr<db::PostgresSession> session) const;
 
   ScratchOptions options_;
-  migration::PostgresAddress address_;
-  std::unique_ptr<migration::PostgresSession> admin_;  // to the URL's database, in which it changes nothing
+  db::PostgresAddress address_;
+  std::unique_ptr<db::PostgresSession> admin_;  // to the URL's database, in which it changes nothing
 };
 
 // SCRATCH_FAILED, or STOPPED if the statement was cancelled. `doing` completes "could not ...".
-std::unexpected<Error> scratch_failure(std::string_view doing, const migration::SqlError& error);
+std::unexpected<Error> scratch_failure(std::string_view doing, const db::SqlError& error);
 std::unexpected<Error> stopped();
 
 // Runs statements that may take long, and returns the rows of the last.
-migration::Sql<migration::Rows> run_script(migration::PostgresSession& session, const std::string& sql,
-                                           const std::stop_token& stop = {});
+db::Sql<db::Rows> run_script(db::PostgresSession& session, const std::string& sql, const std::stop_token& stop = {});
 
 }  // namespace syzygy::verify

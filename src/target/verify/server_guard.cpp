@@ -84,25 +84,23 @@ end $$
 
 }  // namespace
 
-std::string guard_functions() { return fmt::format(kGuardFunctions, migration::quoted_literal(kOwnRoleComment)); }
+std::string guard_functions() { return fmt::format(kGuardFunctions, db::quoted_literal(kOwnRoleComment)); }
 
 std::string create_role_call(std::string_view role) {
-  return "select syzygy_verify_create_role(" + migration::quoted_literal(role) + ")";
+  return "select syzygy_verify_create_role(" + db::quoted_literal(role) + ")";
 }
 
-migration::Sql<bool> run_confined(migration::PostgresSession& session, std::string_view statement,
-                                  const std::stop_token& stop) {
+db::Sql<bool> run_confined(db::PostgresSession& session, std::string_view statement, const std::stop_token& stop) {
   const bool nested = session.in_transaction();
   const auto state = run_script(session, std::string(nested ? "savepoint syzygy_guard" : "begin") +
                                              "; select * from syzygy_verify_server_state()");
   if (!state) return std::unexpected(state.error());
 
-  migration::RunOptions options;
+  db::RunOptions options;
   options.stop = stop;
-  const auto done = session.run(statement, migration::LongWait{options});
-  const migration::Sql<migration::Rows> verdict =
-      done ? session.one("select syzygy_verify_confined($1, $2, $3, $4)", state->front())
-           : std::unexpected(done.error());
+  const auto done = session.run(statement, db::LongWait{options});
+  const db::Sql<db::Rows> verdict = done ? session.one("select syzygy_verify_confined($1, $2, $3, $4)", state->front())
+                                         : std::unexpected(done.error());
   const bool confined = verdict && verdict->front().front() == "t";
 
   const char* keep = nested ? "release savepoint syzygy_guard" : "commit";

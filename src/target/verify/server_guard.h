@@ -24,7 +24,6 @@ std::string guard_functions();
 std::string create_role_call(std::string_view role);
 
 // False: the statement changed something outside, and was rolled back. An error leaves an open transaction usable.
-migration::Sql<bool> run_confined(migration::PostgresSession& session, std::string_view statement,
-                                  const std::stop_token& stop);
+db::Sql<bool> run_confined(db::PostgresSession& session, std::string_view statement, const std::stop_token& stop);
 
 }  // namespace syzygy::verify

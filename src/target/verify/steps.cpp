@@ -17,7 +17,7 @@ namespace {
 // pg_dump wraps its output in \restrict and \unrestrict, which only concern psql. Lines keep their numbers.
 void blank_restrict_commands(std::string& text) {
   std::vector<std::size_t> starts;
-  Lexer lexer(Dialect::kPostgres, text);
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
   while (const auto token = lexer.next()) {
     const std::string_view rest = std::string_view(text).substr(token->offset);
     if (rest.starts_with("\\restrict ") || rest.starts_with("\\unrestrict ")) starts.push_back(token->offset);
@@ -27,58 +27,59 @@ void blank_restrict_commands(std::string& text) {
   }
 }
 
-void count_shapes(const Migration& migration, std::map<std::string, std::uint64_t>& shapes) {
-  const auto statements = statements_of(Dialect::kPostgres, migration.up);
+void count_shapes(const migration::Migration& migration, std::map<std::string, std::uint64_t>& shapes) {
+  const auto statements = migration::statements_of(migration::Dialect::kPostgres, migration.up);
   if (!statements) return;
-  for (const Statement& statement : *statements) ++shapes[workload::shape_of(statement.text)];
+  for (const migration::Statement& statement : *statements) ++shapes[workload::shape_of(statement.text)];
 }
 
 }  // namespace
 
-Result<std::vector<std::string>> ids_up_to(const std::vector<Migration>& directory, const std::string& last) {
+Result<std::vector<std::string>> ids_up_to(const std::vector<migration::Migration>& directory,
+                                           const std::string& last) {
   std::vector<std::string> ids;
-  const Migration* found = find_migration(directory, StepId{last});
+  const migration::Migration* found = migration::find_migration(directory, StepId{last});
   if (found == nullptr) {
     if (last == "zero") return ids;
     return failure(ErrorCode::kInvalidArgument, "STEP_UNKNOWN",
                    "--from " + printable(last) +
                        " is not a migration in the directory; pass the id of the last applied one, or zero if none is");
   }
-  for (const Migration* migration = directory.data(); migration <= found; ++migration)
+  for (const migration::Migration* migration = directory.data(); migration <= found; ++migration)
     ids.push_back(migration->id.value);
   return ids;
 }
 
-Result<PlannedStep> read_dump(std::string text, const std::string& path) {
+Result<migration::PlannedStep> read_dump(std::string text, const std::string& path) {
   blank_restrict_commands(text);
-  auto statements = split_statements(Dialect::kPostgres, text, path);
+  auto statements = migration::split_statements(migration::Dialect::kPostgres, text, path);
   if (!statements) return std::unexpected(statements.error());
-  PlannedStep dump;
+  migration::PlannedStep dump;
   dump.step.atomic = false;
   dump.file = path;
-  dump.analyses = analyze_statements(Dialect::kPostgres, *statements);
+  dump.analyses = migration::analyze_statements(migration::Dialect::kPostgres, *statements);
   dump.statements = std::move(*statements);
   return dump;
 }
 
-Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<std::string>& applied,
-                           std::optional<PlannedStep> dump, const PlanRequest& request) {
-  PlanRequest asked;
+Result<Steps> choose_steps(std::vector<migration::Migration> directory, const std::vector<std::string>& applied,
+                           std::optional<migration::PlannedStep> dump, const migration::PlanRequest& request) {
+  migration::PlanRequest asked;
   asked.target = request.target;
   asked.allow_out_of_order = true;  // whether that is allowed is for `migrate` to decide
   asked.stages = request.stages;
   asked.quit = request.quit;
   asked.command_flags = request.command_flags;
 
-  std::vector<AppliedStep> history;
+  std::vector<migration::AppliedStep> history;
   for (const std::string& id : applied) history.push_back({StepId{id}, "", std::nullopt});
-  match_history(directory, history);
+  migration::match_history(directory, history);
 
   Steps steps;
-  const DirectoryOrder order(directory);
-  std::set<const Migration*> known;
-  for (const AppliedStep& step : history) {
-    if (const Migration* migration = order.find(step.id)) {
+  const migration::DirectoryOrder order(directory);
+  std::set<const migration::Migration*> known;
+  for (const migration::AppliedStep& step : history) {
+    if (const migration::Migration* migration = order.find(step.id)) {
       known.insert(migration);
       workload::add_renames(*migration, {}, steps.renames);
       count_shapes(*migration, steps.applied_shapes);
@@ -88,9 +89,9 @@ Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<s
   }
   steps.dump = std::move(dump);
   if (!steps.dump && !known.empty()) {
-    std::vector<Migration> earlier;
-    for (const Migration* migration : known) earlier.push_back(*migration);
-    auto plan = make_plan(earlier, {}, asked);
+    std::vector<migration::Migration> earlier;
+    for (const migration::Migration* migration : known) earlier.push_back(*migration);
+    auto plan = migration::make_plan(earlier, {}, asked);
     if (!plan) {
       plan.error().message +=
           ". To verify without replaying the applied migrations, pass the output of pg_dump --schema-only with "
@@ -100,15 +101,15 @@ Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<s
     steps.applied = std::move(plan->steps);
   }
 
-  auto plan = make_plan(directory, history, asked);
+  auto plan = migration::make_plan(directory, history, asked);
   if (!plan) return std::unexpected(plan.error());
   steps.pending = std::move(plan->steps);
   asked.stage = PlanStage::kPreDeploy;
-  if (const auto first = make_plan(directory, history, asked)) {
+  if (const auto first = migration::make_plan(directory, history, asked)) {
     std::set<std::string> ids;
-    for (const PlannedStep& step : first->steps) ids.insert(step.step.id.value);
-    std::vector<PlannedStep> deferred;
-    for (PlannedStep& step : std::exchange(steps.pending, {})) {
+    for (const migration::PlannedStep& step : first->steps) ids.insert(step.step.id.value);
+    std::vector<migration::PlannedStep> deferred;
+    for (migration::PlannedStep& step : std::exchange(steps.pending, {})) {
       (ids.contains(step.step.id.value) ? steps.pending : deferred).push_back(std::move(step));
     }
     std::ranges::move(deferred, std::back_inserter(steps.pending));

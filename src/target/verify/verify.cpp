@@ -22,10 +22,10 @@ constexpr const char* kHistoryOwner =
     "where c.oid = pg_catalog.to_regclass('syzygy.history') and not rolsuper";
 
 // The pending steps between two checks of the whole workload.
-using Phase = std::span<const PlannedStep>;
+using Phase = std::span<const migration::PlannedStep>;
 
 struct Culprit {
-  const PlannedStep* step = nullptr;
+  const migration::PlannedStep* step = nullptr;
   std::size_t index = 0;
 };
 
@@ -41,26 +41,28 @@ struct Symptom {
 
 std::set<std::string> names_in(const Recorded& recorded) {
   std::set<std::string> names = recorded.before.plan ? recorded.before.plan->tables : std::set<std::string>{};
-  Lexer lexer(Dialect::kPostgres, recorded.form.text);
-  while (const auto token = lexer.next_visible()) names.insert(name_of(Dialect::kPostgres, *token));
+  migration::Lexer lexer(migration::Dialect::kPostgres, recorded.form.text);
+  while (const auto token = lexer.next_visible())
+    names.insert(migration::name_of(migration::Dialect::kPostgres, *token));
   return names;
 }
 
 // False only for a statement that is confined to other tables.
-bool may_affect(const Analysis& analysis, const std::set<std::string>& names) {
-  return std::ranges::any_of(analysis.actions, [&](const Action& action) {
-    if (action.kind == ActionKind::kSession) return false;
-    const ObjectName& table = action.object.kind == ObjectKind::kIndex ? action.on : action.object;
-    return table.kind != ObjectKind::kTable || table.name.empty() || action.cascade ||
-           action.kind == ActionKind::kOpaque || names.contains(table.name) || names.contains(action.new_name) ||
-           names.contains(action.other.name);
+bool may_affect(const migration::Analysis& analysis, const std::set<std::string>& names) {
+  return std::ranges::any_of(analysis.actions, [&](const migration::Action& action) {
+    if (action.kind == migration::ActionKind::kSession) return false;
+    const migration::ObjectName& table =
+        action.object.kind == migration::ObjectKind::kIndex ? action.on : action.object;
+    return table.kind != migration::ObjectKind::kTable || table.name.empty() || action.cascade ||
+           action.kind == migration::ActionKind::kOpaque || names.contains(table.name) ||
+           names.contains(action.new_name) || names.contains(action.other.name);
   });
 }
 
 // The last statement of the phase, and how many it has.
 std::pair<Culprit, std::size_t> last_statement(Phase phase) {
   std::pair<Culprit, std::size_t> last{{}, 0};
-  for (const PlannedStep& step : phase) {
+  for (const migration::PlannedStep& step : phase) {
     if (!step.statements.empty()) last = {{&step, step.statements.size() - 1}, last.second + step.statements.size()};
   }
   return last;
@@ -74,7 +76,9 @@ class Verifier {
   Result<Verification> run() {
     auto done = build_current_schema();
     if (done) done = record_workload();
-    const auto is_post_deploy = [](const PlannedStep& step) { return step.step.stage == Stage::kPostDeploy; };
+    const auto is_post_deploy = [](const migration::PlannedStep& step) {
+      return step.step.stage == Stage::kPostDeploy;
+    };
     const auto boundary = std::find_if_not(steps_.pending.rbegin(), steps_.pending.rend(), is_post_deploy).base();
     if (done) done = check_phase({steps_.pending.begin(), boundary});
     if (done) done = check_phase({boundary, steps_.pending.end()});
@@ -105,7 +109,7 @@ class Verifier {
     if (steps_.dump)
       done = advised(migrator_->load_dump(*steps_.dump),
                      "Use a scratch server with the version and extensions of production");
-    for (const PlannedStep& step : steps_.applied) {
+    for (const migration::PlannedStep& step : steps_.applied) {
       if (done) {
         done = advised(migrator_->apply(step),
                        "If the applied migrations cannot be replayed on an empty database, pass the output of pg_dump "
@@ -126,7 +130,7 @@ class Verifier {
     return result;
   }
 
-  Result<void> apply_pending(const PlannedStep& step, const Migrator::AfterStatement& after = {}) {
+  Result<void> apply_pending(const migration::PlannedStep& step, const Migrator::AfterStatement& after = {}) {
     return advised(migrator_->apply(step, after),
                    "Fix the migration, or check that it is not already applied (--from)");
   }
@@ -181,7 +185,7 @@ class Verifier {
   }
 
   Result<void> check_phase(Phase phase) {
-    for (const PlannedStep& step : phase) {
+    for (const migration::PlannedStep& step : phase) {
       if (auto applied = apply_pending(step); !applied) return applied;
     }
     const auto last = last_statement(phase);
@@ -212,8 +216,8 @@ class Verifier {
     }
     if (open.empty()) return {};
     if (auto built = build_current_schema(); !built) return built;
-    const PlannedStep* const end = open.back()->phase.data() + open.back()->phase.size();
-    for (const PlannedStep& step : Phase(steps_.pending.data(), end)) {
+    const migration::PlannedStep* const end = open.back()->phase.data() + open.back()->phase.size();
+    for (const migration::PlannedStep& step : Phase(steps_.pending.data(), end)) {
       auto done = apply_pending(step, [&](std::size_t index) {
         std::vector<Symptom*> watched;
         for (Symptom* symptom : open) {

@@ -23,7 +23,7 @@ namespace syzygy::verify {
 struct Regression {
   const workload::WorkloadStatement* statement = nullptr;
   Problem problem;
-  const PlannedStep* step = nullptr;
+  const migration::PlannedStep* step = nullptr;
   std::size_t index = 0;       // of the statement of `step` that causes it
   std::string respelled = {};  // as in Recorded
 };

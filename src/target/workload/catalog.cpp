@@ -68,7 +68,7 @@ left join pg_catalog.pg_namespace n on n.oid = l.collnamespace
 where d.objid >= 16384 and d.refobjid >= 16384 and coalesce(a.attrelid, own.oid) is not null
   and coalesce(t.oid, input.attrelid, f.oid, n.oid) is not null)";
 
-ObjectCatalog::Derived derived_of(const migration::Row& row) {
+ObjectCatalog::Derived derived_of(const db::Row& row) {
   using Link = ObjectCatalog::Derived::Link;
   const Link link = row[2] == "t" ? Link::kAutomatic : row[3].empty() ? Link::kCascade : Link::kType;
   Mentions source;
@@ -84,34 +84,34 @@ ObjectCatalog::Derived derived_of(const migration::Row& row) {
 
 }  // namespace
 
-Result<ObjectCatalog> read_object_catalog(migration::Driver& db) {
+Result<ObjectCatalog> read_object_catalog(db::Driver& db) {
   const auto results = db.query_all(
       {{kColumnsQuery}, {kBoundQuery}, {kBodiesQuery}, {kTriggersQuery}, {kMembersQuery}, {kDerivedQuery}});
-  if (!results) return std::unexpected(migration::to_error(results.error(), db, "read the catalog"));
+  if (!results) return std::unexpected(db::to_error(results.error(), db, "read the catalog"));
   ObjectCatalog catalog;
-  for (const migration::Row& row : (*results)[0]) {
+  for (const db::Row& row : (*results)[0]) {
     auto& columns = catalog.columns[row[0]];
     if (!row[1].empty()) columns.insert(row[1]);
   }
-  for (const migration::Row& row : (*results)[1]) {
+  for (const db::Row& row : (*results)[1]) {
     Mentions& mentions = row[0].empty() ? catalog.routines[row[1]].bound : catalog.views[row[0]];
     if (!row[2].empty()) mentions.relations.insert(row[2]);
     if (!row[3].empty()) mentions.columns.insert({row[2], row[3]});
     if (!row[4].empty()) mentions.routines.insert(row[4]);
   }
-  for (const migration::Row& row : (*results)[2]) {
+  for (const db::Row& row : (*results)[2]) {
     ObjectCatalog::Routine& routine = catalog.routines[row[0]];
     routine.body = words_of(row[1]);
     routine.overloaded = row[2] == "t";
   }
-  for (const migration::Row& row : (*results)[3]) catalog.triggers.push_back({row[0], row[1], row[2]});
-  for (const migration::Row& row : (*results)[4]) {
+  for (const db::Row& row : (*results)[3]) catalog.triggers.push_back({row[0], row[1], row[2]});
+  for (const db::Row& row : (*results)[4]) {
     const NameKind container = row[0] == "schema"      ? NameKind::kSchema
                                : row[0] == "extension" ? NameKind::kExtension
                                                        : NameKind::kRelation;
     catalog.members.push_back({container, row[1], row[2] == "t" ? NameKind::kRoutine : NameKind::kRelation, row[3]});
   }
-  for (const migration::Row& row : (*results)[5]) catalog.derived.push_back(derived_of(row));
+  for (const db::Row& row : (*results)[5]) catalog.derived.push_back(derived_of(row));
   return catalog;
 }
 

@@ -8,6 +8,6 @@
 namespace syzygy::workload {
 
 // REQUIRES: `db` is connected.
-Result<ObjectCatalog> read_object_catalog(migration::Driver& db);
+Result<ObjectCatalog> read_object_catalog(db::Driver& db);
 
 }  // namespace syzygy::workload

@@ -29,12 +29,12 @@ constexpr const char* kSearchPathsQuery = R"(select rolname, path from pg_catalo
    where name = 'search_path' and source in ('configuration file', 'command line'))) path
 where path <> '"$user", public')";
 
-Result<void> add_search_paths(migration::Driver& db, Workload& workload) {
+Result<void> add_search_paths(db::Driver& db, Workload& workload) {
   const auto rows = db.query(kSearchPathsQuery, {});
-  if (!rows) return std::unexpected(migration::to_error(rows.error(), db, "read the settings of the roles"));
+  if (!rows) return std::unexpected(db::to_error(rows.error(), db, "read the settings of the roles"));
   std::set<std::string> roles;
   for (const WorkloadStatement& statement : workload.statements) roles.insert(statement.role);
-  for (const migration::Row& row : *rows) {
+  for (const db::Row& row : *rows) {
     if (roles.contains(row[0])) workload.search_paths.emplace(row[0], row[1]);
   }
   return {};
@@ -48,7 +48,7 @@ void add_period(const StatisticsReading& reading, Workload& workload) {
 }
 
 bool is_of_application(const std::string& text, const SystemNames& system) {
-  if (text.starts_with(migration::kOwnBlockStart)) return false;
+  if (text.starts_with(db::kOwnBlockStart)) return false;
   const Mentions mentions = mentions_of(text);
   return !mentions.internal && !system.cover(mentions);
 }
@@ -84,7 +84,7 @@ Result<void> add_server(ServerStatistics& server, const StatisticsReading& readi
 
 }  // namespace
 
-Result<ExportedWorkload> export_workload(const std::string& url, const migration::TargetOptions& options) {
+Result<ExportedWorkload> export_workload(const std::string& url, const db::TargetOptions& options) {
   auto servers = ServerStatistics::open(url, options);
   if (!servers) return std::unexpected(servers.error());
   ExportedWorkload exported;

@@ -16,6 +16,6 @@ struct ExportedWorkload {
 
 // Adds up the calls of equal statements on `url` and options.replicas. Leaves out Syzygy's own statements, queries of
 // the catalog, and the statements inside functions. Fails if any server cannot be read: see statistics.h.
-Result<ExportedWorkload> export_workload(const std::string& url, const migration::TargetOptions& options);
+Result<ExportedWorkload> export_workload(const std::string& url, const db::TargetOptions& options);
 
 }  // namespace syzygy::workload

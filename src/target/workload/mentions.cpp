@@ -16,29 +16,32 @@ namespace {
 constexpr int kStringDepthMax = 4;  // of strings within strings
 constexpr std::string_view kOwnSchema = "syzygy";
 
-bool is_identifier(const Lexeme& token) {
-  return token.kind == LexemeKind::kWord || token.kind == LexemeKind::kQuotedName;
+bool is_identifier(const migration::Lexeme& token) {
+  return token.kind == migration::LexemeKind::kWord || token.kind == migration::LexemeKind::kQuotedName;
 }
 
 bool is_block(std::string_view statement) {
-  return Lexer(Dialect::kPostgres, statement).next_visible().value_or(Lexeme{}).is("DO");
+  return migration::Lexer(migration::Dialect::kPostgres, statement)
+      .next_visible()
+      .value_or(migration::Lexeme{})
+      .is("DO");
 }
 
 // Reads `code`, and the strings in it down to `depth` levels.
 void add_words(std::string_view code, int depth, Mentions& mentions) {
-  std::vector<Lexeme> tokens;
-  Lexer lexer(Dialect::kPostgres, code);
+  std::vector<migration::Lexeme> tokens;
+  migration::Lexer lexer(migration::Dialect::kPostgres, code);
   while (const auto token = lexer.next_visible()) tokens.push_back(*token);
-  const Lexeme none{LexemeKind::kSemicolon, 0, ";"};
+  const migration::Lexeme none{migration::LexemeKind::kSemicolon, 0, ";"};
   for (std::size_t i = 0; i < tokens.size(); ++i) {
-    const Lexeme& token = tokens[i];
-    const auto back = [&](std::size_t n) -> const Lexeme& { return i >= n ? tokens[i - n] : none; };
-    const Lexeme& next = i + 1 < tokens.size() ? tokens[i + 1] : none;
+    const migration::Lexeme& token = tokens[i];
+    const auto back = [&](std::size_t n) -> const migration::Lexeme& { return i >= n ? tokens[i - n] : none; };
+    const migration::Lexeme& next = i + 1 < tokens.size() ? tokens[i + 1] : none;
     if (is_identifier(token)) {
-      const std::string name = name_of(Dialect::kPostgres, token);
+      const std::string name = migration::name_of(migration::Dialect::kPostgres, token);
       mentions.relations.insert(name);
       mentions.columns.insert({"", name});
-      if (next.kind == LexemeKind::kOpen) mentions.routines.insert(name);
+      if (next.kind == migration::LexemeKind::kOpen) mentions.routines.insert(name);
       if (next.text == ".") mentions.schemas.insert(name);
       mentions.writes = mentions.writes || token.is("INSERT") || token.is("UPDATE") || token.is("DELETE") ||
                         token.is("MERGE") || token.is("COPY") || token.is("TRUNCATE");
@@ -48,9 +51,11 @@ void add_words(std::string_view code, int depth, Mentions& mentions) {
       const bool selects = back(1).text == "." || back(1).is("SELECT") || back(1).is("RETURNING") || next.is("FROM") ||
                            next.is("INTO") || next.text == ",";
       if (selects) mentions.columns.insert({"", ""});
-    } else if (depth > 0 && (token.kind == LexemeKind::kString || token.kind == LexemeKind::kUnterminated)) {
+    } else if (depth > 0 &&
+               (token.kind == migration::LexemeKind::kString || token.kind == migration::LexemeKind::kUnterminated)) {
       const std::size_t quote = token.text.find_first_of("'\"*$");
-      add_words(string_value(token).value_or(std::string(token.text.substr(quote + 1))), depth - 1, mentions);
+      add_words(migration::string_value(token).value_or(std::string(token.text.substr(quote + 1))), depth - 1,
+                mentions);
     }
   }
 }
@@ -64,12 +69,12 @@ class MentionReader {
  public:
   explicit MentionReader(Mentions& mentions) : mentions_(mentions) {}
 
-  void read(const JsonValue& statement) {
-    statement.walk([this](std::string_view key, const JsonValue& node) {
+  void read(const migration::JsonValue& statement) {
+    statement.walk([this](std::string_view key, const migration::JsonValue& node) {
       read_names(key, node);
       return key != "LockingClause";  // FOR UPDATE OF names aliases
     });
-    statement.walk([this](std::string_view key, const JsonValue& node) {
+    statement.walk([this](std::string_view key, const migration::JsonValue& node) {
       read_columns(key, node);
       return true;
     });
@@ -85,11 +90,11 @@ class MentionReader {
   }
 
  private:
-  void read_names(std::string_view key, const JsonValue& node) {
+  void read_names(std::string_view key, const migration::JsonValue& node) {
     if (node.contains("relname")) {
-      const std::string schema = postgres::text(node, "schemaname");
-      const std::string name = postgres::text(node, "relname");
-      const std::string alias = postgres::text(postgres::child(node, "alias"), "aliasname");
+      const std::string schema = migration::postgres::text(node, "schemaname");
+      const std::string name = migration::postgres::text(node, "relname");
+      const std::string alias = migration::postgres::text(migration::postgres::child(node, "alias"), "aliasname");
       if (!schema.empty()) mentions_.schemas.insert(schema);
       if (key == "rel") {  // INTO, or CREATE TABLE AS
         mentions_.created.insert(name);
@@ -97,72 +102,76 @@ class MentionReader {
         catalog_table_ = true;
       } else {
         relations_.emplace(alias.empty() ? name : alias, name);
-        if (postgres::child(node, "alias").contains("colnames")) mentions_.columns.insert({name, ""});
+        if (migration::postgres::child(node, "alias").contains("colnames")) mentions_.columns.insert({name, ""});
       }
     } else if (node.contains("funcname") || node.contains("names")) {
       const bool routine = node.contains("funcname");
-      const ObjectName name = postgres::qualified(postgres::list(node, routine ? "funcname" : "names"), {});
+      const migration::ObjectName name =
+          migration::postgres::qualified(migration::postgres::list(node, routine ? "funcname" : "names"), {});
       if (!name.schema.empty()) mentions_.schemas.insert(name.schema);
       if (!is_system_name(name.schema, name.name)) {
         (routine ? mentions_.routines : mentions_.relations).insert(name.name);
-        user_routine_ = user_routine_ || (routine && !volatility_of(name.name));
+        user_routine_ = user_routine_ || (routine && !migration::volatility_of(name.name));
       } else if (routine) {
         catalog_routine_ = true;
       }
     } else if (key == "alias") {
-      mentions_.labels.insert(postgres::text(node, "aliasname"));
+      mentions_.labels.insert(migration::postgres::text(node, "aliasname"));
       mentions_.computed = mentions_.computed || node.contains("colnames");
     } else if (key == "JoinExpr" && node.contains("alias")) {
-      const JsonValue& alias = postgres::child(node, "alias");
-      joins_.insert(postgres::text(alias, "aliasname"));
+      const migration::JsonValue& alias = migration::postgres::child(node, "alias");
+      joins_.insert(migration::postgres::text(alias, "aliasname"));
       if (alias.contains("colnames")) add_all_columns(node);
     } else if (key == "CommonTableExpr") {
-      queries_.insert(postgres::text(node, "ctename"));
+      queries_.insert(migration::postgres::text(node, "ctename"));
     }
     if (key == "CommonTableExpr" || (key.starts_with("Range") && key != "RangeVar")) mentions_.computed = true;
   }
 
-  void read_columns(std::string_view key, const JsonValue& node) {
-    const std::string target = postgres::text(postgres::child(node, "relation"), "relname");
+  void read_columns(std::string_view key, const migration::JsonValue& node) {
+    const std::string target = migration::postgres::text(migration::postgres::child(node, "relation"), "relname");
     if (key == "ColumnRef") {
-      read_reference(postgres::list(node, "fields"));
+      read_reference(migration::postgres::list(node, "fields"));
     } else if (key == "SelectStmt" || key == "larg" || key == "rarg") {
-      for (const JsonValue& item : postgres::list(node, "targetList")) {
-        mentions_.labels.insert(postgres::text(postgres::child(item, "ResTarget"), "name"));
+      for (const migration::JsonValue& item : migration::postgres::list(node, "targetList")) {
+        mentions_.labels.insert(migration::postgres::text(migration::postgres::child(item, "ResTarget"), "name"));
       }
     } else if (key == "InsertStmt") {
       if (!node.contains("cols") && node.contains("selectStmt")) mentions_.columns.insert({target, ""});
-      add_assigned(target, postgres::list(node, "cols"));
-      add_assigned(target, postgres::list(postgres::child(node, "onConflictClause"), "targetList"));
+      add_assigned(target, migration::postgres::list(node, "cols"));
+      add_assigned(target,
+                   migration::postgres::list(migration::postgres::child(node, "onConflictClause"), "targetList"));
     } else if (key == "UpdateStmt") {
-      add_assigned(target, postgres::list(node, "targetList"));
+      add_assigned(target, migration::postgres::list(node, "targetList"));
     } else if (key == "MergeWhenClause") {
       if (node.contains("values") && !node.contains("targetList")) mentions_.columns.insert({"", ""});
-      add_assigned("", postgres::list(node, "targetList"));
+      add_assigned("", migration::postgres::list(node, "targetList"));
     } else if (key == "CopyStmt" && !target.empty()) {
       if (!node.contains("attlist")) mentions_.columns.insert({target, ""});
-      add_listed(target, postgres::list(node, "attlist"));
+      add_listed(target, migration::postgres::list(node, "attlist"));
     } else if (key == "IndexElem" && node.contains("name")) {
-      mentions_.columns.insert({"", postgres::text(node, "name")});
+      mentions_.columns.insert({"", migration::postgres::text(node, "name")});
     } else if (key == "JoinExpr") {
-      if (postgres::flag(node, "isNatural")) add_all_columns(node);
-      add_listed("", postgres::list(node, "usingClause"));
+      if (migration::postgres::flag(node, "isNatural")) add_all_columns(node);
+      add_listed("", migration::postgres::list(node, "usingClause"));
     } else if (key == "A_Indirection") {  // (f(x)).field
-      add_listed("", postgres::list(node, "indirection"));
+      add_listed("", migration::postgres::list(node, "indirection"));
       mentions_.computed = true;
     }
-    if (has_bare_star(postgres::list(node, "targetList")) || has_bare_star(postgres::list(node, "returningList"))) {
+    if (has_bare_star(migration::postgres::list(node, "targetList")) ||
+        has_bare_star(migration::postgres::list(node, "returningList"))) {
       if (!target.empty()) mentions_.columns.insert({target, ""});
-      add_all_columns(postgres::list(node, "fromClause"));
-      add_all_columns(postgres::list(node, "usingClause"));
+      add_all_columns(migration::postgres::list(node, "fromClause"));
+      add_all_columns(migration::postgres::list(node, "usingClause"));
     }
     mentions_.writes = mentions_.writes || key == "InsertStmt" || key == "UpdateStmt" || key == "DeleteStmt" ||
-                       key == "MergeStmt" || key == "TruncateStmt" || postgres::flag(node, "is_from");
+                       key == "MergeStmt" || key == "TruncateStmt" || migration::postgres::flag(node, "is_from");
   }
 
-  void read_reference(const JsonValue& fields) {
+  void read_reference(const migration::JsonValue& fields) {
     std::vector<std::string> path;  // * is empty
-    for (const JsonValue& field : fields) path.push_back(field.contains("String") ? postgres::string_of(field) : "");
+    for (const migration::JsonValue& field : fields)
+      path.push_back(field.contains("String") ? migration::postgres::string_of(field) : "");
     if (path.size() == 1 && !path[0].empty()) {
       mentions_.columns.insert({"", path[0]});
       if (add_through(path[0], "")) mentions_.labels.insert(path[0]);  // it may be a whole row
@@ -186,30 +195,33 @@ class MentionReader {
     return found;
   }
 
-  void add_assigned(const std::string& relation, const JsonValue& targets) {
-    for (const JsonValue& item : targets) {
-      mentions_.columns.insert({relation, postgres::text(postgres::child(item, "ResTarget"), "name")});
+  void add_assigned(const std::string& relation, const migration::JsonValue& targets) {
+    for (const migration::JsonValue& item : targets) {
+      mentions_.columns.insert(
+          {relation, migration::postgres::text(migration::postgres::child(item, "ResTarget"), "name")});
     }
   }
 
-  void add_listed(const std::string& relation, const JsonValue& names) {
-    for (const JsonValue& item : names) {
-      if (item.contains("String")) mentions_.columns.insert({relation, postgres::string_of(item)});
+  void add_listed(const std::string& relation, const migration::JsonValue& names) {
+    for (const migration::JsonValue& item : names) {
+      if (item.contains("String")) mentions_.columns.insert({relation, migration::postgres::string_of(item)});
       if (item.contains("A_Star")) mentions_.columns.insert({relation, ""});
     }
   }
 
-  void add_all_columns(const JsonValue& from) {
-    from.walk([this](std::string_view key, const JsonValue& node) {
-      if (node.contains("relname")) mentions_.columns.insert({postgres::text(node, "relname"), ""});
+  void add_all_columns(const migration::JsonValue& from) {
+    from.walk([this](std::string_view key, const migration::JsonValue& node) {
+      if (node.contains("relname")) mentions_.columns.insert({migration::postgres::text(node, "relname"), ""});
       return key != "SelectStmt";
     });
   }
 
-  static bool has_bare_star(const JsonValue& targets) {
-    return std::any_of(targets.begin(), targets.end(), [](const JsonValue& item) {
-      const JsonValue& value = postgres::child(postgres::child(item, "ResTarget"), "val");
-      const JsonValue& fields = postgres::list(postgres::child(value, "ColumnRef"), "fields");
+  static bool has_bare_star(const migration::JsonValue& targets) {
+    return std::any_of(targets.begin(), targets.end(), [](const migration::JsonValue& item) {
+      const migration::JsonValue& value =
+          migration::postgres::child(migration::postgres::child(item, "ResTarget"), "val");
+      const migration::JsonValue& fields =
+          migration::postgres::list(migration::postgres::child(value, "ColumnRef"), "fields");
       return fields.size() == 1 && fields.front().contains("A_Star");
     });
   }
@@ -223,7 +235,7 @@ class MentionReader {
   bool user_routine_ = false;
 };
 
-bool accesses_rows(const JsonValue& statement) {
+bool accesses_rows(const migration::JsonValue& statement) {
   static constexpr std::array<std::string_view, 13> kKinds = {
       "CallStmt",    "CopyStmt",     "CreateTableAsStmt", "DeclareCursorStmt", "DeleteStmt",
       "ExplainStmt", "InsertStmt",   "MergeStmt",         "PrepareStmt",       "RefreshMatViewStmt",
@@ -235,9 +247,9 @@ bool accesses_rows(const JsonValue& statement) {
 
 Mentions mentions_of(std::string_view statement) {
   Mentions mentions;
-  if (const auto tree = parse_postgres_script(statement)) {
-    for (const JsonValue& item : tree->root()) {
-      const JsonValue& node = postgres::child(item, "stmt");
+  if (const auto tree = migration::parse_postgres_script(statement)) {
+    for (const migration::JsonValue& item : tree->root()) {
+      const migration::JsonValue& node = migration::postgres::child(item, "stmt");
       if (accesses_rows(node)) {
         MentionReader reader(mentions);
         reader.read(node);
@@ -245,7 +257,8 @@ Mentions mentions_of(std::string_view statement) {
       } else if (node.contains("DoStmt")) {
         add_words(statement, kStringDepthMax, mentions);
       } else if (node.contains("CreateStmt")) {
-        mentions.created.insert(postgres::text(postgres::child(node.front(), "relation"), "relname"));
+        mentions.created.insert(
+            migration::postgres::text(migration::postgres::child(node.front(), "relation"), "relname"));
       }
     }
   } else {
@@ -264,10 +277,10 @@ Mentions words_of(std::string_view code) {
 std::string shape_of(std::string_view statement) {
   if (is_block(statement)) return std::string(statement);
   std::string shape;
-  Lexer lexer(Dialect::kPostgres, statement);
+  migration::Lexer lexer(migration::Dialect::kPostgres, statement);
   while (const auto token = lexer.next_visible()) {
     if (!is_identifier(*token) || token->is("TRUE") || token->is("FALSE") || token->is("NULL")) continue;
-    shape.append(name_of(Dialect::kPostgres, *token)).push_back(' ');
+    shape.append(migration::name_of(migration::Dialect::kPostgres, *token)).push_back(' ');
   }
   return shape;
 }

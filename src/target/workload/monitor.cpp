@@ -7,7 +7,7 @@
 
 namespace syzygy::workload {
 
-Result<std::unique_ptr<UsageMonitor>> UsageMonitor::start(const std::string& url, migration::TargetOptions options,
+Result<std::unique_ptr<UsageMonitor>> UsageMonitor::start(const std::string& url, db::TargetOptions options,
                                                           Duration window) {
   std::stop_source stop;
   const std::stop_callback quits(options.quit, [&stop] { stop.request_stop(); });
@@ -72,7 +72,7 @@ bool UsageMonitor::watches(const StepId& id) const {
 
 void UsageMonitor::sample_until_stopped() {
   const Duration every = std::clamp<Duration>(window_ / 10, kSampleEveryMin, kSampleEveryMax);
-  const auto origin = migration::Steady::now();
+  const auto origin = db::Steady::now();
   Duration catalog_read{0};
   std::unique_lock lock(mutex_);
   while (true) {
@@ -81,11 +81,11 @@ void UsageMonitor::sample_until_stopped() {
     const std::uint64_t request = requested_;
     const auto plan = plan_;
     lock.unlock();
-    const Duration began = migration::since(origin);
+    const Duration began = db::since(origin);
     const bool renew = asked || began - catalog_read >= kCatalogEvery;
     if (renew) catalog_read = began;
     std::vector<Sample> samples = plan->steps.empty() ? std::vector<Sample>() : sampler_.sample(*plan, renew);
-    const Duration ended = migration::since(origin);
+    const Duration ended = db::since(origin);
     lock.lock();
     // Even a sample for an earlier plan counts, because the next one does not repeat its sessions.
     for (std::size_t i = 0; i < samples.size(); ++i) {

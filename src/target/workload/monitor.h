@@ -34,7 +34,7 @@ struct HeldStep {
 class UsageMonitor {
  public:
   // Fails if the primary's statistics cannot be read now: see statistics.h. Later failures hold the steps instead.
-  static Result<std::unique_ptr<UsageMonitor>> start(const std::string& url, migration::TargetOptions options,
+  static Result<std::unique_ptr<UsageMonitor>> start(const std::string& url, db::TargetOptions options,
                                                      Duration window);
   UsageMonitor(std::vector<ServerStatistics> servers, Duration window, std::stop_source stop);
   ~UsageMonitor();

@@ -11,47 +11,47 @@
 namespace syzygy::workload {
 namespace {
 
-std::optional<NameKind> name_kind(ObjectKind kind) {
+std::optional<NameKind> name_kind(migration::ObjectKind kind) {
   switch (kind) {
-    case ObjectKind::kTable:
-    case ObjectKind::kView:
-    case ObjectKind::kMaterializedView:
-    case ObjectKind::kSequence:
-    case ObjectKind::kType:
-    case ObjectKind::kDomain:
+    case migration::ObjectKind::kTable:
+    case migration::ObjectKind::kView:
+    case migration::ObjectKind::kMaterializedView:
+    case migration::ObjectKind::kSequence:
+    case migration::ObjectKind::kType:
+    case migration::ObjectKind::kDomain:
       return NameKind::kRelation;
-    case ObjectKind::kFunction:
+    case migration::ObjectKind::kFunction:
       return NameKind::kRoutine;
-    case ObjectKind::kSchema:
+    case migration::ObjectKind::kSchema:
       return NameKind::kSchema;
-    case ObjectKind::kExtension:
+    case migration::ObjectKind::kExtension:
       return NameKind::kExtension;
     default:
       return std::nullopt;  // statements do not name it
   }
 }
 
-bool is_among(const Lexeme& token, std::initializer_list<std::string_view> words) {
+bool is_among(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
 }
 
 // Whether the SQL drops or renames a kind of object that statements name. If it `may_be_prose`, as a message for RAISE
 // may, a sentence is skipped unless it begins like such a statement or like a part of one.
 bool spells_removal(std::string_view sql, bool may_be_prose) {
-  Lexer lexer(Dialect::kPostgres, sql);
+  migration::Lexer lexer(migration::Dialect::kPostgres, sql);
   bool first = true;
   bool prose = false;
   while (const auto token = lexer.next_visible()) {
     const bool removes = is_among(*token, {"DROP", "RENAME"});
-    const Lexeme what = removes ? lexer.next_visible().value_or(Lexeme{}) : *token;
+    const migration::Lexeme what = removes ? lexer.next_visible().value_or(migration::Lexeme{}) : *token;
     if (first) {
-      prose = may_be_prose && what.kind == LexemeKind::kWord &&
+      prose = may_be_prose && what.kind == migration::LexemeKind::kWord &&
               !(removes ? is_among(what, {"AGGREGATE", "COLUMN", "DOMAIN", "EXTENSION", "FOREIGN", "FUNCTION", "IF",
                                           "MATERIALIZED", "OWNED", "PROCEDURE", "ROUTINE", "SCHEMA", "SEQUENCE",
                                           "TABLE", "TO", "TYPE", "VIEW"})
                         : what.is("ALTER"));
     }
-    first = token->kind == LexemeKind::kSemicolon;
+    first = token->kind == migration::LexemeKind::kSemicolon;
     if (removes && !prose &&
         !is_among(what, {"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY", "INDEX", "NOT", "POLICY", "TRIGGER"})) {
       return true;
@@ -62,11 +62,11 @@ bool spells_removal(std::string_view sql, bool may_be_prose) {
 
 std::vector<std::string> strings_in(std::string_view sql) {
   std::vector<std::string> values;
-  Lexer lexer(Dialect::kPostgres, sql);
+  migration::Lexer lexer(migration::Dialect::kPostgres, sql);
   while (const auto token = lexer.next_visible()) {
-    if (token->kind != LexemeKind::kString) continue;
+    if (token->kind != migration::LexemeKind::kString) continue;
     // string_value() does not decode E'...', which is read as written.
-    values.push_back(string_value(*token).value_or(std::string(token->text.substr(2))));
+    values.push_back(migration::string_value(*token).value_or(std::string(token->text.substr(2))));
   }
   return values;
 }
@@ -84,17 +84,19 @@ bool hides_removal(std::string_view statement, bool unread) {
 }
 
 // Why the action may remove something that it does not name; empty if it cannot.
-std::string why_uncheckable(const Action& action, std::string_view statement) {
-  if (action.kind == ActionKind::kDrop) {
-    const ObjectKind kind = action.object.kind;
-    const bool of_columns = kind == ObjectKind::kType || kind == ObjectKind::kDomain || kind == ObjectKind::kExtension;
+std::string why_uncheckable(const migration::Action& action, std::string_view statement) {
+  if (action.kind == migration::ActionKind::kDrop) {
+    const migration::ObjectKind kind = action.object.kind;
+    const bool of_columns = kind == migration::ObjectKind::kType || kind == migration::ObjectKind::kDomain ||
+                            kind == migration::ObjectKind::kExtension;
     if (of_columns && action.cascade) return "CASCADE may drop columns. Drop them by name, and remove CASCADE";
-    return action.detail == ActionDetail::kOwnedBy ? "DROP OWNED names no objects. Drop them by name" : "";
+    return action.detail == migration::ActionDetail::kOwnedBy ? "DROP OWNED names no objects. Drop them by name" : "";
   }
-  const bool dynamic = action.detail == ActionDetail::kDynamicSql;
-  const bool unread = action.kind == ActionKind::kUnknown || action.detail == ActionDetail::kUnparsedBody ||
-                      action.detail == ActionDetail::kUnparsedStatementInBody ||
-                      action.detail == ActionDetail::kOtherLanguage;
+  const bool dynamic = action.detail == migration::ActionDetail::kDynamicSql;
+  const bool unread = action.kind == migration::ActionKind::kUnknown ||
+                      action.detail == migration::ActionDetail::kUnparsedBody ||
+                      action.detail == migration::ActionDetail::kUnparsedStatementInBody ||
+                      action.detail == migration::ActionDetail::kOtherLanguage;
   if ((dynamic || unread) && hides_removal(statement, unread)) {
     return "it contains DROP or RENAME in SQL that cannot be analysed. Write that as a plain statement";
   }
@@ -107,26 +109,28 @@ class NameTracker {
   explicit NameTracker(const std::set<std::string>& ignored) : ignored_(ignored) {}
 
   // `statement` is the action's text, or empty if that also contains other actions.
-  void apply(const Action& action, const std::string& statement) {
-    const ObjectName& object = action.object;
-    const bool of_column = action.detail == ActionDetail::kColumn || action.detail == ActionDetail::kAttribute;
+  void apply(const migration::Action& action, const std::string& statement) {
+    const migration::ObjectName& object = action.object;
+    const bool of_column =
+        action.detail == migration::ActionDetail::kColumn || action.detail == migration::ActionDetail::kAttribute;
     switch (action.kind) {
-      case ActionKind::kCreate:
-      case ActionKind::kReplace:
+      case migration::ActionKind::kCreate:
+      case migration::ActionKind::kReplace:
         redefine(action, statement);
-        appear(object, "", action.kind == ActionKind::kCreate && !action.if_exists, object.kind == ObjectKind::kTable);
+        appear(object, "", action.kind == migration::ActionKind::kCreate && !action.if_exists,
+               object.kind == migration::ObjectKind::kTable);
         break;
-      case ActionKind::kAddColumn:
+      case migration::ActionKind::kAddColumn:
         appear(object, action.part, !action.if_exists, true);
         break;
-      case ActionKind::kDrop:
+      case migration::ActionKind::kDrop:
         redefine(action, "");
         disappear(object, "", action);
         break;
-      case ActionKind::kDropColumn:
+      case migration::ActionKind::kDropColumn:
         disappear(object, action.part, action);
         break;
-      case ActionKind::kRename:
+      case migration::ActionKind::kRename:
         if (of_column) {
           disappear(object, action.part, action);
           appear(object, action.new_name, true, false);
@@ -135,7 +139,7 @@ class NameTracker {
           appear({object.kind, object.schema, action.new_name}, "", true, false);
         }
         break;
-      case ActionKind::kSetSchema:
+      case migration::ActionKind::kSetSchema:
         disappear(object, "", action);
         appear({object.kind, action.new_name, object.name}, "", true, false);
         break;
@@ -157,47 +161,48 @@ class NameTracker {
  private:
   using Key = std::tuple<NameKind, std::string, std::string, std::string>;  // schema, name, column
 
-  static std::optional<Key> key_of(const ObjectName& object, const std::string& column) {
+  static std::optional<Key> key_of(const migration::ObjectName& object, const std::string& column) {
     const auto kind = name_kind(object.kind);
     if (!kind) return std::nullopt;
     return Key{column.empty() ? *kind : NameKind::kColumn, object.schema == "public" ? "" : object.schema, object.name,
                column};
   }
 
-  void redefine(const Action& action, const std::string& statement) {
-    const ObjectName& object = action.object;
-    if (object.kind == ObjectKind::kTrigger && action.kind == ActionKind::kDrop) {
+  void redefine(const migration::Action& action, const std::string& statement) {
+    const migration::ObjectName& object = action.object;
+    if (object.kind == migration::ObjectKind::kTrigger && action.kind == migration::ActionKind::kDrop) {
       redefined_[{NameKind::kTrigger, trigger_name(action.on.name, object.name)}] = "";
-    } else if (object.kind == ObjectKind::kFunction) {
+    } else if (object.kind == migration::ObjectKind::kFunction) {
       redefined_[{NameKind::kRoutine, object.name}] = statement;
-    } else if (object.kind == ObjectKind::kView || object.kind == ObjectKind::kMaterializedView) {
+    } else if (object.kind == migration::ObjectKind::kView || object.kind == migration::ObjectKind::kMaterializedView) {
       redefined_[{NameKind::kRelation, object.name}] = "";
     }
   }
 
   // `is_new`: the name cannot have existed before. `empty`: it has none of the data of an earlier object.
-  void appear(const ObjectName& object, const std::string& column, bool is_new, bool empty) {
+  void appear(const migration::ObjectName& object, const std::string& column, bool is_new, bool empty) {
     const auto key = key_of(object, column);
     if (!key) return;
     if (const auto gone = gone_.find(*key); gone != gone_.end()) {
       if (gone->second.renamed || !empty) gone_.erase(gone);
-    } else if (is_new && object.kind != ObjectKind::kFunction) {  // other overloads may exist
+    } else if (is_new && object.kind != migration::ObjectKind::kFunction) {  // other overloads may exist
       created_.insert(*key);
     }
   }
 
-  void disappear(const ObjectName& object, const std::string& column, const Action& action) {
+  void disappear(const migration::ObjectName& object, const std::string& column, const migration::Action& action) {
     const auto key = key_of(object, column);
     if (!key || created_.erase(*key) > 0 || created_.contains(*key_of(object, ""))) return;
     // The helper columns and functions of `split` are not the application's.
-    const bool helper =
-        column.contains("_syzygy_") || (object.kind == ObjectKind::kFunction && object.name.starts_with("syzygy_"));
+    const bool helper = column.contains("_syzygy_") ||
+                        (object.kind == migration::ObjectKind::kFunction && object.name.starts_with("syzygy_"));
     if (helper || ignored_.contains(object.name)) return;
-    const bool renamed = action.kind == ActionKind::kRename || action.kind == ActionKind::kSetSchema;
+    const bool renamed =
+        action.kind == migration::ActionKind::kRename || action.kind == migration::ActionKind::kSetSchema;
     const std::string qualified = (object.schema.empty() ? "" : object.schema + ".") + object.name;
-    gone_.insert(
-        {*key, Removal{std::get<0>(*key), object.name, column, renamed,
-                       column.empty() ? describe(object) : "column " + qualified + "." + column, action.cascade}});
+    gone_.insert({*key, Removal{std::get<0>(*key), object.name, column, renamed,
+                                column.empty() ? migration::describe(object) : "column " + qualified + "." + column,
+                                action.cascade}});
   }
 
   const std::set<std::string>& ignored_;
@@ -210,19 +215,20 @@ class NameTracker {
 
 std::string trigger_name(const std::string& table, const std::string& trigger) { return trigger + " on " + table; }
 
-Result<PlanRemovals> removals_of(std::span<const PlannedStep> steps, const std::set<std::string>& ignored) {
+Result<PlanRemovals> removals_of(std::span<const migration::PlannedStep> steps, const std::set<std::string>& ignored) {
   PlanRemovals plan;
   NameTracker names(ignored);
-  for (const PlannedStep& step : steps) {
+  for (const migration::PlannedStep& step : steps) {
     for (std::size_t i = 0; i < step.statements.size(); ++i) {
-      const Statement& statement = step.statements[i];
+      const migration::Statement& statement = step.statements[i];
       plan.shapes.insert(shape_of(statement.text));
       const std::string definition = step.analyses[i].actions.size() == 1 ? statement.text : "";
-      for (const Action* action : in_order(step.analyses[i])) {
+      for (const migration::Action* action : migration::in_order(step.analyses[i])) {
         if (const std::string why = why_uncheckable(*action, statement.text); !why.empty()) {
           return failure(ErrorCode::kFailedPrecondition, "USAGE_UNCHECKABLE",
-                         at(step.file, statement.place) + ": --unused-for cannot tell what this statement removes: " +
-                             why + ", or apply migration " + step.step.id.value + " with --unused-for 0",
+                         migration::at(step.file, statement.place) +
+                             ": --unused-for cannot tell what this statement removes: " + why +
+                             ", or apply migration " + step.step.id.value + " with --unused-for 0",
                          {{"id", step.step.id.value}, {"file", step.file}});
         }
         names.apply(*action, definition);

@@ -64,6 +64,7 @@ struct PlanRemovals {
 
 // `ignored` are tables that only migration tools use. Error USAGE_UNCHECKABLE (kFailedPrecondition): a statement may
 // drop or rename something that it does not name.
-Result<PlanRemovals> removals_of(std::span<const PlannedStep> steps, const std::set<std::string>& ignored = {});
+Result<PlanRemovals> removals_of(std::span<const migration::PlannedStep> steps,
+                                 const std::set<std::string>& ignored = {});
 
 }  // namespace syzygy::workload

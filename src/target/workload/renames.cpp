@@ -17,14 +17,15 @@ bool has_rename_keyword(std::string_view text) {
   return !std::ranges::search(text, std::string_view("rename"), same_letter).empty();
 }
 
-std::optional<Rename> rename_of(const Action& action, Instant at) {
-  if (action.kind != ActionKind::kRename) return std::nullopt;
-  const ObjectName& object = action.object;
-  if (action.detail == ActionDetail::kColumn || action.detail == ActionDetail::kAttribute) {
+std::optional<Rename> rename_of(const migration::Action& action, Instant at) {
+  if (action.kind != migration::ActionKind::kRename) return std::nullopt;
+  const migration::ObjectName& object = action.object;
+  if (action.detail == migration::ActionDetail::kColumn || action.detail == migration::ActionDetail::kAttribute) {
     return Rename{Rename::Kind::kColumn, object.name, action.part, action.new_name, at};
   }
-  if (!action.part.empty() || !action.on.name.empty() || object.kind == ObjectKind::kIndex) return std::nullopt;
-  const auto kind = object.kind == ObjectKind::kFunction ? Rename::Kind::kRoutine : Rename::Kind::kRelation;
+  if (!action.part.empty() || !action.on.name.empty() || object.kind == migration::ObjectKind::kIndex)
+    return std::nullopt;
+  const auto kind = object.kind == migration::ObjectKind::kFunction ? Rename::Kind::kRoutine : Rename::Kind::kRelation;
   return Rename{kind, "", object.name, action.new_name, at};
 }
 
@@ -46,7 +47,7 @@ void add_later_name(const Rename& rename, Mentions& mentions) {
 
 std::string spelled(const std::string& name) {
   const auto is_plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; };
-  if (!name.empty() && name.front() > '9' && std::ranges::all_of(name, is_plain) && !is_reserved_word(name))
+  if (!name.empty() && name.front() > '9' && std::ranges::all_of(name, is_plain) && !migration::is_reserved_word(name))
     return name;
   std::string quoted = "\"";
   for (const char c : name) quoted.append(c == '"' ? 2 : 1, c);
@@ -54,7 +55,7 @@ std::string spelled(const std::string& name) {
 }
 
 // The names that may qualify a column of the table. Empty if the statement does not use the table.
-std::set<std::string> qualifiers_of(const TokenList& tokens, const std::string& table) {
+std::set<std::string> qualifiers_of(const migration::TokenList& tokens, const std::string& table) {
   std::set<std::string> qualifiers;
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     if (!tokens.is_name(i) || tokens.name(i) != table) continue;
@@ -66,11 +67,11 @@ std::set<std::string> qualifiers_of(const TokenList& tokens, const std::string& 
 }
 
 std::string respelled(const Rename& rename, const std::string& statement) {
-  const TokenList tokens(Dialect::kPostgres, statement);
+  const migration::TokenList tokens(migration::Dialect::kPostgres, statement);
   const bool of_column = rename.kind == Rename::Kind::kColumn;
   const std::set<std::string> qualifiers = of_column ? qualifiers_of(tokens, rename.table) : std::set<std::string>();
   const auto is_renamed = [&](std::size_t i) {
-    const bool called = tokens[i + 1].kind == LexemeKind::kOpen;
+    const bool called = tokens[i + 1].kind == migration::LexemeKind::kOpen;
     if (!of_column) return rename.kind == Rename::Kind::kRelation || called;
     if (qualifiers.empty() || called || tokens[i + 1].text == ".") return false;
     if (tokens[i - 1].text == ".") return qualifiers.contains(tokens.name(i - 2));
@@ -80,7 +81,9 @@ std::string respelled(const Rename& rename, const std::string& statement) {
   std::size_t copied = 0;
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     if (!tokens.is_name(i) || tokens.name(i) != rename.from || !is_renamed(i)) continue;
-    if (tokens[i].kind == LexemeKind::kWord && is_reserved_word(rename.from) && tokens[i - 1].text != ".") continue;
+    if (tokens[i].kind == migration::LexemeKind::kWord && migration::is_reserved_word(rename.from) &&
+        tokens[i - 1].text != ".")
+      continue;
     text.append(statement, copied, tokens[i].offset - copied).append(spelled(rename.to));
     copied = tokens[i].end();
   }
@@ -89,14 +92,14 @@ std::string respelled(const Rename& rename, const std::string& statement) {
 
 }  // namespace
 
-void add_renames(const Migration& migration, Instant at, std::vector<Rename>& renames) {
+void add_renames(const migration::Migration& migration, Instant at, std::vector<Rename>& renames) {
   if (!has_rename_keyword(migration.up.text)) return;
-  const auto statements = statements_of(Dialect::kPostgres, migration.up);
+  const auto statements = migration::statements_of(migration::Dialect::kPostgres, migration.up);
   if (!statements) return;
-  for (const Statement& statement : *statements) {
+  for (const migration::Statement& statement : *statements) {
     if (!has_rename_keyword(statement.text)) continue;
-    const Analysis analysis = analyze_statement(Dialect::kPostgres, statement.text);
-    for (const Action& action : analysis.actions) {
+    const migration::Analysis analysis = migration::analyze_statement(migration::Dialect::kPostgres, statement.text);
+    for (const migration::Action& action : analysis.actions) {
       if (auto rename = rename_of(action, at)) renames.push_back(std::move(*rename));
     }
   }

@@ -31,7 +31,7 @@ struct Rename {
 };
 
 // Appends the renames of a migration that was applied at that time. One that cannot be read has none.
-void add_renames(const Migration& migration, Instant at, std::vector<Rename>& renames);
+void add_renames(const migration::Migration& migration, Instant at, std::vector<Rename>& renames);
 
 // Adds the names that the objects may have now, if the text was recorded at `recorded` or later. False: there are none.
 // `renames` are in the order of application, here and below.

@@ -21,7 +21,7 @@ constexpr std::uint64_t kModifierMax = 10'485'760;  // the length of a varchar
 // A lexeme, or the several lexemes of one constant or parameter.
 struct Piece {
   enum class Kind : std::uint8_t { kOther, kString, kNumber, kParameter };
-  Lexeme token;
+  migration::Lexeme token;
   Kind kind = Kind::kOther;
   bool spaced = false;  // blanks or a comment precede it
 
@@ -29,11 +29,13 @@ struct Piece {
   [[nodiscard]] bool is_any(std::initializer_list<std::string_view> words) const {
     return std::ranges::any_of(words, [this](std::string_view word) { return token.is(word); });
   }
-  [[nodiscard]] bool is_symbol(char c) const { return token.kind == LexemeKind::kSymbol && token.text.front() == c; }
-  [[nodiscard]] bool opens() const { return token.kind == LexemeKind::kOpen || is_symbol('['); }
-  [[nodiscard]] bool closes() const { return token.kind == LexemeKind::kClose || is_symbol(']'); }
+  [[nodiscard]] bool is_symbol(char c) const {
+    return token.kind == migration::LexemeKind::kSymbol && token.text.front() == c;
+  }
+  [[nodiscard]] bool opens() const { return token.kind == migration::LexemeKind::kOpen || is_symbol('['); }
+  [[nodiscard]] bool closes() const { return token.kind == migration::LexemeKind::kClose || is_symbol(']'); }
   [[nodiscard]] bool is_name() const {
-    return token.kind == LexemeKind::kWord || token.kind == LexemeKind::kQuotedName;
+    return token.kind == migration::LexemeKind::kWord || token.kind == migration::LexemeKind::kQuotedName;
   }
 };
 using Pieces = std::span<const Piece>;
@@ -45,9 +47,9 @@ std::optional<std::uint64_t> integer_of(std::string_view text) {
 }
 
 // Whether `token` is the rest of the constant or parameter that `last` begins: $ 1, . 5, 1e - 5, or 'a' 'b'.
-bool extend(Piece& last, const Lexeme& token) {
+bool extend(Piece& last, const migration::Lexeme& token) {
   const bool adjacent = last.token.end() == token.offset;
-  const bool number = adjacent && token.kind == LexemeKind::kNumber;
+  const bool number = adjacent && token.kind == migration::LexemeKind::kNumber;
   const bool in_number = adjacent && last.kind == Piece::Kind::kNumber;
   const char end = last.token.text.back();
   if (number && last.is_symbol('$')) {
@@ -55,11 +57,11 @@ bool extend(Piece& last, const Lexeme& token) {
   } else if (number && (last.is_symbol('.') || in_number)) {
     last.kind = Piece::Kind::kNumber;
   } else if (last.kind == Piece::Kind::kString) {
-    if (token.kind != LexemeKind::kString && !token.is("UESCAPE")) return false;
+    if (token.kind != migration::LexemeKind::kString && !token.is("UESCAPE")) return false;
   } else if (!in_number || (end != 'e' && end != 'E') || (token.text != "+" && token.text != "-")) {
     return false;
   }
-  last.token.kind = last.kind == Piece::Kind::kString ? LexemeKind::kString : LexemeKind::kNumber;
+  last.token.kind = last.kind == Piece::Kind::kString ? migration::LexemeKind::kString : migration::LexemeKind::kNumber;
   last.token.text = {last.token.text.data(), token.end() - last.token.offset};
   return true;
 }
@@ -68,22 +70,24 @@ bool extend(Piece& last, const Lexeme& token) {
 std::optional<std::vector<Piece>> pieces_of(std::string_view text, Strings strings) {
   if (!is_utf8(text) || text.contains('\0')) return std::nullopt;
   std::vector<Piece> pieces;
-  Lexer lexer(Dialect::kPostgres, text);
+  migration::Lexer lexer(migration::Dialect::kPostgres, text);
   bool ended = false;
   while (const auto token = lexer.next_visible()) {
-    const LexemeKind kind = token->kind;
-    if (kind == LexemeKind::kSemicolon) {
+    const migration::LexemeKind kind = token->kind;
+    if (kind == migration::LexemeKind::kSemicolon) {
       ended = true;
       continue;
     }
-    if (ended || kind == LexemeKind::kUnterminated || kind == LexemeKind::kBackslash) return std::nullopt;
-    const bool depends_on_setting = kind == LexemeKind::kString && std::string_view("'Nn").contains(token->text[0]);
+    if (ended || kind == migration::LexemeKind::kUnterminated || kind == migration::LexemeKind::kBackslash)
+      return std::nullopt;
+    const bool depends_on_setting =
+        kind == migration::LexemeKind::kString && std::string_view("'Nn").contains(token->text[0]);
     if (depends_on_setting && strings == Strings::kUnknown && token->text.contains("\\'")) return std::nullopt;
     if (!pieces.empty() && extend(pieces.back(), *token)) continue;
     pieces.push_back({*token,
-                      kind == LexemeKind::kString   ? Piece::Kind::kString
-                      : kind == LexemeKind::kNumber ? Piece::Kind::kNumber
-                                                    : Piece::Kind::kOther,
+                      kind == migration::LexemeKind::kString   ? Piece::Kind::kString
+                      : kind == migration::LexemeKind::kNumber ? Piece::Kind::kNumber
+                                                               : Piece::Kind::kOther,
                       !pieces.empty() && pieces.back().token.end() != token->offset});
   }
   return pieces;
@@ -197,7 +201,7 @@ class QueryWriter {
 
   // The piece at that distance from the current one, or one that matches nothing.
   [[nodiscard]] const Piece& near(std::ptrdiff_t distance) const {
-    static const Piece kNone{{LexemeKind::kSemicolon, 0, ";"}, Piece::Kind::kOther, false};
+    static const Piece kNone{{migration::LexemeKind::kSemicolon, 0, ";"}, Piece::Kind::kOther, false};
     const std::ptrdiff_t index = static_cast<std::ptrdiff_t>(at_) + distance;
     return index >= 0 && index < std::ssize(pieces_) ? pieces_[static_cast<std::size_t>(index)] : kNone;
   }
@@ -226,11 +230,11 @@ class QueryWriter {
   [[nodiscard]] bool begins_item(std::ptrdiff_t distance) const {
     const Piece& before = near(distance - 1);
     if (before.is_any({"ALL", "DISTINCT"})) return near(distance - 2).is("BY");
-    return before.is("BY") || before.is_symbol(',') || before.token.kind == LexemeKind::kOpen;
+    return before.is("BY") || before.is_symbol(',') || before.token.kind == migration::LexemeKind::kOpen;
   }
 
   static bool ends_item(const Piece& piece) {
-    return piece.is_symbol(',') || piece.closes() || piece.token.kind == LexemeKind::kSemicolon;
+    return piece.is_symbol(',') || piece.closes() || piece.token.kind == migration::LexemeKind::kSemicolon;
   }
 
   static bool ends_list(const Piece& piece) {
@@ -252,7 +256,7 @@ class QueryWriter {
   void follow(const Piece& piece) {
     Frame& frame = frames_.back();
     if (piece.opens()) {
-      const bool list = piece.token.kind == LexemeKind::kOpen;
+      const bool list = piece.token.kind == migration::LexemeKind::kOpen;
       const bool grouping = list && opens_grouping();
       const Frame inner{.query = false,
                         .positions = grouping || (list && near(-1).is("ON") && near(-2).is("DISTINCT")),
@@ -364,7 +368,8 @@ std::string scrubbed_label(std::string_view statement) {
   if (Scrubbed scrubbed = scrub(statement, Strings::kUnknown); scrubbed.kind == Scrubbed::Kind::kQuery) {
     return std::move(scrubbed.text);
   }
-  const Lexeme first = Lexer(Dialect::kPostgres, statement).next_visible().value_or(Lexeme{});
+  const migration::Lexeme first =
+      migration::Lexer(migration::Dialect::kPostgres, statement).next_visible().value_or(migration::Lexeme{});
   for (const std::string_view kind : {"CALL", "COPY", "CREATE", "DECLARE", "DELETE", "DO", "EXECUTE", "FETCH", "INSERT",
                                       "MERGE", "REFRESH", "SELECT", "TRUNCATE", "UPDATE", "WITH"}) {
     if (first.is(kind)) return std::string(kind) + " (text withheld)";

@@ -26,7 +26,7 @@ from (select) one left join (pg_catalog.pg_extension e join pg_catalog.pg_namesp
   on e.extname = 'pg_stat_statements')";
 
 struct ServerSetup {
-  explicit ServerSetup(const migration::Row& row)
+  explicit ServerSetup(const db::Row& row)
       : version(std::atoi(row[0].c_str())),
         role(row[1]),
         quoted_role(row[2]),
@@ -85,7 +85,7 @@ std::string preload_fix(const ServerSetup& setup) {
   std::istringstream listed(setup.libraries.substr(1));
   for (std::string library; std::getline(listed, library, ',');) {
     std::erase_if(library, [](char c) { return c == ' ' || c == '"'; });
-    if (!library.empty()) values += migration::quoted_literal(library) + ", ";
+    if (!library.empty()) values += db::quoted_literal(library) + ", ";
   }
   return "run this, and restart the server: ALTER SYSTEM SET shared_preload_libraries = " + values +
          "'pg_stat_statements';";
@@ -126,8 +126,8 @@ std::unexpected<Error> statistics_unavailable(const std::string& server, const s
                  "cannot read pg_stat_statements of " + server + "." + why);
 }
 
-std::unexpected<Error> statistics_error(const migration::SqlError& error, migration::Driver& db) {
-  return std::unexpected(migration::to_error(error, db, "read pg_stat_statements"));
+std::unexpected<Error> statistics_error(const db::SqlError& error, db::Driver& db) {
+  return std::unexpected(db::to_error(error, db, "read pg_stat_statements"));
 }
 
 std::uint64_t counter_of(const std::string& text) { return std::strtoull(text.c_str(), nullptr, 10); }
@@ -136,7 +136,7 @@ Instant instant_of(const std::string& seconds) {
   return Instant{static_cast<std::int64_t>(std::strtod(seconds.c_str(), nullptr) * 1000)};
 }
 
-SessionStatement session_from(migration::Row& row) {
+SessionStatement session_from(db::Row& row) {
   SessionStatement session{std::move(row[0]), std::move(row[1]), {}};
   std::istringstream locked(row[2]);
   for (std::string name; std::getline(locked, name);) session.locked.push_back(name);
@@ -145,13 +145,12 @@ SessionStatement session_from(migration::Row& row) {
 
 }  // namespace
 
-Result<std::vector<ServerStatistics>> ServerStatistics::open(const std::string& url,
-                                                             const migration::TargetOptions& options) {
+Result<std::vector<ServerStatistics>> ServerStatistics::open(const std::string& url, const db::TargetOptions& options) {
   std::vector<std::string> urls = options.replicas;
   urls.insert(urls.begin(), url);
   std::vector<ServerStatistics> servers;
   for (const std::string& each : urls) {
-    auto db = migration::postgres_driver(each, options);
+    auto db = db::postgres_driver(each, options);
     if (!db) return std::unexpected(db.error());
     servers.push_back(ServerStatistics(std::move(*db)));
   }
@@ -192,9 +191,9 @@ Result<StatisticsReading> ServerStatistics::read() {
         schema_ + ".pg_stat_statements_info"},
        {kStandbysQuery}});
   if (!results) return statistics_error(results.error(), *db_);
-  for (migration::Row& row : (*results)[0]) reading.sessions.push_back(session_from(row));
-  const migration::Row& info = (*results)[2].front();
-  for (const migration::Row& row : (*results)[1]) {
+  for (db::Row& row : (*results)[0]) reading.sessions.push_back(session_from(row));
+  const db::Row& info = (*results)[2].front();
+  for (const db::Row& row : (*results)[1]) {
     const EntryId id{static_cast<std::uint32_t>(counter_of(row[0])), static_cast<std::uint32_t>(counter_of(row[1])),
                      std::strtoll(row[2].c_str(), nullptr, 10)};
     reading.entries[row[0] + ", " + row[1] + ", " + row[2] + row[3]] = {
@@ -206,7 +205,7 @@ Result<StatisticsReading> ServerStatistics::read() {
   reading.evictions = counter_of(info[1]);
   reading.follows = info[2] == "t";
   last_read_ = info[3];
-  for (const migration::Row& row : (*results)[3]) reading.standbys.push_back(legible(row[0]));
+  for (const db::Row& row : (*results)[3]) reading.standbys.push_back(legible(row[0]));
   return reading;
 }
 
@@ -221,7 +220,7 @@ Result<std::map<std::string, std::string>> ServerStatistics::texts(const std::ve
                              "(select pg_catalog.unnest(pg_catalog.string_to_array($1, ';')))",
                          {list});
   if (!rows) return statistics_error(rows.error(), *db_);
-  for (migration::Row& row : *rows) found[row[0]] = std::move(row[1]);
+  for (db::Row& row : *rows) found[row[0]] = std::move(row[1]);
   return found;
 }
 

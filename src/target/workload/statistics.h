@@ -54,10 +54,10 @@ struct StatisticsReading {
 class ServerStatistics {
  public:
   // The primary, then options.replicas. Reads the URLs, without connecting.
-  static Result<std::vector<ServerStatistics>> open(const std::string& url, const migration::TargetOptions& options);
+  static Result<std::vector<ServerStatistics>> open(const std::string& url, const db::TargetOptions& options);
 
   [[nodiscard]] std::string describe() const { return db_->describe(); }
-  [[nodiscard]] migration::Driver& driver() { return *db_; }
+  [[nodiscard]] db::Driver& driver() { return *db_; }
 
   // Connects if necessary. Reads no texts of entries, which is much cheaper for the server.
   Result<StatisticsReading> read();
@@ -65,11 +65,11 @@ class ServerStatistics {
   Result<std::map<std::string, std::string>> texts(const std::vector<std::string>& keys);
 
  private:
-  explicit ServerStatistics(std::unique_ptr<migration::Driver> db) : db_(std::move(db)) {}
+  explicit ServerStatistics(std::unique_ptr<db::Driver> db) : db_(std::move(db)) {}
 
   Result<void> check_setup(StatisticsReading& reading);
 
-  std::unique_ptr<migration::Driver> db_;
+  std::unique_ptr<db::Driver> db_;
   std::string schema_;                  // of the extension, quoted
   std::string last_read_ = "infinity";  // by the server's clock
 };

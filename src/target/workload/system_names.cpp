@@ -30,11 +30,11 @@ bool SystemNames::cover(const Mentions& mentions) const {
          (!mentions.schemas.empty() || std::ranges::any_of(mentions.routines, administers));
 }
 
-Result<SystemNames> read_system_names(migration::Driver& db) {
+Result<SystemNames> read_system_names(db::Driver& db) {
   auto rows = db.query(kSystemNamesQuery, {});
-  if (!rows) return std::unexpected(migration::to_error(rows.error(), db, "read the catalog"));
+  if (!rows) return std::unexpected(db::to_error(rows.error(), db, "read the catalog"));
   SystemNames names;
-  for (migration::Row& row : *rows) {
+  for (db::Row& row : *rows) {
     (row[0] == "table" ? names.tables : row[0] == "type" ? names.types : names.routines).insert(std::move(row[1]));
   }
   return names;

@@ -19,6 +19,6 @@ struct SystemNames {
   [[nodiscard]] bool cover(const Mentions& mentions) const;
 };
 
-Result<SystemNames> read_system_names(migration::Driver& db);
+Result<SystemNames> read_system_names(db::Driver& db);
 
 }  // namespace syzygy::workload

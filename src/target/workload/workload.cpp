@@ -39,7 +39,7 @@ std::unexpected<Error> oversized_workload(std::string_view name) {
 // False for EXPLAIN and the like, of which scrub() returns only the query inside.
 bool begins_alike(std::string_view one, std::string_view other) {
   const auto first = [](std::string_view text) {
-    return Lexer(Dialect::kPostgres, text).next_visible().value_or(Lexeme{}).text;
+    return migration::Lexer(migration::Dialect::kPostgres, text).next_visible().value_or(migration::Lexeme{}).text;
   };
   return first(one) == first(other);
 }
@@ -118,8 +118,12 @@ std::set<EntryId> entries_of(const WorkloadStatement& statement, const boost::js
 // It becomes a part of SQL that a superuser is advised to run.
 std::string extension_schema_of(const boost::json::object& file) {
   const std::string schema = text_field(file, "extension_schema").value_or("");
-  const Lexeme name = Lexer(Dialect::kPostgres, schema).next().value_or(Lexeme{});
-  return (name.kind == LexemeKind::kWord || name.kind == LexemeKind::kQuotedName) && name.text == schema ? schema : "";
+  const migration::Lexeme name =
+      migration::Lexer(migration::Dialect::kPostgres, schema).next().value_or(migration::Lexeme{});
+  return (name.kind == migration::LexemeKind::kWord || name.kind == migration::LexemeKind::kQuotedName) &&
+                 name.text == schema
+             ? schema
+             : "";
 }
 
 // False if the field is neither null nor a list of strings.
@@ -195,7 +199,7 @@ Result<Workload> workload_from_json(std::string_view text, std::string_view name
 }
 
 Result<Workload> workload_from_sql(std::string_view text, std::string_view name) {
-  auto statements = split_statements(Dialect::kPostgres, text, name);
+  auto statements = migration::split_statements(migration::Dialect::kPostgres, text, name);
   if (!statements) {
     // The splitter's message may quote the file, and speaks of migrations.
     const auto line = statements.error().metadata.find("line");
@@ -205,7 +209,7 @@ Result<Workload> workload_from_sql(std::string_view text, std::string_view name)
   }
   if (statements->size() > kWorkloadStatementsMax) return oversized_workload(name);
   Workload workload;
-  for (Statement& statement : *statements) {
+  for (migration::Statement& statement : *statements) {
     add_statement(workload, {std::move(statement.text), "", 0, statement.place.line});
   }
   return workload;

@@ -8,20 +8,20 @@
 #include "applier/compare.h"
 #include "tests/migration/target/suite.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 class EveryTarget : public testing::TestWithParam<Kind> {
  protected:
-  [[nodiscard]] PlannedStep planned(const std::string& id, const std::string& sql,
-                                    const StepOptions& options = {}) const {
+  [[nodiscard]] migration::PlannedStep planned(const std::string& id, const std::string& sql,
+                                               const StepOptions& options = {}) const {
     return step(GetParam().dialect, id, sql, options);
   }
   std::string value(const std::string& sql) const { return GetParam().value(url_, sql); }
-  [[nodiscard]] Snapshot snapshot(Target& target, const std::string& round = "round-1") const {
+  [[nodiscard]] history::Snapshot snapshot(Target& target, const std::string& round = "round-1") const {
     auto snap = target.snapshot(RoundId{round});
     EXPECT_TRUE(snap) << snap.error().message;
-    return snap ? std::move(*snap) : Snapshot{};
+    return snap ? std::move(*snap) : history::Snapshot{};
   }
 
   std::string url_ = GetParam().url();
@@ -31,12 +31,12 @@ INSTANTIATE_TEST_SUITE_P(Each, EveryTarget, testing::ValuesIn(kinds()), [](const
 
 TEST_P(EveryTarget, PeeksWhereNothingWasPreparedAndLeavesNothing) {
   auto target = opened(url_);
-  const Snapshot snap = snapshot(*target);
+  const history::Snapshot snap = snapshot(*target);
   EXPECT_FALSE(snap.prepared);
   EXPECT_TRUE(snap.applied.empty());
   EXPECT_EQ(target->identity()->id, "");
   EXPECT_TRUE(target->history()->empty());
-  if (GetParam().dialect == Dialect::kSqlite) {
+  if (GetParam().dialect == migration::Dialect::kSqlite) {
     EXPECT_FALSE(std::filesystem::exists(url_.substr(9)));
   } else {
     EXPECT_EQ(value("select count(*) from pg_namespace where nspname = 'syzygy'"), "0");
@@ -55,7 +55,7 @@ TEST_P(EveryTarget, PreparesOnceHoweverManyDoItAtOnce) {
 }
 
 TEST_P(EveryTarget, ASnapshotSparesTheIdentityTheFenceRow) {
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.target = "orders";
   auto target = prepared(url_, options);
   ASSERT_TRUE(target->bind());
@@ -71,7 +71,7 @@ TEST_P(EveryTarget, ASnapshotSparesTheIdentityTheFenceRow) {
 TEST_P(EveryTarget, TablesThatWereTakenAwayMeanwhileAreSeenToBeGone) {
   auto target = prepared(url_);
   ASSERT_TRUE(snapshot(*target).prepared);
-  const std::string prefix = GetParam().dialect == Dialect::kSqlite ? "syzygy_" : "syzygy.";
+  const std::string prefix = GetParam().dialect == migration::Dialect::kSqlite ? "syzygy_" : "syzygy.";
   for (const std::string_view table : {"meta", "fence", "outcome", "history", "begun", "audit"}) {
     value("drop table " + prefix + std::string(table));
   }
@@ -81,7 +81,7 @@ TEST_P(EveryTarget, TablesThatWereTakenAwayMeanwhileAreSeenToBeGone) {
 }
 
 TEST_P(EveryTarget, TwoApplicationsInOneDatabaseAreTwoTargets) {
-  TargetOptions other = quick();
+  db::TargetOptions other = quick();
   other.application = "billing";
   auto orders = prepared(url_);
   auto billing = prepared(url_, other);
@@ -96,7 +96,7 @@ TEST_P(EveryTarget, TwoApplicationsInOneDatabaseAreTwoTargets) {
 
 TEST_P(EveryTarget, TemporaryThingsEndWithTheirStep) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   const std::string same =
       "create temporary table \"the Rows\" (id int); create temporary view seen as select id from \"the Rows\"; "
@@ -110,19 +110,19 @@ TEST_P(EveryTarget, TemporaryThingsEndWithTheirStep) {
 
 TEST_P(EveryTarget, AppliesStepsWithTheirHistoryAndTheOutcomeWithTheLast) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   const Claimed claim = claimed(*target, run);
   EXPECT_EQ(claim.previous.token, Token{0});
-  EXPECT_EQ(claim.snapshot.claim, (ClaimRow{Token{1}, run.incarnation, run.round, true, true}));
+  EXPECT_EQ(claim.snapshot.claim, (history::ClaimRow{Token{1}, run.incarnation, run.round, true, true}));
 
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int); insert into a values (1);"))),
             "applied");
   EXPECT_FALSE(snapshot(*target).outcome.has_value());
-  const PlannedStep second = planned("0002", "insert into a values (2)", {.stage = Stage::kPostDeploy});
+  const migration::PlannedStep second = planned("0002", "insert into a values (2)", {.stage = Stage::kPostDeploy});
   EXPECT_EQ(text(apply(*target, run, second, true)), "applied, outcome written");
 
   EXPECT_EQ(value("select count(*) from a"), "2");
-  const Snapshot snap = snapshot(*target);
+  const history::Snapshot snap = snapshot(*target);
   ASSERT_EQ(ids(snap), (std::vector<std::string>{"0001", "0002"}));
   EXPECT_EQ(snap.applied[1].step.content, second.step.content);
   EXPECT_EQ(snap.applied[1].step.stage, Stage::kPostDeploy);
@@ -130,7 +130,7 @@ TEST_P(EveryTarget, AppliesStepsWithTheirHistoryAndTheOutcomeWithTheLast) {
   EXPECT_EQ(snap.applied[1].round, run.round);
   EXPECT_EQ(snap.applied[1].token, run.token);
   EXPECT_GT(snap.applied[1].at.ms, 1'700'000'000'000);
-  EXPECT_EQ(snap.outcome, (OutcomeRow{run.round, Token{1}, Outcome::kSucceeded}));
+  EXPECT_EQ(snap.outcome, (history::OutcomeRow{run.round, Token{1}, history::Outcome::kSucceeded}));
   EXPECT_EQ(snap.last_outcome, snap.outcome);
   EXPECT_FALSE(snapshot(*target, "another round").outcome.has_value());
 }
@@ -144,7 +144,7 @@ TEST_P(EveryTarget, AStepWithoutStatementsIsApplied) {
 
 TEST_P(EveryTarget, NothingIsAppliedTwice) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
   // The same migration under another spelling of its number.
@@ -155,10 +155,10 @@ TEST_P(EveryTarget, NothingIsAppliedTwice) {
 
 TEST_P(EveryTarget, RevertsAndAppliesAgain) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  const PlannedStep up = planned("0001", "create table a (id int)");
-  const PlannedStep down = planned("0001", "drop table a", {.direction = Direction::kDown});
+  const migration::PlannedStep up = planned("0001", "create table a (id int)");
+  const migration::PlannedStep down = planned("0001", "drop table a", {.direction = Direction::kDown});
   EXPECT_EQ(text(apply(*target, run, down)), "changed: step 0001 is not in the history: there is nothing to revert");
   EXPECT_EQ(text(apply(*target, run, up)), "applied");
   EXPECT_EQ(text(apply(*target, run, down)), "applied");
@@ -177,7 +177,7 @@ TEST_P(EveryTarget, RevertsAndAppliesAgain) {
 
 TEST_P(EveryTarget, SqlThatFailsHalfWayLeavesNothingAndNamesThePlace) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   const auto result =
       apply(*target, run,
@@ -189,7 +189,7 @@ TEST_P(EveryTarget, SqlThatFailsHalfWayLeavesNothingAndNamesThePlace) {
   ASSERT_NE(failed, nullptr) << text(result);
   EXPECT_EQ(failed->file, "migrations/0001.sql");
   // PostgreSQL says where in the statement, SQLite does not.
-  const std::string line = GetParam().dialect == Dialect::kPostgres ? "6" : "5";
+  const std::string line = GetParam().dialect == migration::Dialect::kPostgres ? "6" : "5";
   EXPECT_EQ(std::to_string(failed->line), line);
   EXPECT_EQ(failed->statement, "insert into\n  nowhere values (2)");
   EXPECT_TRUE(failed->words.contains("nowhere")) << failed->words;
@@ -204,12 +204,12 @@ TEST_P(EveryTarget, SqlThatFailsHalfWayLeavesNothingAndNamesThePlace) {
 
 TEST_P(EveryTarget, TransactionControlInsideAnAtomicStepIsRefused) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   for (const std::string control : {"commit", "COMMIT WORK", "end", "rollback", "Begin", "begin immediate"}) {
-    PlannedStep sneaky = planned("0001", "create table a (id int)");
-    sneaky.statements.push_back(Statement{control, 0, {3, 1}, {}});
-    sneaky.statements.push_back(Statement{"create table b (id int)", 0, {4, 1}, {}});
+    migration::PlannedStep sneaky = planned("0001", "create table a (id int)");
+    sneaky.statements.push_back(migration::Statement{control, 0, {3, 1}, {}});
+    sneaky.statements.push_back(migration::Statement{"create table b (id int)", 0, {4, 1}, {}});
     const auto result = apply(*target, run, sneaky);
     const auto* failed = std::get_if<StepFailed>(&result);
     ASSERT_NE(failed, nullptr) << control << ": " << text(result);
@@ -228,10 +228,10 @@ TEST_P(EveryTarget, TransactionControlInsideAnAtomicStepIsRefused) {
 TEST_P(EveryTarget, ATransactionThatEndedAllTheSameIsNoticed) {
   auto target = prepared(url_);
   claimed(*target, run_info(1));
-  PlannedStep sneaky = planned("0001", "create table a (id int)");
-  sneaky.statements.push_back(Statement{"/* no splitter leaves this here */ commit", 0, {3, 1}, {}});
+  migration::PlannedStep sneaky = planned("0001", "create table a (id int)");
+  sneaky.statements.push_back(migration::Statement{"/* no splitter leaves this here */ commit", 0, {3, 1}, {}});
   const auto result = text(apply(*target, run_info(1), sneaky));
-  if (GetParam().dialect == Dialect::kPostgres) {  // the server rejects the COMMIT
+  if (GetParam().dialect == migration::Dialect::kPostgres) {  // the server rejects the COMMIT
     EXPECT_TRUE(result.contains("must not commit its transaction")) << result;
     EXPECT_EQ(value("select count(*) from pg_tables where tablename = 'a'"), "0");
   } else {
@@ -244,8 +244,8 @@ TEST_P(EveryTarget, ATransactionThatEndedAllTheSameIsNoticed) {
 TEST_P(EveryTarget, AStaleTokenAppliesNothing) {
   auto old_applier = prepared(url_);
   auto successor = opened(url_);
-  const RunInfo old_run = run_info(1, "old");
-  const RunInfo new_run = run_info(2, "new");
+  const history::RunInfo old_run = run_info(1, "old");
+  const history::RunInfo new_run = run_info(2, "new");
   claimed(*old_applier, old_run);
   EXPECT_EQ(text(apply(*old_applier, old_run, planned("0001", "create table a (id int)"))), "applied");
   const Claimed claim = claimed(*successor, new_run);
@@ -284,7 +284,7 @@ TEST_P(EveryTarget, OfManyClaimersTheHighestTokenWinsAndOnlyItApplies) {
     for (std::size_t i = 0; i < results.size(); ++i) {
       threads.emplace_back([&, i] {
         auto target = opened(url_);
-        const RunInfo run = run_info(i + 1, "incarnation-" + std::to_string(i));
+        const history::RunInfo run = run_info(i + 1, "incarnation-" + std::to_string(i));
         const auto result = target->claim(claim_request(run), {}, {});
         results[i] = text(result);
         if (!std::holds_alternative<Claimed>(result)) return;
@@ -310,7 +310,7 @@ TEST_P(EveryTarget, AppliersThatOvertakeEachOtherApplyEachStepOnce) {
   const auto applier = [&](int number) {
     auto target = opened(url_);
     for (;;) {
-      const RunInfo run = run_info(++tokens, "applier-" + std::to_string(number));
+      const history::RunInfo run = run_info(++tokens, "applier-" + std::to_string(number));
       auto result = target->claim(claim_request(run), {}, {});
       if (std::holds_alternative<ClaimRefused>(result)) continue;
       auto* claim = std::get_if<Claimed>(&result);
@@ -340,9 +340,9 @@ TEST_P(EveryTarget, AppliersThatOvertakeEachOtherApplyEachStepOnce) {
   EXPECT_EQ(value("select count(*) from log"), std::to_string(kSteps));
   EXPECT_EQ(value("select count(distinct step) from log"), std::to_string(kSteps));
   auto target = opened(url_);
-  const Snapshot snap = snapshot(*target);
+  const history::Snapshot snap = snapshot(*target);
   ASSERT_EQ(snap.applied.size(), std::size_t{kSteps});
-  EXPECT_TRUE(std::ranges::is_sorted(snap.applied, {}, &AppliedRow::token));
+  EXPECT_TRUE(std::ranges::is_sorted(snap.applied, {}, &history::AppliedRow::token));
   EXPECT_GE(fenced_out.load(), kSteps / 3 - 1);
 }
 
@@ -357,7 +357,7 @@ TEST_P(EveryTarget, AnUnfencedClaimHasEndedWhenSaidSoByItsHolderOnly) {
   EXPECT_TRUE(*target->mark_ended(Token{1}, IncarnationId{"a"}));
   EXPECT_TRUE(snapshot(*target).claim.ended);
   EXPECT_EQ(claimed(*target, run_info(2)).previous,
-            (ClaimRow{Token{1}, IncarnationId{"a"}, RoundId{"round-1"}, false, true}));
+            (history::ClaimRow{Token{1}, IncarnationId{"a"}, RoundId{"round-1"}, false, true}));
 }
 
 TEST_P(EveryTarget, AnUnpreparedTargetCannotBeClaimed) {
@@ -368,10 +368,10 @@ TEST_P(EveryTarget, AnUnpreparedTargetCannotBeClaimed) {
 
 TEST_P(EveryTarget, AnOutcomeIsNeverOverwritten) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"), true)), "applied, outcome written");
-  const RunInfo later = run_info(2, "b", "round-1");
+  const history::RunInfo later = run_info(2, "b", "round-1");
   claimed(*target, later);
   EXPECT_EQ(text(apply(*target, later, planned("0002", "create table b (id int)"), true)), "applied, outcome written");
   EXPECT_EQ(snapshot(*target).outcome->token, Token{1});
@@ -379,12 +379,12 @@ TEST_P(EveryTarget, AnOutcomeIsNeverOverwritten) {
 
 TEST_P(EveryTarget, AStepOutsideATransactionIsBegunAndThenInTheHistory) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
   EXPECT_EQ(text(apply(*target, run, planned("0002", "insert into a values (1); vacuum;", {.atomic = false}), true)),
             "applied, outcome written");
-  const Snapshot snap = snapshot(*target);
+  const history::Snapshot snap = snapshot(*target);
   EXPECT_EQ(ids(snap), (std::vector<std::string>{"0001", "0002"}));
   EXPECT_TRUE(snap.begun.empty());
   EXPECT_TRUE(snap.outcome.has_value());
@@ -395,9 +395,9 @@ TEST_P(EveryTarget, AStepOutsideATransactionIsBegunAndThenInTheHistory) {
 
 TEST_P(EveryTarget, AStepOutsideATransactionThatFailsSaysWhatStays) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  const PlannedStep bad =
+  const migration::PlannedStep bad =
       planned("0001", "create table a (id int);\ninsert into nowhere values (1);\n", {.atomic = false});
   const auto result = apply(*target, run, bad);
   const auto* failed = std::get_if<StepFailed>(&result);
@@ -406,7 +406,7 @@ TEST_P(EveryTarget, AStepOutsideATransactionThatFailsSaysWhatStays) {
   EXPECT_EQ(failed->line, 2u);
   EXPECT_TRUE(failed->message.contains("is partly applied")) << failed->message;
   EXPECT_EQ(value("select count(*) from a"), "0");
-  const Snapshot snap = snapshot(*target);
+  const history::Snapshot snap = snapshot(*target);
   ASSERT_EQ(snap.begun.size(), 1u);
   EXPECT_EQ(snap.begun[0].id, StepId{"0001"});
   EXPECT_EQ(snap.begun[0].round, run.round);
@@ -414,7 +414,7 @@ TEST_P(EveryTarget, AStepOutsideATransactionThatFailsSaysWhatStays) {
   EXPECT_TRUE(std::holds_alternative<OtherLeft>(
       compare(Plan{TargetName{"t"}, PlanStage::kAll, false, OnApplierLost::kStop, {bad.step}}, run.round, snap, {})));
   // The next round begins it anew.
-  const RunInfo next = run_info(2, "b", "round-2");
+  const history::RunInfo next = run_info(2, "b", "round-2");
   claimed(*target, next);
   EXPECT_EQ(text(apply(*target, next, planned("0001", "insert into a values (1)", {.atomic = false}))), "applied");
   EXPECT_TRUE(snapshot(*target).begun.empty());
@@ -422,7 +422,7 @@ TEST_P(EveryTarget, AStepOutsideATransactionThatFailsSaysWhatStays) {
 
 TEST_P(EveryTarget, AStopBeforeAStepAppliesNothing) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   std::stop_source stop;
   stop.request_stop();
@@ -438,10 +438,10 @@ TEST_P(EveryTarget, AStopBeforeAStepAppliesNothing) {
 
 TEST_P(EveryTarget, AStopInTheMiddleOfAnAtomicStepLeavesNothing) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   const std::string endless =
-      GetParam().dialect == Dialect::kPostgres
+      GetParam().dialect == migration::Dialect::kPostgres
           ? "select pg_sleep(60)"
           : "with recursive n(i) as (select 1 union all select i + 1 from n) select count(*) from n";
   std::stop_source stop;
@@ -460,9 +460,9 @@ TEST_P(EveryTarget, AStopInTheMiddleOfAnAtomicStepLeavesNothing) {
 
 TEST_P(EveryTarget, AcceptsAChangedFileWithAReason) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  const PlannedStep first = planned("0003", "create table a (id int)");
+  const migration::PlannedStep first = planned("0003", "create table a (id int)");
   EXPECT_EQ(text(apply(*target, run, first)), "applied");
   const auto was = target->accept(StepId{"3"}, "new checksum", "anna", "only a comment changed");
   ASSERT_TRUE(was) << was.error().message;
@@ -476,7 +476,7 @@ TEST_P(EveryTarget, AcceptsAChangedFileWithAReason) {
   EXPECT_EQ(target->accept(StepId{"0004"}, "x", "anna", "why").error().reason, "STEP_UNKNOWN");
 }
 
-std::vector<KnownStep> directory_of_four() {
+std::vector<history::KnownStep> directory_of_four() {
   return {{StepId{"0001"}, "c1"}, {StepId{"0002"}, "c2"}, {StepId{"0003"}, "c3"}, {StepId{"0004"}, "c4"}};
 }
 
@@ -495,7 +495,7 @@ TEST_P(EveryTarget, AdoptsGolangMigratesHistoryAndKeepsItInTheSameTransaction) {
   ASSERT_TRUE(adoption) << adoption.error().message;
   EXPECT_EQ(adoption->adopted, (std::vector<StepId>{StepId{"0001"}, StepId{"0002"}}));
   EXPECT_TRUE(adoption->kept);
-  Snapshot snap = snapshot(*target);
+  history::Snapshot snap = snapshot(*target);
   EXPECT_FALSE(refuses_unadopted(snap).has_value());
   EXPECT_EQ(ids(snap), (std::vector<std::string>{"0001", "0002"}));
   EXPECT_EQ(snap.applied[0].step.content, "c1");
@@ -505,7 +505,7 @@ TEST_P(EveryTarget, AdoptsGolangMigratesHistoryAndKeepsItInTheSameTransaction) {
   EXPECT_TRUE(snap.foreign[0].kept);
   EXPECT_EQ(target->adopt(directory_of_four(), std::nullopt, "anna").error().reason, "HISTORY_NOT_EMPTY");
 
-  RunInfo run = run_info(1);
+  history::RunInfo run = run_info(1);
   run.directory = directory_of_four();
   claimed(*target, run);
   const std::string version = "select version from schema_migrations where not dirty";
@@ -531,14 +531,14 @@ TEST_P(EveryTarget, AdoptsGolangMigratesHistoryAndKeepsItInTheSameTransaction) {
 struct Keeping {
   std::string create;
   std::string says;
-  const std::vector<KnownStep>* directory = nullptr;  // where it is not the one of all
+  const std::vector<history::KnownStep>* directory = nullptr;  // where it is not the one of all
 };
 
 TEST_P(EveryTarget, KeepsATableOfRowsAlsoInGaps) {
-  std::vector<KnownStep> steps;
-  std::vector<KnownStep> sqlx;
-  std::vector<KnownStep> prisma;
-  std::vector<KnownStep> refinery;
+  std::vector<history::KnownStep> steps;
+  std::vector<history::KnownStep> sqlx;
+  std::vector<history::KnownStep> prisma;
+  std::vector<history::KnownStep> refinery;
   for (const std::string id : {"1", "2", "3", "4"}) {
     steps.push_back({StepId{id}, "c" + id, "the_" + id, "V" + id + "__the_" + id + ".sql", "-" + id, 2});
     sqlx.push_back({StepId{id}, "c" + id, "the_" + id, id + "_the_" + id + ".sql", "sha384:0" + id, 1});
@@ -575,7 +575,7 @@ TEST_P(EveryTarget, KeepsATableOfRowsAlsoInGaps) {
        "order by version"},
       {"create table _sqlx_migrations (version bigint primary key, description text not null, "
        "installed_on timestamp not null default current_timestamp, success boolean not null, checksum " +
-           std::string(GetParam().dialect == Dialect::kSqlite ? "blob" : "bytea") +
+           std::string(GetParam().dialect == migration::Dialect::kSqlite ? "blob" : "bytea") +
            " not null, execution_time bigint not null); "
            "insert into _sqlx_migrations (version, description, success, checksum, execution_time) values (1, "
            "'the 1', true, 'x', 1), (2, 'the 2', true, 'x', 1)",
@@ -615,14 +615,14 @@ TEST_P(EveryTarget, KeepsATableOfRowsAlsoInGaps) {
   for (const Keeping& tool : tools) {
     const std::string url = GetParam().url();
     std::string create = tool.create;
-    if (GetParam().dialect == Dialect::kSqlite) {
+    if (GetParam().dialect == migration::Dialect::kSqlite) {
       const std::string identity = " generated by default as identity";
       if (const auto at = create.find(identity); at != std::string::npos) create.erase(at, identity.size());
     }
     GetParam().value(url, create);
     const auto says = [&] {
       std::string sql = "select coalesce(group_concat(v, ' '), '') from (" + tool.says + ") as t(v)";
-      if (GetParam().dialect == Dialect::kPostgres) {
+      if (GetParam().dialect == migration::Dialect::kPostgres) {
         sql = "select coalesce(string_agg(v::text, ' '), '') from (" + tool.says + ") as t(v)";
       } else {
         sql = "with t(v) as (" + tool.says + ") select coalesce(group_concat(v, ' '), '') from t";
@@ -631,12 +631,12 @@ TEST_P(EveryTarget, KeepsATableOfRowsAlsoInGaps) {
     };
     auto target = prepared(url);
     ASSERT_EQ(says(), "1 2") << tool.create;
-    const std::vector<KnownStep>& directory = tool.directory != nullptr ? *tool.directory : steps;
+    const std::vector<history::KnownStep>& directory = tool.directory != nullptr ? *tool.directory : steps;
     const auto adoption = target->adopt(directory, std::nullopt, "anna");
     ASSERT_TRUE(adoption) << adoption.error().message;
     EXPECT_TRUE(adoption->kept) << tool.create;
     EXPECT_EQ(adoption->adopted.size(), 2u);
-    RunInfo run = run_info(1);
+    history::RunInfo run = run_info(1);
     run.directory = directory;
     claimed(*target, run);
     EXPECT_EQ(text(apply(*target, run, planned("4", "create table d (id int)"))), "applied");
@@ -682,7 +682,7 @@ TEST_P(EveryTarget, ATableThatIsAnotherApplicationsIsLeftAlone) {
   const auto adoption = target->adopt(directory_of_four(), StepId{"zero"}, "anna");
   ASSERT_TRUE(adoption) << adoption.error().message;
   EXPECT_FALSE(adoption->kept);
-  RunInfo run = run_info(1);
+  history::RunInfo run = run_info(1);
   run.directory = directory_of_four();
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
@@ -691,7 +691,7 @@ TEST_P(EveryTarget, ATableThatIsAnotherApplicationsIsLeftAlone) {
 
 TEST_P(EveryTarget, TheNextTextOfARepeatableReplacesTheOneBefore) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run, planned("R__a@111", "create table a (id int)"))), "applied");
   EXPECT_EQ(text(apply(*target, run, planned("R__ab@111", "create table ab (id int)"))), "applied");
@@ -716,10 +716,10 @@ TEST_P(EveryTarget, AdoptsUpToAnIdOrNothing) {
 
 TEST_P(EveryTarget, SettleTellsWhatStands) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  const PlannedStep one = planned("0001", "create table a (id int)");
-  const auto what = [&](const RunInfo& of, const PlannedStep& planned_step) {
+  const migration::PlannedStep one = planned("0001", "create table a (id int)");
+  const auto what = [&](const history::RunInfo& of, const migration::PlannedStep& planned_step) {
     auto result = target->settle(of, planned_step.step, std::chrono::seconds(10), {}, {});
     auto* settled = std::get_if<Settled>(&result);
     EXPECT_NE(settled, nullptr);
@@ -735,7 +735,7 @@ TEST_P(EveryTarget, SettleTellsWhatStands) {
 
 TEST_P(EveryTarget, ABreakGlassRunLeapsAndKeepsEveryOtherClaimWaiting) {
   auto old_applier = prepared(url_);
-  const RunInfo old_run = run_info(5, "old");
+  const history::RunInfo old_run = run_info(5, "old");
   claimed(*old_applier, old_run);
 
   auto glass = opened(url_);
@@ -748,7 +748,7 @@ TEST_P(EveryTarget, ABreakGlassRunLeapsAndKeepsEveryOtherClaimWaiting) {
   auto* started = std::get_if<BreakGlassStarted>(&begun);
   ASSERT_NE(started, nullptr);
   EXPECT_EQ(started->token, Token{5 + kBreakGlassLeap});
-  RunInfo run = run_info(started->token.value, "glass", "break-glass-1");
+  history::RunInfo run = run_info(started->token.value, "glass", "break-glass-1");
 
   EXPECT_EQ(text(apply(*old_applier, old_run, planned("0001", "create table a (id int)"))),
             "fenced out by " + std::to_string(run.token.value));
@@ -811,8 +811,8 @@ TEST_P(EveryTarget, ABreakGlassRunWaitsForAnUnfencedRunOrTheOperatorsWord) {
 
 TEST_P(EveryTarget, ANewerLayoutIsRefusedNotRead) {
   auto target = prepared(url_);
-  value(GetParam().dialect == Dialect::kPostgres ? "update syzygy.meta set version = 99"
-                                                 : "update syzygy_meta set version = 99");
+  value(GetParam().dialect == migration::Dialect::kPostgres ? "update syzygy.meta set version = 99"
+                                                            : "update syzygy_meta set version = 99");
   const auto snap = target->snapshot();
   ASSERT_FALSE(snap);
   EXPECT_TRUE(snap.error().message.contains("upgrade syzygy")) << snap.error().message;
@@ -820,16 +820,16 @@ TEST_P(EveryTarget, ANewerLayoutIsRefusedNotRead) {
 }
 
 TEST_P(EveryTarget, AnOlderLayoutIsReadAndBroughtUpToDate) {
-  const std::string prefix = GetParam().dialect == Dialect::kPostgres ? "syzygy." : "syzygy_";
+  const std::string prefix = GetParam().dialect == migration::Dialect::kPostgres ? "syzygy." : "syzygy_";
   auto target = prepared(url_);
-  const RunInfo run = run_info(3);
+  const history::RunInfo run = run_info(3);
   claimed(*target, run);
   ASSERT_EQ(text(apply(*target, run, planned("0001", "create table t (a int)"), true)), "applied, outcome written");
   value("alter table " + prefix + "fence drop column target");
   value("alter table " + prefix + "fence add column coordination text not null default ''");
   value("update " + prefix + "meta set version = 1");
 
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.target = "orders";
   auto later = opened(url_, options);
   auto snap = later->snapshot();
@@ -852,7 +852,7 @@ TEST_P(EveryTarget, AnOlderLayoutIsReadAndBroughtUpToDate) {
 
 TEST_P(EveryTarget, TwoNamesForOneDatabaseAreRefused) {
   const auto named = [&](const std::string& name) {
-    TargetOptions options = quick();
+    db::TargetOptions options = quick();
     options.target = name;
     return prepared(url_, options);
   };
@@ -878,7 +878,7 @@ TEST_P(EveryTarget, TwoNamesForOneDatabaseAreRefused) {
   ASSERT_TRUE(std::holds_alternative<Error>(broken));
   EXPECT_EQ(std::get<Error>(broken).reason, "TARGET_NAME_DIFFERS");
   const auto findings = typo->diagnose();
-  const auto found = std::ranges::find(findings, "target's name", &Finding::name);
+  const auto found = std::ranges::find(findings, "target's name", &db::Finding::name);
   ASSERT_NE(found, findings.end());
   EXPECT_FALSE(found->ok);
 
@@ -895,7 +895,7 @@ TEST_P(EveryTarget, TwoNamesForOneDatabaseAreRefused) {
 }
 
 TEST_P(EveryTarget, AClaimBindsTheNameAndAnotherApplicationHasItsOwn) {
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.target = "orders";
   auto orders = prepared(url_, options);
   claimed(*orders, run_info(2));
@@ -912,7 +912,8 @@ TEST_P(EveryTarget, AClaimBindsTheNameAndAnotherApplicationHasItsOwn) {
 
 TEST_P(EveryTarget, DiagnosisOfAHealthyTargetFindsNothing) {
   auto target = prepared(url_);
-  for (const Finding& finding : target->diagnose()) EXPECT_TRUE(finding.ok) << finding.name << ": " << finding.cause;
+  for (const db::Finding& finding : target->diagnose())
+    EXPECT_TRUE(finding.ok) << finding.name << ": " << finding.cause;
 }
 
 TEST_P(EveryTarget, DiagnosisNamesAnotherToolsHistory) {
@@ -920,11 +921,11 @@ TEST_P(EveryTarget, DiagnosisNamesAnotherToolsHistory) {
       "create table schema_migrations (version bigint not null primary key, dirty boolean not null); "
       "insert into schema_migrations values (2, false)");
   const auto findings = diagnose_target(url_, quick());
-  const auto it = std::ranges::find(findings, "other tools' history", &Finding::name);
+  const auto it = std::ranges::find(findings, "other tools' history", &db::Finding::name);
   ASSERT_NE(it, findings.end());
   EXPECT_FALSE(it->ok);
   EXPECT_EQ(it->next, "syzygy history adopt");
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

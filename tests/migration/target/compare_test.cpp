@@ -7,7 +7,7 @@
 
 #include <functional>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 const RoundId kRound{"this round"};
@@ -21,8 +21,8 @@ Plan a_plan(std::vector<Step> steps) {
   return {TargetName{"orders"}, PlanStage::kAll, false, OnApplierLost::kStop, std::move(steps)};
 }
 
-Snapshot holding(const std::vector<std::string>& ids, const RoundId& round = kRound) {
-  Snapshot snap;
+history::Snapshot holding(const std::vector<std::string>& ids, const RoundId& round = kRound) {
+  history::Snapshot snap;
   snap.prepared = true;
   for (const std::string& id : ids) {
     snap.applied.push_back({{StepId{id}, "text of " + id, Stage::kPreDeploy}, "", {}, {}, round, Token{1}});
@@ -30,14 +30,14 @@ Snapshot holding(const std::vector<std::string>& ids, const RoundId& round = kRo
   return snap;
 }
 
-ClaimRow ran(bool fenced, bool ended, const RoundId& round = kRound) {
+history::ClaimRow ran(bool fenced, bool ended, const RoundId& round = kRound) {
   return {Token{1}, IncarnationId{"a"}, round, fenced, ended};
 }
 
 std::string say(const Comparison& comparison) {
   struct Say {
     std::string operator()(const OutcomeInTarget& c) const {
-      return c.outcome == Outcome::kSucceeded ? "outcome succeeded" : "outcome failed";
+      return c.outcome == history::Outcome::kSucceeded ? "outcome succeeded" : "outcome failed";
     }
     std::string operator()(const NothingLeft&) const { return "nothing left"; }
     std::string operator()(const SuffixLeft& c) const { return "left from " + std::to_string(c.from); }
@@ -56,16 +56,17 @@ struct Case {
   std::string name;
   std::string expected;
   Plan plan;
-  Snapshot snapshot;
-  ClaimRow last_run;
+  history::Snapshot snapshot;
+  history::ClaimRow last_run;
 };
 
-Snapshot changed(Snapshot snapshot, const std::function<void(Snapshot&)>& change) {
+history::Snapshot changed(history::Snapshot snapshot, const std::function<void(history::Snapshot&)>& change) {
   change(snapshot);
   return snapshot;
 }
 
-Snapshot with_begun(Snapshot snapshot, const std::string& id, const RoundId& round, const std::string& ended = "") {
+history::Snapshot with_begun(history::Snapshot snapshot, const std::string& id, const RoundId& round,
+                             const std::string& ended = "") {
   snapshot.begun.push_back({StepId{id}, Direction::kUp, round, Token{1}, {}, ended});
   return snapshot;
 }
@@ -78,24 +79,28 @@ std::vector<Case> cases() {
   opaque.opaque = true;
   Plan retried = opaque;
   retried.on_applier_lost = OnApplierLost::kRetry;
-  const ClaimRow nobody;
-  const auto outcome = [](Outcome one) {
-    return [one](Snapshot& snap) { snap.outcome = OutcomeRow{kRound, Token{1}, one}; };
+  const history::ClaimRow nobody;
+  const auto outcome = [](history::Outcome one) {
+    return [one](history::Snapshot& snap) { snap.outcome = history::OutcomeRow{kRound, Token{1}, one}; };
   };
   return {
-      {"the outcome wins", "outcome succeeded", three, changed(holding({"1"}), outcome(Outcome::kSucceeded)),
+      {"the outcome wins", "outcome succeeded", three, changed(holding({"1"}), outcome(history::Outcome::kSucceeded)),
        ran(true, true)},
-      {"a failed one too", "outcome failed", three, changed(holding({}), outcome(Outcome::kFailed)), ran(true, true)},
+      {"a failed one too", "outcome failed", three, changed(holding({}), outcome(history::Outcome::kFailed)),
+       ran(true, true)},
       {"also over a begun step", "outcome succeeded", outside,
-       with_begun(changed(holding({"1"}), outcome(Outcome::kSucceeded)), "2", kRound), ran(true, true)},
+       with_begun(changed(holding({"1"}), outcome(history::Outcome::kSucceeded)), "2", kRound), ran(true, true)},
       {"the last outcome of another round says nothing", "left from 0", three,
-       changed(holding({}), [](Snapshot& s) { s.last_outcome = OutcomeRow{kOther, Token{9}, Outcome::kSucceeded}; }),
+       changed(holding({}),
+               [](history::Snapshot& s) {
+                 s.last_outcome = history::OutcomeRow{kOther, Token{9}, history::Outcome::kSucceeded};
+               }),
        nobody},
 
       {"nothing left", "nothing left", three, holding({"1", "2", "3"}), ran(true, true)},
       {"by whomever", "nothing left", three, holding({"1", "2", "3"}, kOther), nobody},
       {"under other spellings", "nothing left", a_plan({a_step("0001")}),
-       changed(holding({"1"}), [](Snapshot& s) { s.applied[0].step.content = "text of 0001"; }), nobody},
+       changed(holding({"1"}), [](history::Snapshot& s) { s.applied[0].step.content = "text of 0001"; }), nobody},
       {"nothing left after an unfenced run", "nothing left", three, holding({"1", "2", "3"}), ran(false, false)},
       {"other steps stand besides", "nothing left", three, holding({"0", "1", "2", "3", "9"}), nobody},
 
@@ -130,13 +135,13 @@ std::vector<Case> cases() {
       {"the front is left", "other", three, holding({"3"}, kOther), nobody},
       {"another text stands", "other", three,
        changed(holding({"1", "2"}),
-               [](Snapshot& s) {
+               [](history::Snapshot& s) {
                  s.applied[0].step.content = "another";
                  s.applied[0].round = kOther;
                }),
        nobody},
       {"an adopted text is not known", "left from 1", three,
-       changed(holding({"1"}), [](Snapshot& s) { s.applied[0].step.content = ""; }), nobody},
+       changed(holding({"1"}), [](history::Snapshot& s) { s.applied[0].step.content = ""; }), nobody},
 
       {"reverts: all left", "left from 0", down, holding({"1", "2", "3"}), nobody},
       {"reverts: one done", "left from 1", down, holding({"1", "2"}), ran(true, true)},
@@ -172,7 +177,7 @@ TEST(FirstMissing, IsWhatDoesNotStandInThisDatabase) {
   EXPECT_EQ(first_missing(two, holding({})), StepId{"1"});
   EXPECT_EQ(first_missing(down, holding({})), std::nullopt);
   EXPECT_EQ(first_missing(down, holding({"1"})), StepId{"1"});
-  Snapshot other = holding({"1", "2"});
+  history::Snapshot other = holding({"1", "2"});
   other.applied[1].step.content = "another text";
   EXPECT_EQ(first_missing(two, other), StepId{"2"});
   other.applied[1].step.content = "";  // adopted
@@ -182,4 +187,4 @@ TEST(FirstMissing, IsWhatDoesNotStandInThisDatabase) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -4,21 +4,21 @@
 #include "history/ledger.h"
 #include "tests/migration/target/suite.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
-std::vector<KnownStep> directory(const std::vector<std::string>& ids) {
-  std::vector<KnownStep> steps;
+std::vector<history::KnownStep> directory(const std::vector<std::string>& ids) {
+  std::vector<history::KnownStep> steps;
   for (const std::string& id : ids) steps.push_back({StepId{id}, "text of " + id});
   return steps;
 }
 
 std::vector<StepId> steps(const std::vector<std::string>& ids) { return {ids.begin(), ids.end()}; }
 
-std::string adopted(const Result<std::vector<KnownStep>>& result) {
+std::string adopted(const Result<std::vector<history::KnownStep>>& result) {
   if (!result) return result.error().reason;
   std::string text;
-  for (const KnownStep& step : *result) text += (text.empty() ? "" : " ") + step.id.value;
+  for (const history::KnownStep& step : *result) text += (text.empty() ? "" : " ") + step.id.value;
   return text;
 }
 
@@ -27,34 +27,36 @@ TEST(Foreign, TwoIdsAreOneMigrationExactlyIfTheirKeysAreEqual) {
                                         "01a", "1a01", "1a1",  "1a10", "a1", "a01", "1_02", "1_2", "20240131093000"};
   for (const std::string& a : all) {
     for (const std::string& b : all) {
-      EXPECT_EQ(step_key(StepId{a}) == step_key(StepId{b}), same_id(StepId{a}, StepId{b})) << a << " " << b;
+      EXPECT_EQ(history::step_key(StepId{a}) == history::step_key(StepId{b}), same_id(StepId{a}, StepId{b}))
+          << a << " " << b;
     }
   }
 }
 
 TEST(Foreign, AdoptsWhatTheToolsTableSays) {
   const auto four = directory({"0001", "0002", "0003", "0004"});
-  const ForeignHistory one_number{"golang-migrate", "schema_migrations", {"3"}, true};
-  const ForeignHistory list{"goose", "goose_db_version", {"1", "3"}};
-  EXPECT_EQ(adopted(plan_adoption({one_number}, four, std::nullopt)), "0001 0002 0003");
-  EXPECT_EQ(adopted(plan_adoption({list}, four, std::nullopt)), "0001 0003");
-  EXPECT_EQ(adopted(plan_adoption({list}, four, StepId{"2"})), "0001 0002");
-  EXPECT_EQ(adopted(plan_adoption({}, four, StepId{"0004"})), "0001 0002 0003 0004");
-  EXPECT_EQ(adopted(plan_adoption({list}, four, StepId{"zero"})), "");
-  EXPECT_EQ(adopted(plan_adoption({list}, four, StepId{"9"})), "STEP_UNKNOWN");
-  EXPECT_EQ(adopted(plan_adoption({}, four, std::nullopt)), "NOTHING_TO_ADOPT");
-  EXPECT_EQ(adopted(plan_adoption({list, one_number}, four, std::nullopt)), "NOTHING_TO_ADOPT");
-  EXPECT_EQ(adopted(plan_adoption({{"goose", "t", {"9"}}}, four, std::nullopt)), "FOREIGN_UNKNOWN_VERSION");
-  EXPECT_EQ(adopted(plan_adoption({{"golang-migrate", "t", {"3"}, true, true}}, four, std::nullopt)), "FOREIGN_DIRTY");
-  ForeignHistory only_seen{"Atlas", "t", {}};
+  const history::ForeignHistory one_number{"golang-migrate", "schema_migrations", {"3"}, true};
+  const history::ForeignHistory list{"goose", "goose_db_version", {"1", "3"}};
+  EXPECT_EQ(adopted(history::plan_adoption({one_number}, four, std::nullopt)), "0001 0002 0003");
+  EXPECT_EQ(adopted(history::plan_adoption({list}, four, std::nullopt)), "0001 0003");
+  EXPECT_EQ(adopted(history::plan_adoption({list}, four, StepId{"2"})), "0001 0002");
+  EXPECT_EQ(adopted(history::plan_adoption({}, four, StepId{"0004"})), "0001 0002 0003 0004");
+  EXPECT_EQ(adopted(history::plan_adoption({list}, four, StepId{"zero"})), "");
+  EXPECT_EQ(adopted(history::plan_adoption({list}, four, StepId{"9"})), "STEP_UNKNOWN");
+  EXPECT_EQ(adopted(history::plan_adoption({}, four, std::nullopt)), "NOTHING_TO_ADOPT");
+  EXPECT_EQ(adopted(history::plan_adoption({list, one_number}, four, std::nullopt)), "NOTHING_TO_ADOPT");
+  EXPECT_EQ(adopted(history::plan_adoption({{"goose", "t", {"9"}}}, four, std::nullopt)), "FOREIGN_UNKNOWN_VERSION");
+  EXPECT_EQ(adopted(history::plan_adoption({{"golang-migrate", "t", {"3"}, true, true}}, four, std::nullopt)),
+            "FOREIGN_DIRTY");
+  history::ForeignHistory only_seen{"Atlas", "t", {}};
   only_seen.readable = false;
-  EXPECT_EQ(adopted(plan_adoption({only_seen}, four, std::nullopt)), "NOTHING_TO_ADOPT");
+  EXPECT_EQ(adopted(history::plan_adoption({only_seen}, four, std::nullopt)), "NOTHING_TO_ADOPT");
 }
 
 TEST(Foreign, OneNumberCanSayOnlyAPrefix) {
   const auto three = directory({"0001", "0002", "0010"});
   const auto says = [&](const std::vector<std::string>& applied) -> std::string {
-    const ForeignVersion version = foreign_version(three, steps(applied));
+    const history::ForeignVersion version = history::foreign_version(three, steps(applied));
     return !version.possible ? "cannot" : version.version.value_or("none");
   };
   EXPECT_EQ(says({}), "none");
@@ -64,40 +66,40 @@ TEST(Foreign, OneNumberCanSayOnlyAPrefix) {
   EXPECT_EQ(says({"0002"}), "cannot");
   EXPECT_EQ(says({"0001", "0010"}), "cannot");
   EXPECT_EQ(says({"0001", "0099"}), "cannot");  // an image that does not know 0099 cannot say where it is
-  EXPECT_FALSE(foreign_version(directory({"a"}), steps({"a"})).possible);  // not a number
+  EXPECT_FALSE(history::foreign_version(directory({"a"}), steps({"a"})).possible);  // not a number
 }
 
-KnownStep repeatable(const std::string& script, const std::string& checksum) {
+history::KnownStep repeatable(const std::string& script, const std::string& checksum) {
   return {StepId{script + "@" + checksum}, "", "", script, checksum, 0, true};
 }
 
-std::string text(const Drift& drift) {
+std::string text(const history::Drift& drift) {
   std::string text;
-  for (const KnownStep& step : drift.applied) text += "+" + step.id.value;
+  for (const history::KnownStep& step : drift.applied) text += "+" + step.id.value;
   for (const StepId& id : drift.reverted) text += "-" + id.value;
   return text;
 }
 
 TEST(Foreign, ABaselineStandsForEverythingUpToIt) {
-  ForeignHistory flyway{"Flyway", "t", {"3"}};
+  history::ForeignHistory flyway{"Flyway", "t", {"3"}};
   flyway.baseline = "2";
-  EXPECT_EQ(adopted(plan_adoption({flyway}, directory({"1", "2", "3", "4"}), std::nullopt)), "1 2 3");
-  EXPECT_EQ(adopted(plan_adoption({flyway}, directory({"3", "4"}), std::nullopt)), "3");
+  EXPECT_EQ(adopted(history::plan_adoption({flyway}, directory({"1", "2", "3", "4"}), std::nullopt)), "1 2 3");
+  EXPECT_EQ(adopted(history::plan_adoption({flyway}, directory({"3", "4"}), std::nullopt)), "3");
 }
 
 TEST(Foreign, ARepeatableCountsWithThisTextOnly) {
-  ForeignHistory flyway{"Flyway", "t", {"1"}};
+  history::ForeignHistory flyway{"Flyway", "t", {"1"}};
   flyway.repeatables = {{"R__a.sql", "7"}, {"R__b.sql", "8"}};
-  std::vector<KnownStep> all = directory({"1"});
+  std::vector<history::KnownStep> all = directory({"1"});
   all.push_back(repeatable("R__a.sql", "7"));
   all.push_back(repeatable("R__b.sql", "9"));
-  EXPECT_EQ(adopted(plan_adoption({flyway}, all, std::nullopt)), "1 R__a.sql@7");
+  EXPECT_EQ(adopted(history::plan_adoption({flyway}, all, std::nullopt)), "1 R__a.sql@7");
 }
 
 TEST(Foreign, DriftIsWhatTheToolDidByItself) {
   const auto four = directory({"1", "2", "3", "4"});
   const auto list = [&](const std::vector<std::string>& theirs, const std::vector<std::string>& ours) {
-    return text(drift_of({"goose", "t", theirs}, four, steps(ours)));
+    return text(history::drift_of({"goose", "t", theirs}, four, steps(ours)));
   };
   EXPECT_EQ(list({"1", "3"}, {"1", "3"}), "");
   EXPECT_EQ(list({"1", "2", "3"}, {"1", "3"}), "+2");
@@ -106,9 +108,9 @@ TEST(Foreign, DriftIsWhatTheToolDidByItself) {
   EXPECT_EQ(list({"1", "9"}, {"1"}), "");       // a newer image's
   EXPECT_EQ(list({"1", "9"}, {"1", "9"}), "");  // which ours knows of
   const auto row = [&](const std::string& theirs, const std::vector<std::string>& ours) {
-    ForeignHistory golang{"golang-migrate", "t", {}, true};
+    history::ForeignHistory golang{"golang-migrate", "t", {}, true};
     if (!theirs.empty()) golang.versions = {theirs};
-    return text(drift_of(golang, four, steps(ours)));
+    return text(history::drift_of(golang, four, steps(ours)));
   };
   EXPECT_EQ(row("2", {"1", "2"}), "");
   EXPECT_EQ(row("3", {"1", "2"}), "+3");
@@ -120,16 +122,17 @@ TEST(Foreign, DriftIsWhatTheToolDidByItself) {
 }
 
 TEST(Foreign, AKeptTableIsSpelledWithItsTool) {
-  EXPECT_EQ(kept_table(to_text({"goose", "public.goose_db_version"}))->tool, "goose");
-  EXPECT_EQ(kept_table(to_text({"goose", "public.goose_db_version"}))->table, "public.goose_db_version");
-  EXPECT_EQ(kept_table("public.schema_migrations")->tool, "golang-migrate");
-  EXPECT_FALSE(kept_table("").has_value());
+  EXPECT_EQ(history::kept_table(history::to_text({"goose", "public.goose_db_version"}))->tool, "goose");
+  EXPECT_EQ(history::kept_table(history::to_text({"goose", "public.goose_db_version"}))->table,
+            "public.goose_db_version");
+  EXPECT_EQ(history::kept_table("public.schema_migrations")->tool, "golang-migrate");
+  EXPECT_FALSE(history::kept_table("").has_value());
 }
 
 TEST(Foreign, OnlyATableThatSaysExactlyWhatIsAdoptedIsKept) {
   const auto four = directory({"1", "2", "3", "4"});
-  const auto says = [&](const ForeignHistory& theirs, const std::vector<std::string>& adopted) {
-    return that_says({theirs}, four, steps(adopted)) != nullptr;
+  const auto says = [&](const history::ForeignHistory& theirs, const std::vector<std::string>& adopted) {
+    return history::that_says({theirs}, four, steps(adopted)) != nullptr;
   };
   EXPECT_TRUE(says({"golang-migrate", "t", {"3"}, true}, {"1", "2", "3"}));
   EXPECT_FALSE(says({"golang-migrate", "t", {"40"}, true}, {"1", "2", "3"}));  // another service's
@@ -141,9 +144,9 @@ TEST(Foreign, OnlyATableThatSaysExactlyWhatIsAdoptedIsKept) {
 
 TEST(Foreign, OfSeveralTablesTheOneThatTheDirectoryKnowsIsTaken) {
   const auto four = directory({"1", "2", "3", "4"});
-  const ForeignHistory others{"golang-migrate", "billing", {"40"}, true};
-  EXPECT_EQ(adopted(plan_adoption({others, {"goose", "t", {"1", "2"}}}, four, std::nullopt)), "1 2");
-  EXPECT_EQ(adopted(plan_adoption({others, others}, four, std::nullopt)), "NOTHING_TO_ADOPT");
+  const history::ForeignHistory others{"golang-migrate", "billing", {"40"}, true};
+  EXPECT_EQ(adopted(history::plan_adoption({others, {"goose", "t", {"1", "2"}}}, four, std::nullopt)), "1 2");
+  EXPECT_EQ(adopted(history::plan_adoption({others, others}, four, std::nullopt)), "NOTHING_TO_ADOPT");
 }
 
 struct Theirs {
@@ -262,4 +265,4 @@ TEST(Foreign, RecognisesTheToolsByTheirTables) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

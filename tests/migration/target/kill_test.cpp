@@ -12,13 +12,13 @@
 #error "these tests need SYZYGY_KILL_POINTS"
 #endif
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 class Killed : public testing::TestWithParam<Kind> {
  protected:
   std::string value(const std::string& sql) const { return GetParam().value(url_, sql); }
-  [[nodiscard]] PlannedStep planned(bool atomic) const {
+  [[nodiscard]] migration::PlannedStep planned(bool atomic) const {
     return step(GetParam().dialect, "0001", "create table a (id int)", {.atomic = atomic});
   }
   // Runs kill_client until it dies at that point.
@@ -33,11 +33,11 @@ class Killed : public testing::TestWithParam<Kind> {
   }
   // What the successor finds, and then what comes of going on.
   [[nodiscard]] std::string found(Target& successor, bool atomic) const {
-    const RunInfo run = run_info(2, "successor");
+    const history::RunInfo run = run_info(2, "successor");
     auto result = successor.claim(claim_request(run), {}, {});
     auto* claim = std::get_if<Claimed>(&result);
     if (claim == nullptr) return text(result);
-    const PlannedStep one = planned(atomic);
+    const migration::PlannedStep one = planned(atomic);
     const Plan plan{TargetName{"t"}, PlanStage::kAll, false, OnApplierLost::kStop, {one.step}};
     const Comparison comparison = compare(plan, run.round, claim->snapshot, claim->previous);
     const std::string before = "token " + std::to_string(claim->previous.token.value) + ", ";
@@ -48,7 +48,7 @@ class Killed : public testing::TestWithParam<Kind> {
     return before + "left, " + text(apply(successor, run, one, true));
   }
   [[nodiscard]] int tables() const {
-    return std::stoi(value(GetParam().dialect == Dialect::kPostgres
+    return std::stoi(value(GetParam().dialect == migration::Dialect::kPostgres
                                ? "select count(*) from pg_tables where schemaname = 'public' and tablename = 'a'"
                                : "select count(*) from sqlite_master where name = 'a'"));
   }
@@ -135,9 +135,9 @@ TEST_P(Killed, WhatIsDoneByHandIsDoneWhollyOrNotAtAll) {
 TEST_P(Killed, WhatALostRoundLeftHalfWayIsNotBegunAgainBeforeAnOperatorHasLooked) {
   kill_at("target_outside_statements_done", "outside");
   auto target = prepared(url_);
-  const RunInfo lost = run_info(1, "killed");
-  const RunInfo next = run_info(2, "b", "round-2");
-  const PlannedStep same = planned(false);
+  const history::RunInfo lost = run_info(1, "killed");
+  const history::RunInfo next = run_info(2, "b", "round-2");
+  const migration::PlannedStep same = planned(false);
   const Plan plan{TargetName{"t"}, PlanStage::kAll, false, OnApplierLost::kStop, {same.step}};
   const Claimed claim = claimed(*target, next);
   EXPECT_EQ(compare(plan, next.round, claim.snapshot, claim.previous),
@@ -146,7 +146,7 @@ TEST_P(Killed, WhatALostRoundLeftHalfWayIsNotBegunAgainBeforeAnOperatorHasLooked
   EXPECT_TRUE(refused.starts_with("changed: step 0001 may be partly applied: round round-1 started it")) << refused;
   EXPECT_EQ(text(apply(*target, next, planned(true))), refused) << "the file has become atomic since";
   const auto findings = target->diagnose();
-  EXPECT_TRUE(std::ranges::any_of(findings, [](const Finding& one) { return one.name == "unfinished step"; }));
+  EXPECT_TRUE(std::ranges::any_of(findings, [](const db::Finding& one) { return one.name == "unfinished step"; }));
 
   // Only under the newest claim, only what was asked for, only once.
   const auto late = target->settle_begun(lost, {same.step.id}, "looked");
@@ -170,7 +170,7 @@ TEST_P(Killed, WhatALostRoundLeftHalfWayIsNotBegunAgainBeforeAnOperatorHasLooked
 TEST_P(Killed, AStepOfTheClaimedRoundIsSettledWithItWhateverThePlanSaysNow) {
   kill_at("target_begun_after_commit", "outside");
   auto target = prepared(url_);
-  const RunInfo by = run_info(2, "operator");
+  const history::RunInfo by = run_info(2, "operator");
   claimed(*target, by);
   EXPECT_EQ(target->settle_begun(by, {}, "looked")->size(), 1u);
   EXPECT_TRUE(target->snapshot()->begun.at(0).ended.contains("looked"));
@@ -185,7 +185,7 @@ TEST_P(Killed, ARepairNeedsNoDaemon) {
   EXPECT_EQ(repaired->round, RoundId{"round-1"});
   EXPECT_EQ(target->audit()->at(0).who, "ada");
   EXPECT_EQ(target->repair(StepId{"1"}, "ada", "looked").error().reason, "STEP_NOT_BEGUN");
-  const RunInfo next = run_info(2, "b", "round-2");
+  const history::RunInfo next = run_info(2, "b", "round-2");
   claimed(*target, next);
   EXPECT_EQ(text(apply(*target, next, planned(false))), "applied");
   EXPECT_EQ(tables(), 1);
@@ -211,4 +211,4 @@ TEST_P(Killed, AdoptingAStepEndsItsMark) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -14,7 +14,7 @@
 #include "db/table_locks.h"
 #include "tests/support/postgres.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr const char* kLockedSchema = R"(
@@ -121,13 +121,13 @@ constexpr const char* kOnOtherObjects[] = {
     "LOCK TABLE orders IN EXCLUSIVE MODE",
 };
 
-using LocksByName = std::map<std::string, LockMode>;  // only those that block writes
+using LocksByName = std::map<std::string, migration::LockMode>;  // only those that block writes
 
 class LockOracle : public testing::Test {
  protected:
   void SetUp() override {
     server_.sql("postgres", kLockedSchema);
-    db_ = postgres_driver(server_.url("postgres"), {}).value();
+    db_ = db::postgres_driver(server_.url("postgres"), {}).value();
     ASSERT_TRUE(db_->connect());
     // A table's own sequence is used only by those who use the table.
     for (const auto& row :
@@ -138,9 +138,9 @@ class LockOracle : public testing::Test {
     }
   }
 
-  void note(LocksByName& locks, const std::string& oid, LockMode mode) const {
+  void note(LocksByName& locks, const std::string& oid, migration::LockMode mode) const {
     const auto name = names_.find(oid);
-    if (name != names_.end() && holds_others_up(mode)) locks[name->second] = std::max(locks[name->second], mode);
+    if (name != names_.end() && db::holds_others_up(mode)) locks[name->second] = std::max(locks[name->second], mode);
   }
 
   // Nullopt if the server rejects the statement.
@@ -155,8 +155,9 @@ class LockOracle : public testing::Test {
     EXPECT_TRUE(db_->query("ROLLBACK"));
     if (!accepted) return std::nullopt;
     LocksByName locks;
-    for (const Row& row : rows.value()) {
-      note(locks, row[0], static_cast<LockMode>(static_cast<int>(LockMode::kShare) + std::stoi(row[1])));
+    for (const db::Row& row : rows.value()) {
+      note(locks, row[0],
+           static_cast<migration::LockMode>(static_cast<int>(migration::LockMode::kShare) + std::stoi(row[1])));
     }
     return locks;
   }
@@ -165,15 +166,15 @@ class LockOracle : public testing::Test {
   bool compare(const std::string& sql) {
     const std::optional<LocksByName> taken = taken_by(sql);
     if (!taken) return false;
-    LockRequest request;
-    for (TableLock& lock : table_locks(analyze_statement(Dialect::kPostgres, sql))) {
+    db::LockRequest request;
+    for (db::TableLock& lock : db::table_locks(migration::analyze_statement(migration::Dialect::kPostgres, sql))) {
       request.wanted.push_back({std::move(lock), 0, 0});
     }
     const auto survey = db_->table_locking()->survey(request);
     EXPECT_TRUE(survey) << sql << ": " << survey.error().words;
     LocksByName expected;
     LocksByName certain;
-    for (const FoundLock& lock : survey.value_or(LockSurvey{}).found) {
+    for (const db::FoundLock& lock : survey.value_or(db::LockSurvey{}).found) {
       note(expected, lock.table, lock.mode);
       if (lock.certain) note(certain, lock.table, lock.mode);
     }
@@ -188,7 +189,7 @@ class LockOracle : public testing::Test {
   }
 
   test::PostgresServer server_;
-  std::unique_ptr<Driver> db_;
+  std::unique_ptr<db::Driver> db_;
   std::map<std::string, std::string> names_;  // by OID
 };
 
@@ -209,4 +210,4 @@ TEST_F(LockOracle, AgreesOnOtherObjects) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

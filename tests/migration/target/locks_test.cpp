@@ -9,7 +9,7 @@
 #include "tests/migration/target/suite.h"
 #include "tests/support/postgres.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 using test::PostgresServer;
@@ -66,11 +66,12 @@ class Locks : public testing::Test {
   }
   std::string value(const std::string& sql) const { return server().value(database_, sql); }
   void sql(const std::string& text) const { server().sql(database_, text); }
-  static PlannedStep planned(const std::string& id, const std::string& sql, const StepOptions& options = {}) {
-    return step(Dialect::kPostgres, id, sql, options);
+  static migration::PlannedStep planned(const std::string& id, const std::string& sql,
+                                        const StepOptions& options = {}) {
+    return step(migration::Dialect::kPostgres, id, sql, options);
   }
   // Applies it on a thread of its own.
-  std::jthread applying(Target& target, const PlannedStep& step) {
+  std::jthread applying(Target& target, const migration::PlannedStep& step) {
     return std::jthread([this, &target, step] {
       done_ = text(target.apply_step(run_info(1), step, {}, heard_.listener(), stop_.get_token()));
       over_ = true;
@@ -222,7 +223,7 @@ const std::string kUntilGo =
 
 TEST_F(Locks, ItGivesWayToThoseBehindItAndComesAgain) {
   sql("create table a (id int); create table go (id int)");
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.yield_after = Duration{50};
   auto target = prepared(url_, options);
   claimed(*target, run_info(1));
@@ -243,7 +244,7 @@ TEST_F(Locks, ItGivesWayToThoseBehindItAndComesAgain) {
 
 TEST_F(Locks, AStatementThatNeedsItsLockForLongerFailsInTheEndAndSaysWhy) {
   sql("create table a (id int); create table go (id int)");
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.yield_after = Duration{20};
   options.lock_patience = Duration{60};
   auto target = prepared(url_, options);
@@ -267,7 +268,7 @@ TEST_F(Locks, AProcedureIsNotStoppedForThoseBehindIt) {
   sql("create table a (id int); create table go (id int); create procedure slow() language plpgsql as $$ begin "
       "insert into a values (1); commit; lock table a; "
       "while not exists (select from go) loop perform pg_sleep(0.01); end loop; end $$");
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.yield_after = Duration{20};
   auto target = prepared(url_, options);
   claimed(*target, run_info(1));
@@ -346,25 +347,25 @@ TEST(IndexShare, GrowsFromPhaseToPhase) {
   for (const char* phase : {"building index: scanning table", "building index: loading tuples in tree",
                             "index validation: scanning index", "index validation: scanning table"}) {
     for (const double share : {0.0, 0.5, 1.0}) {
-      const auto done = share_of_index(phase, true, share);
+      const auto done = db::share_of_index(phase, true, share);
       ASSERT_TRUE(done) << phase;
       EXPECT_GE(*done, last);
       last = *done;
     }
   }
   EXPECT_EQ(last, 1);
-  EXPECT_FALSE(share_of_index("initializing", true, 0));
+  EXPECT_FALSE(db::share_of_index("initializing", true, 0));
 }
 
 // ---- when to ask
 
 TEST(WhenToAsk, AtOnceWhereNobodyIsInTheWay) {
-  Approach approach(Duration{500});
+  db::Approach approach(Duration{500});
   EXPECT_EQ(approach.look(Duration{0}, {}), Duration{5});
 }
 
 TEST(WhenToAsk, NeverBesideSomebodyWhoStays) {
-  Approach approach(Duration{500});
+  db::Approach approach(Duration{500});
   for (Duration now{0}; now < Duration{600'000}; now += approach.pause()) {
     ASSERT_EQ(approach.look(now, {"report"}), std::nullopt) << now.count();
   }
@@ -373,13 +374,13 @@ TEST(WhenToAsk, NeverBesideSomebodyWhoStays) {
 }
 
 TEST(WhenToAsk, AtTheSecondLookWhereThoseOfTheFirstHaveGone) {
-  Approach approach(Duration{500});
+  db::Approach approach(Duration{500});
   EXPECT_EQ(approach.look(Duration{0}, {"1", "2"}), std::nullopt);
   EXPECT_EQ(approach.look(Duration{10}, {"3", "4"}), Duration{5});
 }
 
 TEST(WhenToAsk, LongerWhereATableIsNeverFreeThoughNobodyStays) {
-  Approach approach(Duration{500});
+  db::Approach approach(Duration{500});
   Duration longest{0};
   int asked = 0;
   for (int now = 0; now < 60'000; now += 10) {  // somebody every 50 ms, for 100 ms
@@ -395,7 +396,7 @@ TEST(WhenToAsk, LongerWhereATableIsNeverFreeThoughNobodyStays) {
 }
 
 TEST(WhenToAsk, NeverForLongerThanALockTimeout) {
-  Approach approach(Duration{3});
+  db::Approach approach(Duration{3});
   for (int i = 0; i < 50; ++i) {
     EXPECT_EQ(approach.look(Duration{i}, {}), Duration{3});
     approach.refused();
@@ -403,4 +404,4 @@ TEST(WhenToAsk, NeverForLongerThanALockTimeout) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

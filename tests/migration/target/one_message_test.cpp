@@ -7,18 +7,18 @@
 #include "tests/migration/target/suite.h"
 #include "tests/support/postgres.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 TEST(Literals, ReplaceParametersOutsideQuotesOnly) {
-  EXPECT_EQ(with_literals({R"(select $2, '$1', "a$1", $1, $3)", {"it's", "$1"}}),
+  EXPECT_EQ(db::with_literals({R"(select $2, '$1', "a$1", $1, $3)", {"it's", "$1"}}),
             R"(select '$1', '$1', "a$1", 'it''s', $3)");
-  EXPECT_EQ(with_literals({"$1", {"a\\'b"}}), R"( E'a\\''b')");
-  EXPECT_EQ(with_literals({"$1;", {std::string("a\0b", 3)}}), "'a';");
+  EXPECT_EQ(db::with_literals({"$1", {"a\\'b"}}), R"( E'a\\''b')");
+  EXPECT_EQ(db::with_literals({"$1;", {std::string("a\0b", 3)}}), "'a';");
 }
 
 TEST(Message, PlacesAnErrorByCharactersNotBytes) {
-  PostgresMessage message;
+  db::PostgresMessage message;
   message.add("begin", {});
   message.add({"select 'ééééééééééééééééé'", 0});
   message.add({"select\n1,\nX\n", 1});
@@ -31,7 +31,7 @@ TEST(Message, PlacesAnErrorByCharactersNotBytes) {
 
 TEST(CertainLocks, ExcludeWhatAStatementMaySkip) {
   const auto certain = [](const std::string& sql) {
-    const auto locks = lock_request(step(Dialect::kPostgres, "0001", sql), 0, 1).wanted;
+    const auto locks = lock_request(step(migration::Dialect::kPostgres, "0001", sql), 0, 1).wanted;
     return !locks.empty() && locks.front().lock.certain.table;
   };
   EXPECT_TRUE(certain("alter table t add c int"));
@@ -48,7 +48,7 @@ class OneMessage : public testing::Test {
 
   std::string value(const std::string& sql) const { return server().value(database_, sql); }
   ApplyResult applied(const std::string& id, const std::string& sql, const StepOptions& options = {}) {
-    return target_->apply_step(run_, step(Dialect::kPostgres, id, sql, options), {}, heard_.listener(), {});
+    return target_->apply_step(run_, step(migration::Dialect::kPostgres, id, sql, options), {}, heard_.listener(), {});
   }
 
   // Another session that has run `sql` on table a, and commits once the condition holds.
@@ -68,7 +68,7 @@ class OneMessage : public testing::Test {
   std::string database_ = server().create_database();
   std::string url_ = server().url(database_);
   std::unique_ptr<Target> target_ = prepared(url_);
-  RunInfo run_ = run_info(1);
+  history::RunInfo run_ = run_info(1);
   Heard heard_;
 };
 
@@ -84,7 +84,8 @@ TEST_F(OneMessage, AnErrorKeepsItsStatementAndLine) {
 }
 
 TEST_F(OneMessage, AHiddenRollbackCommitsNothing) {
-  PlannedStep hidden = step(Dialect::kPostgres, "0001", "create table a (id int); create table b (id int)");
+  migration::PlannedStep hidden =
+      step(migration::Dialect::kPostgres, "0001", "create table a (id int); create table b (id int)");
   hidden.statements[0].text += "; rollback";
   EXPECT_TRUE(text(apply(*target_, run_, hidden)).starts_with("failed: "));
   EXPECT_EQ(value("select count(*) from pg_tables where tablename in ('a', 'b')"), "0");
@@ -114,7 +115,7 @@ TEST_F(OneMessage, ALockAfterSetTransactionPrecedesTheSnapshot) {
   value("create table a (id int)");
   const auto writer = holding("insert into a values (1)",
                               "exists (select from pg_locks where relation = 'a'::regclass and not granted)");
-  TargetOptions queues = quick();
+  db::TargetOptions queues = quick();
   queues.lock_timeout = Duration{0};
   target_ = opened(url_, queues);
   EXPECT_EQ(text(applied("0001", "set transaction isolation level repeatable read; lock a; create table b as table a")),
@@ -123,9 +124,10 @@ TEST_F(OneMessage, ALockAfterSetTransactionPrecedesTheSnapshot) {
 }
 
 TEST_F(OneMessage, AStepDoesNotRunWithoutItsPredecessor) {
-  const PlannedStep first = step(Dialect::kPostgres, "0001", "select 1");
+  const migration::PlannedStep first = step(migration::Dialect::kPostgres, "0001", "select 1");
   for (const bool atomic : {true, false}) {
-    const PlannedStep second = step(Dialect::kPostgres, "0002", "create table b (id int)", {.atomic = atomic});
+    const migration::PlannedStep second =
+        step(migration::Dialect::kPostgres, "0002", "create table b (id int)", {.atomic = atomic});
     EXPECT_TRUE(
         text(target_->apply_step(run_, second, {.predecessor = first.step}, {}, {})).starts_with("changed: step 0001"));
   }
@@ -161,7 +163,7 @@ TEST_F(OneMessage, TheHistoryBelongsToOneSchemaUnlessThatWasMoved) {
   value("create table tenant.moved (id int)");
   EXPECT_FALSE(other(""));
 
-  TargetOptions named = quick();
+  db::TargetOptions named = quick();
   named.target = "orders";
   ASSERT_TRUE(opened(url_ + "?search_path=tenant", named)->rebind("an operator", "moved"));
   EXPECT_FALSE(other("?search_path=tenant"));
@@ -172,4 +174,4 @@ TEST_F(OneMessage, TheHistoryBelongsToOneSchemaUnlessThatWasMoved) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -9,7 +9,7 @@
 #include "tests/migration/target/suite.h"
 #include "tests/support/postgres.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 using test::PostgresServer;
@@ -20,13 +20,13 @@ class Outside : public testing::Test {
   static PostgresServer& server() { return PostgresServer::shared(); }
   std::string value(const std::string& sql) const { return server().value(database_, sql); }
   void sql(const std::string& text) const { server().sql(database_, text); }
-  static PlannedStep planned(const std::string& text, const std::string& id = "0001") {
-    return step(Dialect::kPostgres, id, text, {.atomic = false});
+  static migration::PlannedStep planned(const std::string& text, const std::string& id = "0001") {
+    return step(migration::Dialect::kPostgres, id, text, {.atomic = false});
   }
   // As the next pipeline would, after the round before has failed.
-  std::string runs(const PlannedStep& step) {
+  std::string runs(const migration::PlannedStep& step) {
     const std::string round = "round-" + std::to_string(++token_);
-    const RunInfo run = run_info(token_, "a", round);
+    const history::RunInfo run = run_info(token_, "a", round);
     auto target = prepared(url_, options_);
     claimed(*target, run);
     const auto result = target->apply_step(run, step, {}, heard_.listener(), {});
@@ -37,7 +37,7 @@ class Outside : public testing::Test {
 
   std::string database_ = server().create_database();
   std::string url_ = server().url(database_);
-  TargetOptions options_ = quick();
+  db::TargetOptions options_ = quick();
   std::uint64_t token_ = 0;
   Heard heard_;
   bool unfinished_ = false;
@@ -63,7 +63,7 @@ TEST_P(Commits, APartOfItselfAndIsNotRunAgain) {
   sql(kOnce +
       "create procedure p() language plpgsql as $$ begin insert into log values (1); commit; "
       "perform once(1); end $$");
-  const PlannedStep step = planned(GetParam().statement);
+  const migration::PlannedStep step = planned(GetParam().statement);
   const std::string message = runs(step);
   EXPECT_EQ(value("select count(*) from log"), "1") << message;
   EXPECT_TRUE(message.starts_with("failed: ")) << message;
@@ -163,7 +163,7 @@ TEST_F(Outside, AProcedureThatKeepsOthersFromATableThatItHasNotGotIsStopped) {
 
 TEST_F(Outside, TheNextRunGoesOnBehindWhatStands) {
   sql("create table log (id int); create type mood as enum ('good'); create table room (id int)");
-  const PlannedStep step = planned(
+  const migration::PlannedStep step = planned(
       "set search_path = public; insert into log values (1); begin; insert into log values (2); commit; "
       "alter type mood add value 'bad'; insert into room select 1 / count(*) from room; vacuum log");
   const std::string message = runs(step);
@@ -177,7 +177,7 @@ TEST_F(Outside, TheNextRunGoesOnBehindWhatStands) {
 
 TEST_F(Outside, ATransactionOfTheFileStandsWhollyOrNotAtAll) {
   sql("create table log (id int); create table room (id int)");
-  const PlannedStep step = planned(
+  const migration::PlannedStep step = planned(
       "insert into log values (1); begin; insert into log values (2); insert into room select 1 / count(*) from room; "
       "commit");
   EXPECT_TRUE(runs(step).starts_with("failed: "));
@@ -252,8 +252,9 @@ class Backfills : public Outside {
     sql("create table wide (id int primary key, name text) with (fillfactor = 10); "
         "insert into wide select n, 'u' || n from generate_series(1, 12000) n; alter table wide add token uuid");
   }
-  static PlannedStep fills(Filled filled, std::uint64_t pages = 200) {
-    return planned(backfill_sql({"public.wide", "token = gen_random_uuid()", "token IS NULL", filled, pages}));
+  static migration::PlannedStep fills(migration::Filled filled, std::uint64_t pages = 200) {
+    return planned(
+        migration::backfill_sql({"public.wide", "token = gen_random_uuid()", "token IS NULL", filled, pages}));
   }
   [[nodiscard]] std::string empty() const { return value("select count(*) from wide where token is null"); }
   [[nodiscard]] std::string reached() const {
@@ -262,18 +263,18 @@ class Backfills : public Outside {
 };
 
 TEST_F(Backfills, AreRunInShortTransactions) {
-  EXPECT_EQ(runs(fills(Filled::kByNobody)), "applied");
+  EXPECT_EQ(runs(fills(migration::Filled::kByNobody)), "applied");
   EXPECT_EQ(empty(), "0");
   EXPECT_GT(std::stoi(value("select count(distinct xmin::text) from wide")), 5);
   EXPECT_EQ(value("select count(*) from syzygy.begun"), "0");
 }
 
 TEST_F(Backfills, GoOnWhereAKilledApplierStood) {
-  const PlannedStep step = fills(Filled::kByNobody, 20);
+  const migration::PlannedStep step = fills(migration::Filled::kByNobody, 20);
   {
     prepared(url_);
   }
-  const RunInfo lost = run_info(1, "killed");
+  const history::RunInfo lost = run_info(1, "killed");
   {
     Holder holder(server(), database_, "update wide set name = 'x' where id = 8000");
     Forked applier([&] {
@@ -292,7 +293,7 @@ TEST_F(Backfills, GoOnWhereAKilledApplierStood) {
   const std::string tokens = "select md5(string_agg(token::text, ',' order by id)) from wide where id <= 4000";
   const std::string filled = value(tokens);
   auto target = opened(url_);
-  const RunInfo next = run_info(2, "next");
+  const history::RunInfo next = run_info(2, "next");
   const Claimed claim = claimed(*target, next);
   const Plan plan{TargetName{"t"}, PlanStage::kAll, false, OnApplierLost::kStop, {step.step}};
   EXPECT_EQ(compare(plan, next.round, claim.snapshot, claim.previous), (Comparison{SuffixLeft{0}}));
@@ -304,7 +305,7 @@ TEST_F(Backfills, GoOnWhereAKilledApplierStood) {
 
 TEST_F(Backfills, BeginAnewWhereTheTableWasWrittenAnew) {
   // Its mark says that all is done, of the table as it lay before.
-  const PlannedStep step = fills(Filled::kByTrigger);
+  const migration::PlannedStep step = fills(migration::Filled::kByTrigger);
   {
     Holder holder(server(), database_, "update wide set name = 'x' where id = 8000");
     options_.lock_patience = Duration{1'000};
@@ -320,7 +321,7 @@ TEST_F(Backfills, BeginAnewWhereTheTableWasWrittenAnew) {
 
 TEST_F(Backfills, TellHowFarTheyAre) {
   options_.tell_after = Duration{1};
-  EXPECT_EQ(runs(fills(Filled::kByTrigger, 1)), "applied");
+  EXPECT_EQ(runs(fills(migration::Filled::kByTrigger, 1)), "applied");
   const std::string said = heard_.last(Said::kWaiting);
   EXPECT_TRUE(said.contains(": filling public.wide: token = gen_random_uuid(); ")) << said;
   EXPECT_TRUE(said.contains(" % done") && said.contains(" (page ")) << said;
@@ -328,11 +329,11 @@ TEST_F(Backfills, TellHowFarTheyAre) {
 
 TEST_F(Backfills, NothingIsFilledUnderALostClaim) {
   auto old = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*old, run);
   Holder holder(server(), database_, "update wide set name = 'x' where id = 8000");
   std::string done;
-  std::jthread applier([&] { done = text(apply(*old, run, fills(Filled::kByTrigger))); });
+  std::jthread applier([&] { done = text(apply(*old, run, fills(migration::Filled::kByTrigger))); });
   ASSERT_TRUE(eventually([&] { return reached().starts_with("page "); }));
   auto next = opened(url_);
   claimed(*next, run_info(2, "next"));
@@ -344,4 +345,4 @@ TEST_F(Backfills, NothingIsFilledUnderALostClaim) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -17,7 +17,7 @@
 #include "tests/support/slowness.h"
 #include "tests/support/tcp_proxy.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 using test::PostgresServer;
@@ -31,13 +31,14 @@ class Postgres : public testing::Test {
   [[nodiscard]] std::string through(int port) const {
     return "postgresql://postgres@127.0.0.1:" + std::to_string(port) + "/" + database_;
   }
-  static PlannedStep planned(const std::string& id, const std::string& sql, const StepOptions& options = {}) {
-    return step(Dialect::kPostgres, id, sql, options);
+  static migration::PlannedStep planned(const std::string& id, const std::string& sql,
+                                        const StepOptions& options = {}) {
+    return step(migration::Dialect::kPostgres, id, sql, options);
   }
-  static Snapshot snapshot(Target& target, const std::string& round = "round-1") {
+  static history::Snapshot snapshot(Target& target, const std::string& round = "round-1") {
     auto snap = target.snapshot(RoundId{round});
     EXPECT_TRUE(snap) << snap.error().message;
-    return snap ? std::move(*snap) : Snapshot{};
+    return snap ? std::move(*snap) : history::Snapshot{};
   }
   // The pid of a session of this database with that wait event, or 0. The query text is no evidence of progress: a step
   // is sent as one message, which pg_stat_activity shows before the first statement has run.
@@ -71,7 +72,7 @@ class Postgres : public testing::Test {
     return "do $$ begin for i in 1..6000 loop exit when (select token from syzygy.fence) >= " + std::to_string(token) +
            "; perform pg_sleep(0.01); end loop; end $$";
   }
-  static Settled::What settled(Target& target, const RunInfo& run, const PlannedStep& step) {
+  static Settled::What settled(Target& target, const history::RunInfo& run, const migration::PlannedStep& step) {
     auto result = target.settle(run, step.step, std::chrono::seconds(30), {}, {});
     auto* what = std::get_if<Settled>(&result);
     EXPECT_NE(what, nullptr);
@@ -95,12 +96,12 @@ TEST_F(Postgres, KnowsTheServerAndTheDatabase) {
 }
 
 TEST_F(Postgres, ACopyHasAFenceOfItsOwnAndTheHistoryOfTheOriginal) {
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.target = "orders";
   std::string original;
   {
     auto target = prepared(url_, options);
-    const RunInfo run = run_info(7);
+    const history::RunInfo run = run_info(7);
     claimed(*target, run);
     EXPECT_EQ(text(apply(*target, run, planned("0001", "create table t (a int)"), true)), "applied, outcome written");
     original = target->identity()->id;
@@ -113,18 +114,19 @@ TEST_F(Postgres, ACopyHasAFenceOfItsOwnAndTheHistoryOfTheOriginal) {
   for (const bool is_prepared : {false, true}) {
     SCOPED_TRACE(is_prepared);
     if (is_prepared) ASSERT_TRUE(target->prepare());
-    const Snapshot seen = snapshot(*target);
+    const history::Snapshot seen = snapshot(*target);
     EXPECT_EQ(ids(seen), std::vector<std::string>{"0001"});
     EXPECT_EQ(seen.target, "");
-    EXPECT_EQ(seen.claim, ClaimRow{});
+    EXPECT_EQ(seen.claim, history::ClaimRow{});
     EXPECT_EQ(seen.id.empty(), !is_prepared);
     EXPECT_NE(seen.id, original);
   }
   ASSERT_TRUE(target->bind());
-  const RunInfo first = run_info(1, "b", "round-2");
+  const history::RunInfo first = run_info(1, "b", "round-2");
   claimed(*target, first);
   EXPECT_EQ(text(apply(*target, first, planned("0002", "create table u (a int)"), true)), "applied, outcome written");
-  EXPECT_EQ(snapshot(*target).last_outcome, (OutcomeRow{first.round, first.token, Outcome::kSucceeded}));
+  EXPECT_EQ(snapshot(*target).last_outcome,
+            (history::OutcomeRow{first.round, first.token, history::Outcome::kSucceeded}));
   ASSERT_TRUE(target->prepare());
   EXPECT_EQ(snapshot(*target).claim.token, first.token) << "it is no copy any more";
   ASSERT_EQ(target->audit()->size(), 1U);
@@ -154,11 +156,12 @@ TEST_F(Postgres, TheStoreOfADaemonMayHaveTakenTheSchema) {
   value("create schema syzygy; create table syzygy.meta (program text, version int); create table syzygy.record ()");
   {
     auto target = prepared(url_);
-    const RunInfo run = run_info(3);
+    const history::RunInfo run = run_info(3);
     claimed(*target, run);
     EXPECT_EQ(text(apply(*target, run, planned("0001", "create table t (a int)"), true)), "applied, outcome written");
     EXPECT_EQ(value("select token from syzygy_target.fence"), "3");
-    for (const Finding& finding : target->diagnose()) EXPECT_TRUE(finding.ok) << finding.name << ": " << finding.cause;
+    for (const db::Finding& finding : target->diagnose())
+      EXPECT_TRUE(finding.ok) << finding.name << ": " << finding.cause;
   }
   EXPECT_EQ(ids(snapshot(*prepared(url_))), std::vector<std::string>{"0001"});
   value("drop schema syzygy cascade");  // the store has moved
@@ -168,7 +171,7 @@ TEST_F(Postgres, TheStoreOfADaemonMayHaveTakenTheSchema) {
 TEST_F(Postgres, AServerThatKeepsItsIdentityToItselfStillNamesTheDatabase) {
   const std::string role = database_ + "_kept_out";
   value("revoke execute on function pg_control_system() from public; create role " + role + " login");
-  Snapshot seen;
+  history::Snapshot seen;
   seen.id = "minted";
   const auto identity = opened(server().url(database_, role))->identity(seen);
   ASSERT_TRUE(identity);
@@ -209,7 +212,7 @@ TEST_F(Postgres, ARefusalSaysWhoRefusesAndNeverThePassword) {
     if (one.url != "s3cr3t-word") {
       EXPECT_FALSE(target.error().message.contains("s3cr3t")) << target.error().message;
     }
-    for (const Finding& finding : diagnose_target(one.url, quick())) {
+    for (const db::Finding& finding : diagnose_target(one.url, quick())) {
       EXPECT_FALSE(finding.ok);
       if (one.url != "s3cr3t-word") {
         EXPECT_FALSE(finding.cause.contains("s3cr3t")) << finding.cause;
@@ -221,28 +224,28 @@ TEST_F(Postgres, ARefusalSaysWhoRefusesAndNeverThePassword) {
 }
 
 TEST(PostgresWords, AServerIsUnderstoodInAnyLanguage) {
-  const NotConnected refused = read_verbose(
+  const db::NotConnected refused = db::read_verbose(
       "connection to server at \"db\", port 5432 failed: ВАЖНО:  28P01: пользователь \"a\" не прошёл проверку\n"
       "LOCATION:  auth_failed, auth.c:326\n");
   EXPECT_EQ(refused.state, "28P01");
   EXPECT_EQ(refused.words,
             "connection to server at \"db\", port 5432 failed: ВАЖНО: пользователь \"a\" не прошёл проверку");
-  EXPECT_EQ(read_verbose("could not connect: Connection refused\n\tIs the server running?\n").state, "");
-  const Error starting = to_error(PostgresAddress{}, {"FATAL: das Datenbanksystem startet", "57P03"});
+  EXPECT_EQ(db::read_verbose("could not connect: Connection refused\n\tIs the server running?\n").state, "");
+  const Error starting = db::to_error(db::PostgresAddress{}, {"FATAL: das Datenbanksystem startet", "57P03"});
   EXPECT_TRUE(starting.retry_after.has_value());
-  EXPECT_FALSE(to_error(PostgresAddress{}, refused).retry_after.has_value());
+  EXPECT_FALSE(db::to_error(db::PostgresAddress{}, refused).retry_after.has_value());
 }
 
 TEST_F(Postgres, ASchemaNameIsChecked) {
   for (const std::string& name : {std::string(), std::string("1a"), std::string("A"), std::string("a b"),
                                   std::string("a\"b"), std::string(41, 'a')}) {
-    TargetOptions options = quick();
+    db::TargetOptions options = quick();
     options.schema = name;
     auto target = open_target(url_, options);
     ASSERT_FALSE(target) << name;
     EXPECT_EQ(target.error().reason, "SCHEMA_NAME_INVALID");
   }
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.schema = "fences";
   prepared(url_, options);
   EXPECT_EQ(value("select count(*) from fences.fence"), "1");
@@ -286,11 +289,11 @@ TEST_F(Postgres, ARoleThatMayNotCreateIsToldSo) {
       << done.error().message;
 
   const auto finding = [&](const std::string& name) {
-    for (const Finding& one : target->diagnose()) {
+    for (const db::Finding& one : target->diagnose()) {
       if (one.name == name) return one;
     }
     ADD_FAILURE() << "no finding " << name;
-    return Finding{};
+    return db::Finding{};
   };
   EXPECT_FALSE(finding("rights to create the fence").ok);
   // What doctor prints works as it stands.
@@ -312,7 +315,7 @@ TEST_F(Postgres, DoctorNamesMissingRightsOnAFenceThatStands) {
         "; grant select on all tables in schema syzygy to " + role);
   auto target = opened(server().url(database_, role));
   const auto findings = target->diagnose();
-  const auto rights = std::ranges::find(findings, "rights on the fence", &Finding::name);
+  const auto rights = std::ranges::find(findings, "rights on the fence", &db::Finding::name);
   ASSERT_NE(rights, findings.end());
   EXPECT_FALSE(rights->ok);
   value(rights->next);
@@ -322,7 +325,7 @@ TEST_F(Postgres, DoctorNamesMissingRightsOnAFenceThatStands) {
 TEST_F(Postgres, SessionsThatAreReadOnlyByDefaultAreNoneForMigrations) {
   value("alter database " + database_ + " set default_transaction_read_only = on");
   const auto findings = diagnose_target(url_, quick());
-  const auto writable = std::ranges::find(findings, "writable", &Finding::name);
+  const auto writable = std::ranges::find(findings, "writable", &db::Finding::name);
   ASSERT_NE(writable, findings.end());
   EXPECT_TRUE(writable->ok);
   EXPECT_TRUE(writable->cause.contains("read-only")) << writable->cause;
@@ -337,8 +340,8 @@ TEST_F(Postgres, SessionsThatAreReadOnlyByDefaultAreNoneForMigrations) {
 TEST_F(Postgres, DoctorNamesASearchPathThatLeadsNowhere) {
   const auto rights = [&] {
     const auto findings = diagnose_target(url_, quick());
-    const auto found = std::ranges::find(findings, "rights to migrate", &Finding::name);
-    return found == findings.end() ? Finding{} : *found;
+    const auto found = std::ranges::find(findings, "rights to migrate", &db::Finding::name);
+    return found == findings.end() ? db::Finding{} : *found;
   };
   value("alter database " + database_ + " set search_path = nowhere");
   EXPECT_FALSE(rights().ok);
@@ -409,7 +412,7 @@ TEST_F(Postgres, PolicyTerminateEndsTheOldSession) {
 TEST_F(Postgres, AServerThatLooksForItsClientEndsTheSessionByItself) {
   prepared(url_);
   Forked applier([&] {
-    TargetOptions options = quick();
+    db::TargetOptions options = quick();
     options.client_check_interval = Duration{100};
     auto target = opened(url_, options);
     claimed(*target, run_info(1, "old"));
@@ -473,7 +476,7 @@ TEST_F(Postgres, AClaimIsCompleteWhenNoHolderOfTheStepLockIsLeft) {
 // The trap: whoever waits for a lock holds a snapshot, and CONCURRENTLY waits for snapshots.
 TEST_F(Postgres, CreateIndexConcurrentlyPassesWhileOthersWaitInClaim) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1, "old");
+  const history::RunInfo run = run_info(1, "old");
   claimed(*target, run);
   ASSERT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
   // A transaction of somebody else holds the build up until the claimers wait.
@@ -481,7 +484,7 @@ TEST_F(Postgres, CreateIndexConcurrentlyPassesWhileOthersWaitInClaim) {
   std::atomic<bool> go{false};
   std::jthread holder([&] {
     auto other = prepared(url_, [] {
-      TargetOptions options = quick();
+      db::TargetOptions options = quick();
       options.application = "other";
       return options;
     }());
@@ -534,7 +537,7 @@ TEST_F(Postgres, ALockTimeoutIsTriedAgainUntilTheLockIsGiven) {
     std::stop_source stop;
     std::jthread holder([&] {
       auto other = prepared(url_, [] {
-        TargetOptions options = quick();
+        db::TargetOptions options = quick();
         options.application = "other";
         return options;
       }());
@@ -554,7 +557,7 @@ TEST_F(Postgres, ALockTimeoutIsTriedAgainUntilTheLockIsGiven) {
 }
 
 TEST_F(Postgres, ALockThatIsNeverGivenIsAnErrorInTheEnd) {
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.lock_timeout = Duration{20};
   options.lock_patience = Duration{200};
   auto target = prepared(url_, options);
@@ -562,7 +565,7 @@ TEST_F(Postgres, ALockThatIsNeverGivenIsAnErrorInTheEnd) {
   ASSERT_EQ(text(apply(*target, run_info(1), planned("0001", "create table a (id int)"))), "applied");
   std::stop_source stop;
   std::jthread holder([&] {
-    TargetOptions other_options = quick();
+    db::TargetOptions other_options = quick();
     other_options.application = "other";
     auto other = prepared(url_, other_options);
     claimed(*other, run_info(1));
@@ -600,7 +603,7 @@ TEST_F(Postgres, OtherRefusalsAreNotTriedAgain) {
 
 TEST_F(Postgres, ADeferredConstraintThatFailsAtTheCommitLeavesNothing) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   const auto result = apply(*target, run,
                             planned("0001",
@@ -611,16 +614,16 @@ TEST_F(Postgres, ADeferredConstraintThatFailsAtTheCommitLeavesNothing) {
   ASSERT_NE(failed, nullptr) << text(result);
   EXPECT_EQ(failed->sql_state, "23503");
   EXPECT_TRUE(failed->message.contains("COMMIT")) << failed->message;
-  const Snapshot snap = snapshot(*target);
+  const history::Snapshot snap = snapshot(*target);
   EXPECT_TRUE(snap.applied.empty());
   EXPECT_FALSE(snap.outcome.has_value());
 }
 
 TEST_F(Postgres, NothingInAFileCanEndTheTransactionThatGuardsIt) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  PlannedStep two = planned("0001", "create table a (id int)");
+  migration::PlannedStep two = planned("0001", "create table a (id int)");
   two.statements[0].text += "; commit; create table b (id int)";  // what no splitter would let through
   EXPECT_TRUE(text(apply(*target, run, two)).starts_with("failed: "));
   EXPECT_TRUE(text(apply(*target, run, planned("0001", "create table a (id int); do $$ begin commit; end $$")))
@@ -630,7 +633,7 @@ TEST_F(Postgres, NothingInAFileCanEndTheTransactionThatGuardsIt) {
 
 TEST_F(Postgres, WhatAMigrationSetsForItsSessionEndsWithIt) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   value("create role " + database_ + "_role; grant create, usage on schema public to " + database_ + "_role");
   // Without rights on our tables, without a search path, and with a timeout: our own writes must not mind. They take
@@ -668,9 +671,9 @@ TEST_F(Postgres, NoticesAreHeard) {
 
 TEST_F(Postgres, ASessionThatIsTerminatedInTheMiddleIsLostAndSettleTellsTheTruth) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  const PlannedStep slow = planned("0001", "create table a (id int); select pg_sleep(60)");
+  const migration::PlannedStep slow = planned("0001", "create table a (id int); select pg_sleep(60)");
   ApplyResult result = Cancelled{};
   std::jthread applier([&] { result = apply(*target, run, slow); });
   int pid = 0;
@@ -684,7 +687,7 @@ TEST_F(Postgres, ASessionThatIsTerminatedInTheMiddleIsLostAndSettleTellsTheTruth
 
 TEST_F(Postgres, ASessionThatIsTerminatedBetweenStepsIsReplaced) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   for (const std::string id : {"0001", "0002"}) {
     terminate_others();
@@ -699,9 +702,9 @@ TEST_F(Postgres, ACommitWhoseAnswerIsLostIsFoundInTheHistory) {
   prepared(url_);
   test::TcpProxy proxy(server().port());
   auto target = opened(through(proxy.port()));
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  const PlannedStep one = planned("0001", "create table a (id int)");
+  const migration::PlannedStep one = planned("0001", "create table a (id int)");
   proxy.cut_after(kCommit);
   const auto result = apply(*target, run, one, true);
   ASSERT_TRUE(std::holds_alternative<Lost>(result)) << text(result);
@@ -727,10 +730,10 @@ TEST_F(Postgres, SettleWaitsForTheOldSession) {
   prepared(url_);
   test::TcpProxy proxy(server().port());
   auto target = opened(through(proxy.port()));
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   for (const bool atomic : {true, false}) {
-    const PlannedStep slow = planned("0001", "select pg_sleep(60)", {.atomic = atomic});
+    const migration::PlannedStep slow = planned("0001", "select pg_sleep(60)", {.atomic = atomic});
     ApplyResult result = Cancelled{};
     std::jthread applier([&] { result = apply(*target, run, slow); });
     int pid = 0;
@@ -747,7 +750,7 @@ TEST_F(Postgres, SettleWaitsForTheOldSession) {
     EXPECT_EQ(settled(*target, run, slow), atomic ? Settled::What::kNotApplied : Settled::What::kBegun);
   }
   // What the next applier makes of it.
-  const RunInfo next = run_info(2, "next");
+  const history::RunInfo next = run_info(2, "next");
   const Claimed claim = claimed(*target, next);
   const Plan plan{TargetName{"t"},
                   PlanStage::kAll,
@@ -763,10 +766,10 @@ TEST_F(Postgres, SettleGivesUpAtItsBoundWhileTheServerIsDown) {
   const std::string database = own.create_database();
   const std::string url = own.url(database);
   auto target = prepared(url);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   ApplyResult result = Cancelled{};
-  const PlannedStep slow = planned("0001", "create table a (id int); select pg_sleep(60)");
+  const migration::PlannedStep slow = planned("0001", "create table a (id int); select pg_sleep(60)");
   Heard heard;
   std::jthread applier([&] { result = target->apply_step(run, slow, {}, heard.listener(), {}); });
   ASSERT_TRUE(eventually([&] { return heard.count(Progress::Kind::kStatement) == 2; }));
@@ -790,9 +793,9 @@ TEST_F(Postgres, ABreakGlassRunWhoseSessionIsLostTakesTheLockAgainInSettle) {
   request.round = RoundId{"break-glass-1"};
   auto begun = glass->break_glass_begin(request, {}, {});
   ASSERT_TRUE(std::holds_alternative<BreakGlassStarted>(begun));
-  const RunInfo run = run_info(std::get<BreakGlassStarted>(begun).token.value, "glass", "break-glass-1");
+  const history::RunInfo run = run_info(std::get<BreakGlassStarted>(begun).token.value, "glass", "break-glass-1");
   terminate_others();
-  const PlannedStep one = planned("0001", "create table a (id int)");
+  const migration::PlannedStep one = planned("0001", "create table a (id int)");
   ASSERT_TRUE(std::holds_alternative<Lost>(apply(*glass, run, one)));
   // Without the lock nothing more is applied.
   ASSERT_TRUE(std::holds_alternative<Lost>(apply(*glass, run, one)));
@@ -809,21 +812,22 @@ TEST_F(Postgres, ABreakGlassRunWhoseSessionIsLostTakesTheLockAgainInSettle) {
 
 TEST_F(Postgres, AnInvalidIndexOfAFailedBuildIsDroppedAndBuiltAnew) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   ASSERT_EQ(text(apply(*target, run,
                        planned("0001",
                                "create schema s; create table s.a (id int); insert into s.a values (1), "
                                "(1); create table a (id int)"))),
             "applied");
-  const PlannedStep build = planned("0002", "create unique index concurrently a_id on s.a (id)", {.atomic = false});
+  const migration::PlannedStep build =
+      planned("0002", "create unique index concurrently a_id on s.a (id)", {.atomic = false});
   const auto failed = apply(*target, run, build);
   ASSERT_TRUE(std::holds_alternative<StepFailed>(failed)) << text(failed);
   EXPECT_EQ(std::get<StepFailed>(failed).sql_state, "23505");
   ASSERT_EQ(value("select indisvalid from pg_index where indexrelid = 's.a_id'::regclass"), "f");
   // Of the same name, on another table, and valid: not ours to touch.
   value("create index a_id on a (id); delete from s.a where ctid = (select min(ctid) from s.a)");
-  const RunInfo next = run_info(2, "b", "round-2");
+  const history::RunInfo next = run_info(2, "b", "round-2");
   claimed(*target, next);
   Heard heard;
   EXPECT_EQ(text(target->apply_step(next, build, {}, heard.listener(), {})), "applied");
@@ -834,7 +838,7 @@ TEST_F(Postgres, AnInvalidIndexOfAFailedBuildIsDroppedAndBuiltAnew) {
 
 TEST_F(Postgres, AStopInAStepOutsideATransactionSaysThatSomethingMayBeLeft) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   std::stop_source stop;
   std::jthread stopper([&] {
@@ -846,7 +850,7 @@ TEST_F(Postgres, AStopInAStepOutsideATransactionSaysThatSomethingMayBeLeft) {
                               {}, {}, stop.get_token())),
       "cancelled, something left");
   stopper.join();
-  const Snapshot snap = snapshot(*target);
+  const history::Snapshot snap = snapshot(*target);
   ASSERT_EQ(snap.begun.size(), 1u);
   EXPECT_FALSE(snap.begun[0].ended.empty());  // its end is known
   EXPECT_TRUE(no_advisory_locks());
@@ -854,7 +858,7 @@ TEST_F(Postgres, AStopInAStepOutsideATransactionSaysThatSomethingMayBeLeft) {
 
 TEST_F(Postgres, AStepOutsideATransactionMayBeginItsOwn) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run,
                        planned("0001",
@@ -886,7 +890,7 @@ TEST_F(Postgres, APoolerIsRecognised) {
   EXPECT_TRUE(fencing->why_not.contains("pooler"));
   EXPECT_TRUE(opened(url_)->fencing()->outside_transaction);
   const auto findings = target->diagnose();
-  const auto finding = std::ranges::find(findings, "pooler", &Finding::name);
+  const auto finding = std::ranges::find(findings, "pooler", &db::Finding::name);
   ASSERT_NE(finding, findings.end());
   EXPECT_FALSE(finding->ok);
   EXPECT_FALSE(finding->next.empty());
@@ -903,7 +907,7 @@ TEST_F(Postgres, APoolerIsRecognised) {
 TEST_F(Postgres, ThroughAPoolerAtomicStepsAreFencedAndOthersRunUnfenced) {
   const test::Pooler pooler(server());
   auto target = prepared(pooler.url(database_));
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
   EXPECT_EQ(text(apply(*target, run, planned("0002", "create index concurrently a_id on a (id)", {.atomic = false}))),
@@ -957,8 +961,8 @@ class Frozen {
   std::vector<pid_t> stopped_;
 };
 
-TargetOptions impatient() {
-  TargetOptions options = quick();
+db::TargetOptions impatient() {
+  db::TargetOptions options = quick();
   options.connect_timeout = Duration{2'000};
   options.answer_timeout = Duration{1'000} * test::slowness();
   options.stop_timeout = Duration{300};
@@ -968,13 +972,13 @@ TargetOptions impatient() {
 
 TEST_F(Postgres, ALongStatementCausesNoLoginWithAPasswordThatHasExpired) {
   PostgresServer own;
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.tell_after = Duration{200};
   const std::filesystem::path token = own.directory() / "token";
   std::ofstream(token) << "hidden words";
   options.password_command = "cat " + token.string();
   auto target = prepared(own.url(own.create_database(), "secretive"), options);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   Heard heard;
   own.sql("postgres", "alter role secretive password 'other words'");
@@ -994,10 +998,10 @@ TEST_F(Postgres, ALongStatementCausesNoLoginWithAPasswordThatHasExpired) {
 }
 
 TEST_F(Postgres, AStatementThatRunsForLongIsToldOf) {
-  TargetOptions options = quick();
+  db::TargetOptions options = quick();
   options.tell_after = Duration{200};
   auto target = prepared(url_, options);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   Heard heard;
   std::stop_source stop;
@@ -1012,10 +1016,10 @@ TEST_F(Postgres, AStatementThatRunsForLongIsToldOf) {
 }
 
 TEST_F(Postgres, AFrozenServerIsToldOfAndDoesNotHoldAStopBack) {
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*prepared(url_), run);
   auto target = opened(url_, impatient());
-  const PlannedStep step = planned("0001", "create table t (id int); select pg_sleep(600)");
+  const migration::PlannedStep step = planned("0001", "create table t (id int); select pg_sleep(600)");
   Heard heard;
   std::stop_source stop;
   std::string result;
@@ -1048,7 +1052,7 @@ TEST_F(Postgres, AFrozenServerIsAnErrorForWhoOnlyReads) {
 }
 
 TEST_F(Postgres, AProcessThatEndsDoesNotWaitForAFrozenServer) {
-  TargetOptions options = impatient();
+  db::TargetOptions options = impatient();
   options.answer_timeout = std::chrono::minutes(10);
   std::stop_source quit;
   options.quit = quit.get_token();
@@ -1063,9 +1067,9 @@ TEST_F(Postgres, AProcessThatEndsDoesNotWaitForAFrozenServer) {
 TEST_F(Postgres, TheGuardRefusesStaleTokens) {
   auto target = prepared(url_);
   claimed(*target, run_info(4, "a"));
-  EXPECT_EQ(target->ddl_guard()->mode, DdlGuard::Mode::kNone);
-  ASSERT_TRUE(target->install_ddl_guard({DdlGuard::Mode::kReject, {}, true}, "ada", "why not"));
-  EXPECT_EQ(target->ddl_guard()->mode, DdlGuard::Mode::kReject);
+  EXPECT_EQ(target->ddl_guard()->mode, db::DdlGuard::Mode::kNone);
+  ASSERT_TRUE(target->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", "why not"));
+  EXPECT_EQ(target->ddl_guard()->mode, db::DdlGuard::Mode::kReject);
   const auto with = [](const std::string& token, const std::string& bearer, const std::string& sql) {
     return "set syzygy.token = '" + token + "'; set syzygy.incarnation = '" + bearer + "'; " + sql;
   };
@@ -1095,16 +1099,16 @@ TEST_F(Postgres, TheGuardMayRequireATokenAndLetsOurOwnStepsPass) {
   auto target = prepared(url_);
   server().sql("postgres", "create role listed login");
   server().sql(database_, "grant all on schema public to listed");
-  ASSERT_TRUE(target->install_ddl_guard({DdlGuard::Mode::kRequire, {"listed", "o'hara\\"}, true}, "ada", ""));
+  ASSERT_TRUE(target->install_ddl_guard({db::DdlGuard::Mode::kRequire, {"listed", "o'hara\\"}, true}, "ada", ""));
   const auto guard = target->ddl_guard();
   ASSERT_TRUE(guard);
-  EXPECT_EQ(guard->mode, DdlGuard::Mode::kRequire);
+  EXPECT_EQ(guard->mode, db::DdlGuard::Mode::kRequire);
   EXPECT_EQ(guard->roles, (std::vector<std::string>{"listed", "o'hara\\"}));
   EXPECT_THROW(value("create table nobody (id int)"), std::exception);
   EXPECT_NO_THROW(value("set syzygy.reason = 'by hand'; create table by_hand (id int)"));
   EXPECT_NO_THROW(value("set session authorization listed; create table listed (id int)"));
 
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
   EXPECT_EQ(text(apply(*target, run, planned("0002", "create index concurrently a_id on a (id)", {.atomic = false}))),
@@ -1115,7 +1119,7 @@ TEST_F(Postgres, TheGuardMayRequireATokenAndLetsOurOwnStepsPass) {
       "set syzygy.reason = 'x'; alter table syzygy.fence drop column target; alter table syzygy.fence add column "
       "coordination text; update syzygy.meta set version = 1");
   EXPECT_TRUE(opened(url_)->prepare());
-  ASSERT_TRUE(target->install_ddl_guard({DdlGuard::Mode::kReject, {}, true}, "ada", ""));
+  ASSERT_TRUE(target->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", ""));
   EXPECT_NO_THROW(value("create table anybody (id int)"));
 }
 
@@ -1125,14 +1129,14 @@ TEST_F(Postgres, TheGuardNeedsASuperuserAndSaysSo) {
   server().sql(database_,
                "grant usage, create on schema syzygy to plain; grant all on all tables in schema syzygy to plain");
   auto target = opened(server().url(database_, "plain"));
-  const auto done = target->install_ddl_guard({DdlGuard::Mode::kReject, {}, true}, "ada", "");
+  const auto done = target->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", "");
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().reason, "GUARD_NEEDS_SUPERUSER");
   EXPECT_TRUE(done.error().message.contains("--print")) << done.error().message;
-  const auto script = target->ddl_guard_script({DdlGuard::Mode::kRequire, {}, true});
+  const auto script = target->ddl_guard_script({db::DdlGuard::Mode::kRequire, {}, true});
   ASSERT_TRUE(script);
   server().sql(database_, "begin; " + *script + "commit");
-  EXPECT_EQ(target->ddl_guard()->mode, DdlGuard::Mode::kRequire);
+  EXPECT_EQ(target->ddl_guard()->mode, db::DdlGuard::Mode::kRequire);
   server().sql(database_, "alter event trigger syzygy_guard disable");
   EXPECT_FALSE(target->ddl_guard()->enabled);
 }
@@ -1141,7 +1145,7 @@ TEST_F(Postgres, TheGuardNeedsASuperuserAndSaysSo) {
 
 TEST_F(Postgres, AWrappedToolsSessionsBearItsNameAndCanBeEnded) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(12, "incarnation one", "0b6f6d1e-7f2c-4f3a-9f0e-3f5b8d9a1c2e");
+  const history::RunInfo run = run_info(12, "incarnation one", "0b6f6d1e-7f2c-4f3a-9f0e-3f5b8d9a1c2e");
   claimed(*target, run);
   const auto environment = target->exec_environment(run, "-c work_mem=8MB");
   ASSERT_TRUE(environment);
@@ -1158,8 +1162,8 @@ TEST_F(Postgres, AWrappedToolsSessionsBearItsNameAndCanBeEnded) {
   });
   ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
   const auto row = server().sql(database_, "select token, incarnation, application, mem, name from seen").at(0);
-  EXPECT_EQ(row,
-            (std::vector<std::string>{"12", "incarnation one", "default", "8MB", session_name(run.round, run.token)}));
+  EXPECT_EQ(row, (std::vector<std::string>{"12", "incarnation one", "default", "8MB",
+                                           db::session_name(run.round, run.token)}));
   auto left = target->sessions_of(run);
   ASSERT_TRUE(left);
   EXPECT_TRUE(left->can_see);
@@ -1186,11 +1190,11 @@ TEST_F(Postgres, ATriggerOnAKeptTableIsToldWithTheWayToBeLetIn) {
                "create function forbid() returns trigger language plpgsql as $$ begin raise 'only our own server'; end "
                "$$; create trigger forbid before insert on __diesel_schema_migrations execute function forbid()");
   auto target = prepared(url_);
-  RunInfo run = run_info(1);
+  history::RunInfo run = run_info(1);
   run.directory = {{StepId{"0001"}, "c1"}, {StepId{"0002"}, "c2"}};
   ASSERT_TRUE(target->adopt(run.directory, std::nullopt, "anna"));
   claimed(*target, run);
-  const PlannedStep step = planned("0002", "create table b (id int)");
+  const migration::PlannedStep step = planned("0002", "create table b (id int)");
   const std::string said = text(apply(*target, run, step));
   EXPECT_TRUE(said.contains("only our own server")) << said;
   server().sql(database_, command_in(said, "ALTER TABLE"));
@@ -1200,21 +1204,21 @@ TEST_F(Postgres, ATriggerOnAKeptTableIsToldWithTheWayToBeLetIn) {
 
 TEST_F(Postgres, DieselsTableThatAMigrationNeedsIsToldWithTheStatementThatMakesIt) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  const PlannedStep step = planned("0001", "comment on table __diesel_schema_migrations is 'ours'");
+  const migration::PlannedStep step = planned("0001", "comment on table __diesel_schema_migrations is 'ours'");
   const std::string said = text(apply(*target, run, step));
   server().sql(database_, command_in(said, "CREATE TABLE"));
   EXPECT_EQ(text(apply(*target, run, step)), "applied") << said;
 }
 
 TEST_F(Postgres, ASessionNameFitsAndNamesRoundAndToken) {
-  EXPECT_EQ(session_name(RoundId{"0b6f6d1e-7f2c-4f3a-9f0e-3f5b8d9a1c2e"}, Token{12}),
+  EXPECT_EQ(db::session_name(RoundId{"0b6f6d1e-7f2c-4f3a-9f0e-3f5b8d9a1c2e"}, Token{12}),
             "syzygy:0b6f6d1e-7f2c-4f3a-9f0e-3f5b8d9a1c2e:12");
-  const std::string longest = session_name(RoundId{std::string(200, 'r')}, Token{~std::uint64_t{0}});
+  const std::string longest = db::session_name(RoundId{std::string(200, 'r')}, Token{~std::uint64_t{0}});
   EXPECT_EQ(longest.size(), 63u);
   EXPECT_TRUE(longest.ends_with(":18446744073709551615"));
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -12,14 +12,15 @@
 
 #include "tests/migration/target/suite.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 class Sqlite : public testing::Test {
  protected:
   std::string value(const std::string& sql) const { return sqlite().value(url_, sql); }
-  static PlannedStep planned(const std::string& id, const std::string& sql, const StepOptions& options = {}) {
-    return step(Dialect::kSqlite, id, sql, options);
+  static migration::PlannedStep planned(const std::string& id, const std::string& sql,
+                                        const StepOptions& options = {}) {
+    return step(migration::Dialect::kSqlite, id, sql, options);
   }
   static std::string refused(const std::string& url) {
     auto target = open_target(url, quick());
@@ -67,7 +68,7 @@ TEST_F(Sqlite, AnEmptyFileIsAnEmptyTarget) {
 TEST_F(Sqlite, AStepWaitsForAnotherWriterAndSaysSo) {
   auto target = prepared(url_);
   claimed(*target, run_info(1));
-  TargetOptions other_options = quick();
+  db::TargetOptions other_options = quick();
   other_options.application = "other";
   std::stop_source stop;
   std::atomic<bool> writing{false};
@@ -177,7 +178,7 @@ TEST_F(Sqlite, AClaimIsBlockedByTheOldApplierAndFreeWhenItIsKilled) {
 
 TEST_F(Sqlite, WhatWorksOnlyOutsideATransactionWorksThereAndEndsWithItsStep) {
   auto target = prepared(url_);
-  const RunInfo run = run_info(1);
+  const history::RunInfo run = run_info(1);
   claimed(*target, run);
   EXPECT_EQ(
       text(apply(*target, run,
@@ -199,7 +200,7 @@ TEST_F(Sqlite, WhatWorksOnlyOutsideATransactionWorksThereAndEndsWithItsStep) {
 TEST_F(Sqlite, SeveralStatementsInOneTextAreRefused) {
   auto target = prepared(url_);
   claimed(*target, run_info(1));
-  PlannedStep two = planned("0001", "create table a (id int)");
+  migration::PlannedStep two = planned("0001", "create table a (id int)");
   two.statements[0].text += "; commit; create table b (id int)";
   const auto result = apply(*target, run_info(1), two);
   ASSERT_TRUE(std::holds_alternative<StepFailed>(result)) << text(result);
@@ -232,7 +233,7 @@ TEST_F(Sqlite, AFileThatMayNotBeWrittenIsNamed) {
     ASSERT_NE(error, nullptr) << text(result);
     EXPECT_EQ(error->reason, "DATABASE_REFUSED");
     const auto findings = target->diagnose();
-    const auto writable = std::ranges::find(findings, "writable", &Finding::name);
+    const auto writable = std::ranges::find(findings, "writable", &db::Finding::name);
     EXPECT_FALSE(writable->ok);
   });
   EXPECT_EQ(other.wait(), 0);
@@ -240,4 +241,4 @@ TEST_F(Sqlite, AFileThatMayNotBeWrittenIsNamed) {
 }
 
 }  // namespace
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -15,7 +15,7 @@
 #include "tests/support/postgres.h"
 #include "tests/support/slowness.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 // One directory for the program's SQLite files, removed at its end.
@@ -74,7 +74,7 @@ std::string postgres_value(const std::string& url, const std::string& sql) {
 }  // namespace
 
 const Kind& postgres() {
-  static const Kind kind{"PostgreSQL", Dialect::kPostgres,
+  static const Kind kind{"PostgreSQL", migration::Dialect::kPostgres,
                          [] {
                            auto& server = test::PostgresServer::shared();
                            return server.url(server.create_database());
@@ -84,7 +84,7 @@ const Kind& postgres() {
 }
 
 const Kind& sqlite() {
-  static const Kind kind{"SQLite", Dialect::kSqlite,
+  static const Kind kind{"SQLite", migration::Dialect::kSqlite,
                          [] {
                            static Files files;
                            return "sqlite://" + files.next();
@@ -98,8 +98,8 @@ const std::vector<Kind>& kinds() {
   return all;
 }
 
-TargetOptions quick() {
-  TargetOptions options;
+db::TargetOptions quick() {
+  db::TargetOptions options;
   options.lock_timeout = Duration{100};
   options.retry_delay_min = Duration{10};
   options.retry_delay_max = Duration{50};
@@ -110,35 +110,36 @@ TargetOptions quick() {
   return options;
 }
 
-std::unique_ptr<Target> opened(const std::string& url, const TargetOptions& options) {
+std::unique_ptr<Target> opened(const std::string& url, const db::TargetOptions& options) {
   auto target = open_target(url, options);
   EXPECT_TRUE(target) << target.error().message;
   return target ? std::move(*target) : nullptr;
 }
 
-std::unique_ptr<Target> prepared(const std::string& url, const TargetOptions& options) {
+std::unique_ptr<Target> prepared(const std::string& url, const db::TargetOptions& options) {
   auto target = opened(url, options);
   auto done = target->prepare();
   EXPECT_TRUE(done) << done.error().message;
   return target;
 }
 
-PlannedStep step(Dialect dialect, const std::string& id, const std::string& sql, const StepOptions& options) {
-  PlannedStep planned;
+migration::PlannedStep step(migration::Dialect dialect, const std::string& id, const std::string& sql,
+                            const StepOptions& options) {
+  migration::PlannedStep planned;
   planned.step = {StepId{id}, options.direction, options.stage, sha256_hex(sql), options.atomic};
   planned.file = "migrations/" + id + ".sql";
   planned.no_transaction = !options.atomic;
-  auto statements = split_statements(dialect, sql, planned.file);
+  auto statements = migration::split_statements(dialect, sql, planned.file);
   EXPECT_TRUE(statements) << statements.error().message;
   if (statements) planned.statements = std::move(*statements);
-  for (const Statement& statement : planned.statements) {
-    planned.analyses.push_back(analyze_statement(dialect, statement.text));
+  for (const migration::Statement& statement : planned.statements) {
+    planned.analyses.push_back(migration::analyze_statement(dialect, statement.text));
   }
   return planned;
 }
 
-RunInfo run_info(std::uint64_t token, const std::string& incarnation, const std::string& round) {
-  RunInfo run;
+history::RunInfo run_info(std::uint64_t token, const std::string& incarnation, const std::string& round) {
+  history::RunInfo run;
   run.round = RoundId{round};
   run.token = Token{token};
   run.incarnation = IncarnationId{incarnation};
@@ -146,7 +147,7 @@ RunInfo run_info(std::uint64_t token, const std::string& incarnation, const std:
   return run;
 }
 
-ClaimRequest claim_request(const RunInfo& run) {
+ClaimRequest claim_request(const history::RunInfo& run) {
   ClaimRequest request;
   request.token = run.token;
   request.incarnation = run.incarnation;
@@ -155,7 +156,7 @@ ClaimRequest claim_request(const RunInfo& run) {
   return request;
 }
 
-Claimed claimed(Target& target, const RunInfo& run) {
+Claimed claimed(Target& target, const history::RunInfo& run) {
   auto result = target.claim(claim_request(run), {}, {});
   EXPECT_TRUE(std::holds_alternative<Claimed>(result)) << text(result);
   if (auto* claim = std::get_if<Claimed>(&result)) return std::move(*claim);
@@ -195,13 +196,13 @@ std::string text(const ClaimResult& result) {
   return std::visit(Say{}, result);
 }
 
-std::vector<std::string> ids(const Snapshot& snapshot) {
+std::vector<std::string> ids(const history::Snapshot& snapshot) {
   std::vector<std::string> all;
-  for (const AppliedRow& row : snapshot.applied) all.push_back(row.step.id.value);
+  for (const history::AppliedRow& row : snapshot.applied) all.push_back(row.step.id.value);
   return all;
 }
 
-ApplyResult apply(Target& target, const RunInfo& run, const PlannedStep& planned, bool last) {
+ApplyResult apply(Target& target, const history::RunInfo& run, const migration::PlannedStep& planned, bool last) {
   return target.apply_step(run, planned, {last}, {}, {});
 }
 
@@ -266,4 +267,4 @@ int Forked::wait() {
   return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

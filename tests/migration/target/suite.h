@@ -12,12 +12,12 @@
 
 #include "applier/target.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // A kind of database under test. `url()` gives a new, empty one; the rest works on such a url.
 struct Kind {
   std::string name;
-  Dialect dialect = Dialect::kPostgres;
+  migration::Dialect dialect = migration::Dialect::kPostgres;
   std::function<std::string()> url;
   // The first field of the first row; "" where there is none. Fails the test where the database refuses.
   std::function<std::string(const std::string& url, const std::string& sql)> value;
@@ -28,12 +28,12 @@ const Kind& sqlite();
 inline void PrintTo(const Kind& kind, std::ostream* out) { *out << kind.name; }
 
 // Waits are short, and nothing ever waits for long.
-TargetOptions quick();
+db::TargetOptions quick();
 
 // Opens it; a failure fails the test and gives null.
-std::unique_ptr<Target> opened(const std::string& url, const TargetOptions& options = quick());
+std::unique_ptr<Target> opened(const std::string& url, const db::TargetOptions& options = quick());
 // Opened, prepared.
-std::unique_ptr<Target> prepared(const std::string& url, const TargetOptions& options = quick());
+std::unique_ptr<Target> prepared(const std::string& url, const db::TargetOptions& options = quick());
 
 struct StepOptions {
   bool atomic = true;
@@ -41,19 +41,21 @@ struct StepOptions {
   Stage stage = Stage::kPreDeploy;
 };
 // A migration of that text, cut and read as the plan does it.
-PlannedStep step(Dialect dialect, const std::string& id, const std::string& sql, const StepOptions& options = {});
+migration::PlannedStep step(migration::Dialect dialect, const std::string& id, const std::string& sql,
+                            const StepOptions& options = {});
 
-RunInfo run_info(std::uint64_t token, const std::string& incarnation = "a", const std::string& round = "round-1");
-ClaimRequest claim_request(const RunInfo& run);
+history::RunInfo run_info(std::uint64_t token, const std::string& incarnation = "a",
+                          const std::string& round = "round-1");
+ClaimRequest claim_request(const history::RunInfo& run);
 // Claims; anything but Claimed fails the test.
-Claimed claimed(Target& target, const RunInfo& run);
+Claimed claimed(Target& target, const history::RunInfo& run);
 
 // "applied", "fenced out by 7", ... : short, for EXPECT_EQ.
 std::string text(const ApplyResult& result);
 std::string text(const ClaimResult& result);
-std::vector<std::string> ids(const Snapshot& snapshot);
+std::vector<std::string> ids(const history::Snapshot& snapshot);
 
-ApplyResult apply(Target& target, const RunInfo& run, const PlannedStep& step, bool last = false);
+ApplyResult apply(Target& target, const history::RunInfo& run, const migration::PlannedStep& step, bool last = false);
 
 // Keeps what a target tells, for other threads to look at.
 class Heard {
@@ -85,4 +87,4 @@ class Forked {
   pid_t pid_ = -1;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -209,7 +209,7 @@ inline std::string request(std::string_view method, std::string_view target, std
 }
 
 struct World {
-  MemoryStore store;
+  store::MemoryStore store;
   std::unique_ptr<engine::Engine> engine;
   std::unique_ptr<api::Service> service;
   std::unique_ptr<Server> server;

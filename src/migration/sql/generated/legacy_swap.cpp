@@ -3,7 +3,7 @@
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kCopySuffix = "_syzygy_new";
@@ -65,4 +65,4 @@ std::optional<std::string> read_legacy_conversion(std::string_view function_body
   return found ? std::optional(found->at("value")) : std::nullopt;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

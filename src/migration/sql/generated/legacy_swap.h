@@ -12,7 +12,7 @@
 
 #include "migration/sql/statements.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // All names as SQL spells them.
 struct LegacySwap {
@@ -32,4 +32,4 @@ std::optional<LegacySwap> read_legacy_not_null(std::string_view statement);
 // The expression with which the trigger function of a type change computes the copy; nullopt if it has been edited.
 std::optional<std::string> read_legacy_conversion(std::string_view function_body);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -6,7 +6,7 @@
 
 #include "migration/sql/lexer.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 using TokenSpan = std::span<const Lexeme>;
@@ -109,4 +109,4 @@ std::optional<std::string> literal_value(std::string_view capture) {
   return tokens.size() == 1 ? string_value(tokens.front()) : std::nullopt;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

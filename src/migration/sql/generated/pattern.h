@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 // The text that each placeholder matched, as written.
 using Captures = std::map<std::string, std::string, std::less<>>;
@@ -26,4 +26,4 @@ std::optional<Captures> match_do_block(std::string_view statement, std::string_v
 // The value of a captured string literal; nullopt if the capture is anything else.
 std::optional<std::string> literal_value(std::string_view capture);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

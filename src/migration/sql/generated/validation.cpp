@@ -4,7 +4,7 @@
 
 #include "migration/sql/generated/pattern.h"
 
-namespace syzygy {
+namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kValidationBody = R"(
@@ -52,4 +52,4 @@ std::optional<Validation> read_validation(std::string_view statement) {
   return Validation{found->at("table"), found->at("name"), found->at("check"), *hint};
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

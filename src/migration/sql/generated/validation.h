@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy {
+namespace syzygy::migration {
 
 struct Validation {
   std::string table;  // as SQL spells it, with ONLY where that applies
@@ -30,4 +30,4 @@ std::string validation_sql(const Validation& validation);
 // Nullopt if the statement is anything else.
 std::optional<Validation> read_validation(std::string_view statement);
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -8,7 +8,7 @@
 #include "migration/sql/postgres_parser.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 constexpr int kBodyDepthMax = 4;
@@ -218,4 +218,4 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Analysis&
   if (analysis.actions.empty()) analysis.actions.push_back(act(ActionKind::kSelect));
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

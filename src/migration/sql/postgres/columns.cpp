@@ -10,7 +10,7 @@
 #include "migration/sql/conditions.h"
 #include "migration/sql/postgres/families.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 ConstraintKind constraint_kind(std::string_view type) {
@@ -300,4 +300,4 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
   return action;
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

@@ -9,7 +9,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/postgres/tree.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 
 Action added_column(const ObjectName& table, const JsonValue& column);
 Action added_constraint(const ObjectName& object, const JsonValue& constraint);
@@ -38,4 +38,4 @@ std::string given_twice(const JsonValue& select, const JsonValue& aliases);
 std::string null_with(const JsonValue& expression);
 std::string left_out_with(const JsonValue& condition);
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

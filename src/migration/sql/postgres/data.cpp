@@ -6,7 +6,7 @@
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres/rows.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 // Whether the function only computes a value or affects a session or sequence. Any other function may do anything.
@@ -153,4 +153,4 @@ Family data() {
   };
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

@@ -4,7 +4,7 @@
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 constexpr std::size_t kArgumentsMax = 100;  // PostgreSQL's FUNC_MAX_ARGS
@@ -346,4 +346,4 @@ Family definitions() {
   };
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

@@ -9,7 +9,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/postgres/tree.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 
 using Reader = void (*)(const JsonValue&, Analysis&);
 using Family = std::vector<std::pair<std::string_view, Reader>>;
@@ -53,4 +53,4 @@ void named(const JsonValue& node, Analysis& analysis) {
   analysis.actions.back().if_exists = flag(node, "if_not_exists");
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

@@ -6,7 +6,7 @@
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres_parser.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 // What COMMENT ON is about: a relation, or the one whose column, constraint, trigger, policy or rule it is.
@@ -60,9 +60,9 @@ void add_names(const JsonValue& tree, Analysis& analysis) {
   });
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres
 
-namespace syzygy {
+namespace syzygy::migration {
 
 std::optional<std::vector<std::string>> columns_named_by(std::string_view statement) {
   using namespace postgres;
@@ -93,4 +93,4 @@ std::optional<std::vector<std::string>> columns_named_by(std::string_view statem
   return std::vector(columns.begin(), columns.end());
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 void read_policy(const JsonValue& node, Analysis& analysis) {
@@ -110,4 +110,4 @@ Family rights() {
   };
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

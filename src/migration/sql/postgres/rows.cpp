@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 bool is_constant(const JsonValue& expression) {
@@ -187,4 +187,4 @@ void take_rows(const JsonValue& select, Action& action) {
   }
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

@@ -7,7 +7,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/postgres/tree.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 
 // The columns that the condition requires to equal constants: "a = 1 AND b IN (2, 3)".
 std::vector<std::string> found_by(const JsonValue& condition);
@@ -21,4 +21,4 @@ bool is_never(const JsonValue& condition);
 // Sets Action::reads_rows and Action::found_by for an action that consumes this SelectStmt's rows.
 void take_rows(const JsonValue& select, Action& action);
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

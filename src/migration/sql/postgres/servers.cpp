@@ -1,7 +1,7 @@
 // Server-level statements: maintenance, databases, tablespaces and replication.
 #include "migration/sql/postgres/families.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 void read_vacuum(const JsonValue& node, Analysis& analysis) {
@@ -107,4 +107,4 @@ Family servers() {
   };
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

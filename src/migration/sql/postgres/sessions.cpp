@@ -6,7 +6,7 @@
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/readers.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 void read_transaction(const JsonValue& node, Analysis& analysis) {
@@ -98,4 +98,4 @@ Family sessions() {
   };
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

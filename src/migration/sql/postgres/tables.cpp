@@ -9,7 +9,7 @@
 #include "migration/sql/postgres/rows.h"
 #include "migration/sql/readers.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 // Each column that the expression names.
@@ -235,4 +235,4 @@ Family tables() {
   };
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

@@ -4,7 +4,7 @@
 #include <array>
 #include <map>
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 namespace {
 
 const JsonValue kNothing;
@@ -161,4 +161,4 @@ bool option_is_off(const JsonValue& options, std::string_view name) {
   return there && !has_option(options, name);
 }
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

@@ -8,7 +8,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/json.h"
 
-namespace syzygy::postgres {
+namespace syzygy::migration::postgres {
 
 const JsonValue& child(const JsonValue& node, std::string_view key);
 const JsonValue& list(const JsonValue& node, std::string_view key);
@@ -37,4 +37,4 @@ bool option_is_off(const JsonValue& options, std::string_view name);
 std::string column_of(const JsonValue& expression);                              // empty: it is more than a column
 const JsonValue& option_value(const JsonValue& options, std::string_view name);  // empty: it is not given
 
-}  // namespace syzygy::postgres
+}  // namespace syzygy::migration::postgres

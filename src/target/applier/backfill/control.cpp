@@ -2,31 +2,32 @@
 
 #include "base/name.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-Result<std::vector<BackfillRecord>> BackfillController::backfills() {
-  return session_.with_retries<std::vector<BackfillRecord>>(
-      "read the backfills", [&]() -> Sql<std::vector<BackfillRecord>> {
+Result<std::vector<history::BackfillRecord>> BackfillController::backfills() {
+  return session_.with_retries<std::vector<history::BackfillRecord>>(
+      "read the backfills", [&]() -> db::Sql<std::vector<history::BackfillRecord>> {
         const auto exists = backfills_.exists();
         if (!exists) return std::unexpected(exists.error());
-        return *exists ? backfills_.all() : std::vector<BackfillRecord>{};
+        return *exists ? backfills_.all() : std::vector<history::BackfillRecord>{};
       });
 }
 
 Result<void> BackfillController::control_backfill(const StepId& id, const BackfillDecision& decision) {
-  const auto found = session_.with_retries<bool>("change backfill " + printable(id.value), [&]() -> Sql<bool> {
+  const auto found = session_.with_retries<bool>("change backfill " + printable(id.value), [&]() -> db::Sql<bool> {
     const auto exists = backfills_.exists();
     if (!exists || !*exists) return exists;
     auto seen = backfills_.incomplete(id);
     if (!seen) return std::unexpected(seen.error());
     if (!*seen) return false;
-    BackfillRecord& record = **seen;
+    history::BackfillRecord& record = **seen;
     // Until a round has stored the edited statement, a worker would continue with the old one.
-    record.control = decision.accept_edit ? BackfillControl::kPause : decision.control;
+    record.control = decision.accept_edit ? history::BackfillControl::kPause : decision.control;
     record.edit_accepted = decision.accept_edit;
     record.changed_by = decision.who;
     record.reason = decision.reason;
-    const std::string_view verb = decision.control == BackfillControl::kRun ? "resume" : to_string(decision.control);
+    const std::string_view verb =
+        decision.control == history::BackfillControl::kRun ? "resume" : to_string(decision.control);
     auto done = db_.begin_write();
     if (done) done = backfills_.write_control(record);
     if (done) {
@@ -44,7 +45,8 @@ Result<void> BackfillController::control_backfill(const StepId& id, const Backfi
   if (*found) return {};
   return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
                  db_.describe() + " has no incomplete backfill " + printable(id.value) +
-                     ". To list the backfills, run: " + suggest(suggested::kBackfillStatus, options_.command_flags));
+                     ". To list the backfills, run: " +
+                     migration::suggest(migration::suggested::kBackfillStatus, options_.command_flags));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -8,21 +8,21 @@
 
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class BackfillController {
  public:
   explicit BackfillController(TargetSession& session) : session_(session) {}
 
-  Result<std::vector<BackfillRecord>> backfills();
+  Result<std::vector<history::BackfillRecord>> backfills();
   Result<void> control_backfill(const StepId& id, const BackfillDecision& decision);
 
  private:
   TargetSession& session_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
-  BackfillTable& backfills_ = session_.backfills();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
+  history::BackfillTable& backfills_ = session_.backfills();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -10,7 +10,7 @@
 #include "applier/backfill/pace.h"
 #include "db/connection.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 struct Batch {
   std::string sql;
@@ -27,13 +27,13 @@ class BackfillCursor {
 
   [[nodiscard]] virtual BatchLimits limits() const = 0;
   // nullopt: the table is done. REQUIRES: no transaction.
-  virtual Sql<std::optional<Batch>> next(std::uint64_t size) = 0;
+  virtual db::Sql<std::optional<Batch>> next(std::uint64_t size) = 0;
   // The condition that the server has the same position. A crash or a failover can lose the last batches.
-  [[nodiscard]] virtual Query is_current() const = 0;
+  [[nodiscard]] virtual db::Query is_current() const = 0;
   // Deferred. Runs the batch's statement as statement `index` of the step, in the caller's transaction.
-  virtual Sql<void> submit(const Batch& batch, std::size_t index, const RunOptions& waits) = 0;
+  virtual db::Sql<void> submit(const Batch& batch, std::size_t index, const db::RunOptions& waits) = 0;
   // The batch is committed.
-  virtual Sql<void> advance(const Batch& batch) = 0;
+  virtual db::Sql<void> advance(const Batch& batch) = 0;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

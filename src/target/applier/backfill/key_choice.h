@@ -12,36 +12,38 @@
 
 #include "db/backfilling.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // The key's columns, or why there is none and what to do. `wanted` is the key that must be used, if it is not empty.
-std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect, const BatchedStatement& statement,
-                                                                const TableFacts& table,
+std::expected<std::vector<std::string>, std::string> choose_key(migration::Dialect dialect,
+                                                                const migration::BatchedStatement& statement,
+                                                                const db::TableFacts& table,
                                                                 const std::vector<std::string>& wanted);
 
 // Examines the relations and functions that a statement uses, and those that they use in turn, each once.
 class DefinitionCheck {
  public:
-  DefinitionCheck(Dialect dialect, const BatchedStatement& statement, const TableFacts& table);
+  DefinitionCheck(migration::Dialect dialect, const migration::BatchedStatement& statement,
+                  const db::TableFacts& table);
 
   struct Names {
-    std::vector<ObjectName> relations;
+    std::vector<migration::ObjectName> relations;
     std::vector<std::string> functions;
   };
   [[nodiscard]] bool is_done() const { return next_.relations.empty() && next_.functions.empty(); }
   // Those whose definitions are needed next.
   Names take_names() { return std::exchange(next_, {}); }
   // Why it rules out batches, and what to do; empty if it does not. `indirect`: the statement does not name it.
-  std::string why_not(const Definition& definition, bool indirect);
+  std::string why_not(const db::Definition& definition, bool indirect);
 
  private:
-  void follow(const SqlReferences& references);
+  void follow(const migration::SqlReferences& references);
 
-  Dialect dialect_;
+  migration::Dialect dialect_;
   std::set<std::string> side_effects_;  // the tables that triggers and foreign keys change
   std::set<std::string> called_once_;   // the functions that a subquery may call once for the whole statement
   std::set<std::string> seen_;
   Names next_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -10,25 +10,26 @@
 #include "db/quote.h"
 #include "migration/sql/own_conditions.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr std::uint64_t kBatchRowsMin = 10;
 constexpr int kDefinitionDepthMax = 32;  // views and functions that use each other
 
-std::string from_clause(const BatchedStatement& statement) {
+std::string from_clause(const migration::BatchedStatement& statement) {
   return (statement.only ? "only " : "") + statement.table_sql;
 }
 
 std::vector<std::string> key_columns(const std::vector<std::string>& key, const std::string& qualifier) {
   std::vector<std::string> columns;
-  for (const std::string& column : key) columns.push_back(qualifier + "." + quoted_identifier(column));
+  for (const std::string& column : key) columns.push_back(qualifier + "." + db::quoted_identifier(column));
   return columns;
 }
 
 // The key of the row at `offset`, as literals. Empty if there is no such row.
-Sql<KeyValues> read_key(Backfilling& db, const BatchedStatement& statement, const BackfillRecord& record,
-                        const std::string& where, std::string_view order, std::uint64_t offset) {
+db::Sql<migration::KeyValues> read_key(db::Backfilling& db, const migration::BatchedStatement& statement,
+                                       const history::BackfillRecord& record, const std::string& where,
+                                       std::string_view order, std::uint64_t offset) {
   const std::vector<std::string> columns = key_columns(record.key, "t");
   std::vector<std::string> literals;
   std::vector<std::string> ordering;
@@ -37,16 +38,16 @@ Sql<KeyValues> read_key(Backfilling& db, const BatchedStatement& statement, cons
     ordering.push_back(column + std::string(order));
   }
   const auto rows =
-      db.read(record.settings,
-              {fmt::format("select {} from (select {} from {} t{} order by {} limit 1 offset {}) t", join_key(literals),
-                           join_key(columns), from_clause(statement), where, join_key(ordering), offset)});
+      db.read(record.settings, {fmt::format("select {} from (select {} from {} t{} order by {} limit 1 offset {}) t",
+                                            migration::join_key(literals), migration::join_key(columns),
+                                            from_clause(statement), where, migration::join_key(ordering), offset)});
   if (!rows) return std::unexpected(rows.error());
-  return rows->empty() ? KeyValues{} : rows->front();
+  return rows->empty() ? migration::KeyValues{} : rows->front();
 }
 
 // Follows the views and functions that the statement uses. Returns why one of them rules out batches, or "".
-Sql<std::string> check_definitions(Backfilling& db, const std::string& settings, const BatchedStatement& statement,
-                                   const TableFacts& table) {
+db::Sql<std::string> check_definitions(db::Backfilling& db, const std::string& settings,
+                                       const migration::BatchedStatement& statement, const db::TableFacts& table) {
   DefinitionCheck check(db.dialect(), statement, table);
   for (int depth = 0; !check.is_done(); ++depth) {
     if (depth == kDefinitionDepthMax)
@@ -54,7 +55,7 @@ Sql<std::string> check_definitions(Backfilling& db, const std::string& settings,
     const DefinitionCheck::Names names = check.take_names();
     const auto definitions = db.look_up(settings, statement, names.relations, names.functions);
     if (!definitions) return std::unexpected(definitions.error());
-    for (const Definition& definition : *definitions) {
+    for (const db::Definition& definition : *definitions) {
       if (std::string why = check.why_not(definition, depth > 0); !why.empty()) return why;
     }
   }
@@ -63,45 +64,48 @@ Sql<std::string> check_definitions(Backfilling& db, const std::string& settings,
 
 class KeyCursor final : public BackfillCursor {
  public:
-  KeyCursor(Driver& db, const BackfillTable& table, BatchedStatement statement, BackfillRecord record,
-            const KeyedTable& keyed, std::uint64_t rows_max)
+  KeyCursor(db::Driver& db, const history::BackfillTable& table, migration::BatchedStatement statement,
+            history::BackfillRecord record, const KeyedTable& keyed, std::uint64_t rows_max)
       : db_(db),
         table_(table),
         statement_(std::move(statement)),
         record_(std::move(record)),
         confines_(keyed.confines),
         bounding_type_(keyed.bounding_type),
-        joined_(bounding_type_.empty() ? std::vector<ColumnPath>()
-                                       : equated_columns(statement_.within("true"), keyed.key.front())),
+        joined_(bounding_type_.empty() ? std::vector<migration::ColumnPath>()
+                                       : migration::equated_columns(statement_.within("true"), keyed.key.front())),
         rows_max_(rows_max) {}
 
   [[nodiscard]] BatchLimits limits() const override { return {kBatchRowsMin, rows_max_}; }
 
-  Sql<std::optional<Batch>> next(std::uint64_t size) override {
+  db::Sql<std::optional<Batch>> next(std::uint64_t size) override {
     if (record_.position == record_.last_key) return std::nullopt;
-    Backfilling& backfilling = db_.backfilling();
-    const KeyValues after = split_key(backfilling.dialect(), record_.position);
-    const KeyValues last = split_key(backfilling.dialect(), record_.last_key);
+    db::Backfilling& backfilling = db_.backfilling();
+    const migration::KeyValues after = migration::split_key(backfilling.dialect(), record_.position);
+    const migration::KeyValues last = migration::split_key(backfilling.dialect(), record_.last_key);
     if (last.size() != record_.key.size() || (!after.empty() && after.size() != last.size())) {
-      return std::unexpected(SqlError{SqlError::Kind::kRefused, "the stored cursor does not match the key", "", 0});
+      return std::unexpected(
+          db::SqlError{db::SqlError::Kind::kRefused, "the stored cursor does not match the key", "", 0});
     }
     const std::vector<std::string> columns = key_columns(record_.key, "t");
-    const std::string where = " where " + compare_key(columns, "<=", last) +
-                              (after.empty() ? "" : " and " + compare_key(columns, ">", after));
+    const std::string where = " where " + migration::compare_key(columns, "<=", last) +
+                              (after.empty() ? "" : " and " + migration::compare_key(columns, ">", after));
     auto end = read_key(backfilling, statement_, record_, where, "", size - 1);
     if (!end) return std::unexpected(end.error());
 
     if (!after.empty() && *end == after) {
-      return std::unexpected(SqlError{SqlError::Kind::kRefused,
-                                      "the cursor cannot advance, because a key value has no exact text form", "", 0});
+      return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused,
+                                          "the cursor cannot advance, because a key value has no exact text form", "",
+                                          0});
     }
 
     Batch batch;
     const bool full = !end->empty();
-    const std::string range = key_range(key_columns(record_.key, statement_.qualifier), after, full ? *end : last);
+    const std::string range =
+        migration::key_range(key_columns(record_.key, statement_.qualifier), after, full ? *end : last);
     const std::string sql = statement_.within(range + joined_range(after, full ? *end : last));
     batch.sql = confines_ ? backfilling.confined(sql, range) : sql;
-    batch.position = full ? join_key(*end) : record_.last_key;
+    batch.position = full ? migration::join_key(*end) : record_.last_key;
     // The rows of the last batch are not counted.
     batch.done = full ? record_.done + size : std::clamp(record_.total, record_.done, record_.done + size);
     batch.total = batch.position == record_.last_key ? batch.done : std::max(record_.total, batch.done);
@@ -109,17 +113,17 @@ class KeyCursor final : public BackfillCursor {
     return batch;
   }
 
-  [[nodiscard]] Query is_current() const override { return table_.has_position(record_.step.id, record_.position); }
+  [[nodiscard]] db::Query is_current() const override { return table_.has_position(record_.step.id, record_.position); }
 
   // The planner misjudges a range of a composite key, and of a table without statistics. A join is left to it where
   // possible, because scanning the other table may be right.
-  Sql<void> submit(const Batch& batch, std::size_t index, const RunOptions& waits) override {
+  db::Sql<void> submit(const Batch& batch, std::size_t index, const db::RunOptions& waits) override {
     const bool by_index = record_.key.size() > 1 || statement_.references.read.empty();
     auto done = db_.backfilling().apply_settings(record_.settings, by_index);
     return done ? db_.submit({batch.sql, index}, waits) : done;
   }
 
-  Sql<void> advance(const Batch& batch) override {
+  db::Sql<void> advance(const Batch& batch) override {
     record_.position = batch.position;
     record_.done = batch.done;
     return {};
@@ -128,32 +132,32 @@ class KeyCursor final : public BackfillCursor {
  private:
   // The planner does not carry a range across a join. With its own bounds, a joined table or a subquery with GROUP BY
   // is read only for this batch. They are inclusive, so that a conversion which rounds excludes no row.
-  [[nodiscard]] std::string joined_range(const KeyValues& after, const KeyValues& last) const {
+  [[nodiscard]] std::string joined_range(const migration::KeyValues& after, const migration::KeyValues& last) const {
     std::string sql;
-    for (const ColumnPath& path : joined_) {
+    for (const migration::ColumnPath& path : joined_) {
       std::string column;
-      for (const std::string& name : path) column += (column.empty() ? "" : ".") + quoted_identifier(name);
+      for (const std::string& name : path) column += (column.empty() ? "" : ".") + db::quoted_identifier(name);
       if (!after.empty()) sql += fmt::format(" AND {} >= {}::{}", column, after.front(), bounding_type_);
       sql += fmt::format(" AND {} <= {}::{}", column, last.front(), bounding_type_);
     }
     return sql;
   }
 
-  Driver& db_;
-  const BackfillTable& table_;
-  BatchedStatement statement_;
-  BackfillRecord record_;
+  db::Driver& db_;
+  const history::BackfillTable& table_;
+  migration::BatchedStatement statement_;
+  history::BackfillRecord record_;
   bool confines_;
   std::string bounding_type_;
-  std::vector<ColumnPath> joined_;  // the columns that equal the key's first
+  std::vector<migration::ColumnPath> joined_;  // the columns that equal the key's first
   std::uint64_t rows_max_;
 };
 
 }  // namespace
 
-Sql<std::expected<KeyedTable, std::string>> inspect_backfill(Backfilling& db, const std::string& settings,
-                                                             const BatchedStatement& statement,
-                                                             const std::vector<std::string>& wanted) {
+db::Sql<std::expected<KeyedTable, std::string>> inspect_backfill(db::Backfilling& db, const std::string& settings,
+                                                                 const migration::BatchedStatement& statement,
+                                                                 const std::vector<std::string>& wanted) {
   using Inspected = std::expected<KeyedTable, std::string>;
   const auto facts = db.describe_table(settings, statement);
   if (!facts) return std::unexpected(facts.error());
@@ -170,30 +174,32 @@ Sql<std::expected<KeyedTable, std::string>> inspect_backfill(Backfilling& db, co
   if (const auto type = facts->bounding_types.find(table.key.front()); type != facts->bounding_types.end()) {
     table.bounding_type = type->second;
   }
-  for (const TableFacts::Trigger& trigger : facts->triggers) {
+  for (const db::TableFacts::Trigger& trigger : facts->triggers) {
     table.confines = table.confines || trigger.changes_row;
     if (trigger.on_every_row) table.triggers += (table.triggers.empty() ? "" : ", ") + trigger.name;
   }
   return Inspected{std::move(table)};
 }
 
-Sql<void> measure_backfill(Backfilling& db, const BatchedStatement& statement, BackfillRecord& record) {
+db::Sql<void> measure_backfill(db::Backfilling& db, const migration::BatchedStatement& statement,
+                               history::BackfillRecord& record) {
   const auto last = read_key(db, statement, record, "", " desc", 0);
   if (!last) return std::unexpected(last.error());
   const auto rows = db.estimate_rows(record.settings, from_clause(statement));
   if (!rows) return std::unexpected(rows.error());
-  record.last_key = join_key(*last);
+  record.last_key = migration::join_key(*last);
   record.total = *rows;
   return {};
 }
 
-std::string batched_text(const BatchedStatement& statement) {
+std::string batched_text(const migration::BatchedStatement& statement) {
   return (statement.deletes ? "deleting from " : "filling ") + shown(statement.table_sql);
 }
 
-std::unique_ptr<BackfillCursor> key_cursor(Driver& db, const BackfillTable& table, BatchedStatement statement,
-                                           BackfillRecord record, const KeyedTable& keyed, std::uint64_t rows_max) {
+std::unique_ptr<BackfillCursor> key_cursor(db::Driver& db, const history::BackfillTable& table,
+                                           migration::BatchedStatement statement, history::BackfillRecord record,
+                                           const KeyedTable& keyed, std::uint64_t rows_max) {
   return std::make_unique<KeyCursor>(db, table, std::move(statement), std::move(record), keyed, rows_max);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

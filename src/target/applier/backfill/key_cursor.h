@@ -13,7 +13,7 @@
 #include "db/backfilling.h"
 #include "history/backfill_table.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 struct KeyedTable {
   std::vector<std::string> key;
@@ -24,18 +24,20 @@ struct KeyedTable {
 
 // Checks the statement against the database as it is now. The inner error says why it cannot run in batches, and what
 // to do. `wanted` is as in choose_key(). REQUIRES: no transaction.
-Sql<std::expected<KeyedTable, std::string>> inspect_backfill(Backfilling& db, const std::string& settings,
-                                                             const BatchedStatement& statement,
-                                                             const std::vector<std::string>& wanted);
+db::Sql<std::expected<KeyedTable, std::string>> inspect_backfill(db::Backfilling& db, const std::string& settings,
+                                                                 const migration::BatchedStatement& statement,
+                                                                 const std::vector<std::string>& wanted);
 
 // Sets last_key and total. REQUIRES: no transaction; record.settings and record.key are set.
-Sql<void> measure_backfill(Backfilling& db, const BatchedStatement& statement, BackfillRecord& record);
+db::Sql<void> measure_backfill(db::Backfilling& db, const migration::BatchedStatement& statement,
+                               history::BackfillRecord& record);
 
 // "filling orders", for progress reports.
-std::string batched_text(const BatchedStatement& statement);
+std::string batched_text(const migration::BatchedStatement& statement);
 
 // Starts at record.position. `db` and `table` must outlive it.
-std::unique_ptr<BackfillCursor> key_cursor(Driver& db, const BackfillTable& table, BatchedStatement statement,
-                                           BackfillRecord record, const KeyedTable& keyed, std::uint64_t rows_max);
+std::unique_ptr<BackfillCursor> key_cursor(db::Driver& db, const history::BackfillTable& table,
+                                           migration::BatchedStatement statement, history::BackfillRecord record,
+                                           const KeyedTable& keyed, std::uint64_t rows_max);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

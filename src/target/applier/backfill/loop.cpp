@@ -7,29 +7,31 @@
 #include "base/escaping.h"
 #include "db/backfilling.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr Duration kRowWait{20};          // for a locked row, while the batch holds others
 constexpr Duration kHeartbeatEvery{500};  // unless batches are committed
 constexpr Duration kShowEvery{200};
 
-std::string waiting_reason(const BackfillRecord& record) {
-  if (record.control != BackfillControl::kPause) return record.throttle.detail;
+std::string waiting_reason(const history::BackfillRecord& record) {
+  if (record.control != history::BackfillControl::kPause) return record.throttle.detail;
   return "paused by " + record.changed_by + (record.reason.empty() ? "" : " (" + record.reason + ")");
 }
 
 // An operator's cancellation, or a shorter timeout in the URL, has the same state but comes earlier.
-bool has_overrun(const Driver& db, const Batch& batch, const SqlError& error, Duration took) {
-  return batch.time_max && took >= *batch.time_max && error.kind == SqlError::Kind::kRefused &&
-         db.classify(error.state) == ErrorClass::kQueryCanceled;
+bool has_overrun(const db::Driver& db, const Batch& batch, const db::SqlError& error, Duration took) {
+  return batch.time_max && took >= *batch.time_max && error.kind == db::SqlError::Kind::kRefused &&
+         db.classify(error.state) == db::ErrorClass::kQueryCanceled;
 }
 
-Micros micros_since(Steady::time_point start) { return std::chrono::duration_cast<Micros>(Steady::now() - start); }
+Micros micros_since(db::Steady::time_point start) {
+  return std::chrono::duration_cast<Micros>(db::Steady::now() - start);
+}
 
 }  // namespace
 
-BackfillLoop::BackfillLoop(StepRunner& runner, BackfillRecord& record, BackfillCursor& cursor, Setup setup)
+BackfillLoop::BackfillLoop(StepRunner& runner, history::BackfillRecord& record, BackfillCursor& cursor, Setup setup)
     : runner_(runner),
       record_(record),
       cursor_(cursor),
@@ -60,27 +62,27 @@ BackfillLoop::Ending BackfillLoop::loop() {
   for (;;) {
     if (context_.stop.stop_requested()) return ApplyResult{Cancelled{false}};
     if (!waiter_) waiter_.emplace(runner_.lock_waiter());
-    const auto began = Steady::now();
+    const auto began = db::Steady::now();
     Turn taken = turn();
     if (!taken) db_.rollback();
-    if (!taken && taken.error().kind == SqlError::Kind::kUnmet) taken = explain_unmet();
+    if (!taken && taken.error().kind == db::SqlError::Kind::kUnmet) taken = explain_unmet();
     if (taken) {
       if (*taken) return std::move(**taken);
       continue;
     }
-    if (taken.error().kind == SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
+    if (taken.error().kind == db::SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
     size_.conflicted();
     Rejection refused = rejection_of(std::move(taken.error()), setup_.index, "the history update");
-    if (!waiter_->retries(refused, since(began))) {
-      if (refused.error.kind == SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
+    if (!waiter_->retries(refused, db::since(began))) {
+      if (refused.error.kind == db::SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
       return runner_.result_of(refused, Leftover::kResumes);
     }
   }
 }
 
 BackfillLoop::Turn BackfillLoop::turn() {
-  const bool paused = record_.control == BackfillControl::kPause;
-  if (record_.control == BackfillControl::kCancel) return Ending{BackfillEnd::kCancelled};
+  const bool paused = record_.control == history::BackfillControl::kPause;
+  if (record_.control == history::BackfillControl::kCancel) return Ending{BackfillEnd::kCancelled};
   if (paused && in_background()) return Ending{BackfillEnd::kUnavailable};  // others may be queued
   if (deadline_.over()) return Ending{BackfillEnd::kStopped};
   waiter_->set_limit(options_.lock_timeout);
@@ -93,14 +95,14 @@ BackfillLoop::Turn BackfillLoop::turn() {
     if (!record_.throttle.warning.empty())
       runner_.reporter().warn_once(context_.progress, shown(record_.throttle.warning));
   }
-  if (before != record_.throttle.by || since(committed_) >= kHeartbeatEvery) {
+  if (before != record_.throttle.by || db::since(committed_) >= kHeartbeatEvery) {
     if (auto alive = commit(nullptr); !alive) return std::unexpected(alive.error());
   }
   if (!paused && record_.throttle.by == activity::Throttle::kNone) return run_batch();
   announce();
-  static_cast<void>(pause(std::min(signals_.interval(), kHeartbeatEvery), context_.stop));
+  static_cast<void>(db::pause(std::min(signals_.interval(), kHeartbeatEvery), context_.stop));
   // The estimate includes the time that the throttle takes, but not an operator's pause.
-  if (paused) measured_ = Steady::now();
+  if (paused) measured_ = db::Steady::now();
   return std::nullopt;
 }
 
@@ -113,9 +115,9 @@ BackfillLoop::Turn BackfillLoop::run_batch() {
     waiter_->set_limit(kRowWait);
     next.time_max = size_.time_max();
   }
-  const auto began = Steady::now();
+  const auto began = db::Steady::now();
   if (auto done = commit(&next); !done) {
-    if (!has_overrun(db_, next, done.error(), since(began))) return std::unexpected(done.error());
+    if (!has_overrun(db_, next, done.error(), db::since(began))) return std::unexpected(done.error());
     db_.rollback();
     size_.overran();
     return std::nullopt;
@@ -128,14 +130,15 @@ BackfillLoop::Turn BackfillLoop::run_batch() {
   // Leaves time for other queries, the standbys and claimers. With a single writer, the application polls for the
   // lock, and needs a gap that it will not miss.
   const Duration worked = std::min(std::chrono::ceil<Duration>(took), options_.backfill.batch_time);
-  static_cast<void>(pause(std::max(Duration{1}, db_.table_locking() == nullptr ? worked : worked / 8), context_.stop));
+  static_cast<void>(
+      db::pause(std::max(Duration{1}, db_.table_locking() == nullptr ? worked : worked / 8), context_.stop));
   return std::nullopt;
 }
 
-Sql<void> BackfillLoop::commit(const Batch* batch) {
-  BackfillRecord after = record_;
+db::Sql<void> BackfillLoop::commit(const Batch* batch) {
+  history::BackfillRecord after = record_;
   RateMeter rate = rate_;
-  const auto now = Steady::now();
+  const auto now = db::Steady::now();
   if (batch != nullptr) {
     after.position = batch->position;
     after.done = batch->done;
@@ -144,8 +147,8 @@ Sql<void> BackfillLoop::commit(const Batch* batch) {
     // The first batch alone would suggest that it takes no time.
     if (measured_ != began_) after.rate = rate.per_second();
   }
-  const TransactionBody body = [&](const RunOptions& waits) {
-    auto done = setup_.recorded ? backfills_.require_worker(record_) : Sql<void>{};
+  const TransactionBody body = [&](const db::RunOptions& waits) {
+    auto done = setup_.recorded ? backfills_.require_worker(record_) : db::Sql<void>{};
     if (done) done = db_.require(cursor_.is_current());
     if (done && setup_.recorded) done = backfills_.write_progress(after);
     if (batch == nullptr) return done;
@@ -158,9 +161,9 @@ Sql<void> BackfillLoop::commit(const Batch* batch) {
                                     .guard = setup_.guard,
                                     .what = setup_.what,
                                     .flushes = false};
-  const RunOptions waits = runner_.reporter().run_options(context_, setup_.what, YieldPolicy::kNever);
+  const db::RunOptions waits = runner_.reporter().run_options(context_, setup_.what, YieldPolicy::kNever);
   if (auto done = runner_.attempt(transaction, waits, body); !done) return done;
-  committed_ = Steady::now();
+  committed_ = db::Steady::now();
   if (batch == nullptr) return {};
   record_ = std::move(after);
   rate_ = rate;
@@ -191,8 +194,9 @@ void BackfillLoop::announce() {
   std::string line;
   const std::string reason = waiting_reason(record_);
   // The same signal gives other numbers each time, and one near its limit comes and goes.
-  const std::string kind =
-      record_.control == BackfillControl::kPause ? reason : std::string(throttle_name(record_.throttle.by));
+  const std::string kind = record_.control == history::BackfillControl::kPause
+                               ? reason
+                               : std::string(history::throttle_name(record_.throttle.by));
   if (!reason.empty() && (kind != reason_reported_ || reason_fresh_->over())) {
     reason_reported_ = kind;
     reason_fresh_.emplace(kTellEveryMost);
@@ -204,12 +208,12 @@ void BackfillLoop::announce() {
          {.kind = Progress::Kind::kBackfill, .text = std::move(line), .blocker = std::nullopt, .backfill = &record_});
   }
   if (!reason.empty()) return;
-  StatementStatus seen;
+  db::StatementStatus seen;
   seen.done = record_.percent() / 100;
   seen.phase =
       std::string(record_.unit()) + " " + std::to_string(record_.done) + " of " + std::to_string(record_.total);
   callbacks_.on_seen(seen);
-  const Duration worked = since(began_);
+  const Duration worked = db::since(began_);
   if (worked < report_at_) return;
   report_at_ = worked + std::min(worked, kTellEveryMost);
   callbacks_.on_waiting(worked, true);
@@ -231,4 +235,4 @@ void BackfillLoop::release(const Ending& ending) {
        {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record_});
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

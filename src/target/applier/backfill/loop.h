@@ -15,7 +15,7 @@
 #include "applier/backfill/throttle.h"
 #include "applier/execution/runner.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class BackfillLoop {
  public:
@@ -30,47 +30,47 @@ class BackfillLoop {
   using Ending = std::variant<BackfillEnd, ApplyResult>;
 
   // The references must outlive it. REQUIRES: this process holds the row of `record`, if there is one.
-  BackfillLoop(StepRunner& runner, BackfillRecord& record, BackfillCursor& cursor, Setup setup);
+  BackfillLoop(StepRunner& runner, history::BackfillRecord& record, BackfillCursor& cursor, Setup setup);
 
   // kComplete: only the history row remains to be written, and the runner has pinned the progress for that. After any
   // other ending the row has been released, if that was possible.
   Ending run();
 
  private:
-  using Turn = Sql<std::optional<Ending>>;  // nullopt: continue
+  using Turn = db::Sql<std::optional<Ending>>;  // nullopt: continue
 
   Ending loop();
   Turn turn();
   Turn run_batch();
   Turn explain_unmet();
   // Without a batch, it only writes the heartbeat.
-  Sql<void> commit(const Batch* batch);
+  db::Sql<void> commit(const Batch* batch);
   void announce();
   void release(const Ending& ending);
   [[nodiscard]] bool in_background() const { return setup_.guard == StepGuard::kBackfillRow; }
 
   StepRunner& runner_;
   const StepContext& context_ = runner_.context();
-  Driver& db_ = runner_.session().db();
-  const TargetOptions& options_ = runner_.session().options();
-  BackfillTable& backfills_ = runner_.session().backfills();
-  BackfillRecord& record_;
+  db::Driver& db_ = runner_.session().db();
+  const db::TargetOptions& options_ = runner_.session().options();
+  history::BackfillTable& backfills_ = runner_.session().backfills();
+  history::BackfillRecord& record_;
   BackfillCursor& cursor_;
   const Setup setup_;
-  const Deadline deadline_;
-  const RunOptions callbacks_;
+  const db::Deadline deadline_;
+  const db::RunOptions callbacks_;
   LoadSignals signals_;
   BatchSize size_;
   RateMeter rate_;
   std::optional<LockWaiter> waiter_;  // of the current batch
-  const Steady::time_point began_ = Steady::now();
-  Steady::time_point measured_ = began_;  // the end of what rate_ covers
-  Steady::time_point committed_ = began_;
-  std::optional<Deadline> signals_valid_;
-  std::optional<Deadline> shown_;  // until then, unchanged progress is not reported again
-  Duration report_at_;             // of the next line about progress
-  std::string reason_reported_;    // for waiting
-  std::optional<Deadline> reason_fresh_;
+  const db::Steady::time_point began_ = db::Steady::now();
+  db::Steady::time_point measured_ = began_;  // the end of what rate_ covers
+  db::Steady::time_point committed_ = began_;
+  std::optional<db::Deadline> signals_valid_;
+  std::optional<db::Deadline> shown_;  // until then, unchanged progress is not reported again
+  Duration report_at_;                 // of the next line about progress
+  std::string reason_reported_;        // for waiting
+  std::optional<db::Deadline> reason_fresh_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

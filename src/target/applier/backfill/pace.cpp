@@ -5,7 +5,7 @@
 #include <cmath>
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 double seconds_of(Micros time) { return std::chrono::duration<double>(time).count(); }
@@ -95,4 +95,4 @@ bool asks_to_pause(std::string_view value) {
   return !value.empty() && value != "f" && value != "false";
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -8,7 +8,7 @@
 
 #include "base/time.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 using Micros = std::chrono::microseconds;
 
@@ -85,4 +85,4 @@ class WalBudget {
 // Whether the first value that --pause-when returned means "pause". NULL is empty.
 bool asks_to_pause(std::string_view value);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -6,7 +6,7 @@
 
 #include "base/sha256.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr std::string_view kPage = "page ";
@@ -22,7 +22,7 @@ std::string PageCursor::position_of(std::uint64_t page) const {
   return std::string(kPage) + std::to_string(page) + " " + sha256_hex(what).substr(0, 32);
 }
 
-Sql<void> PageCursor::open() {
+db::Sql<void> PageCursor::open() {
   auto layout = pages_.read_layout(backfill_.table);
   if (!layout) return std::unexpected(layout.error());
   layout_ = std::move(*layout);
@@ -39,12 +39,12 @@ Sql<void> PageCursor::open() {
 
 BatchLimits PageCursor::limits() const { return {kPagesMin, backfill_.pages}; }
 
-Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
+db::Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
   if (phase_ == Phase::kPages && page_ > layout_.pages) {
     auto layout = pages_.read_layout(backfill_.table);
     if (!layout) return std::unexpected(layout.error());
     if (layout->files == layout_.files) {
-      phase_ = backfill_.filled == Filled::kByTrigger ? Phase::kDone : Phase::kSearch;
+      phase_ = backfill_.filled == migration::Filled::kByTrigger ? Phase::kDone : Phase::kSearch;
     } else {  // the table was rewritten, so unfilled rows can be on any page
       layout_ = std::move(*layout);
       page_ = 0;
@@ -68,14 +68,14 @@ std::string PageCursor::batch_sql() const {
 }
 
 // A search reports its result through the mark, so that no reply is awaited while its rows are locked.
-Sql<void> PageCursor::submit(const Batch& batch, std::size_t index, const RunOptions& waits) {
+db::Sql<void> PageCursor::submit(const Batch& batch, std::size_t index, const db::RunOptions& waits) {
   auto done = ledger_.write_reached(run_, step_.id, batch.position);
   if (done) done = db_.submit({batch.sql, index}, waits);
   if (done && phase_ == Phase::kSearch) done = ledger_.write_reached(run_, step_.id, kAllFilled, pages_.none_filled());
   return done;
 }
 
-Sql<void> PageCursor::advance(const Batch& batch) {
+db::Sql<void> PageCursor::advance(const Batch& batch) {
   page_ = batch_end_;
   reached_ = batch.position;
   if (phase_ == Phase::kWhole) phase_ = Phase::kDone;
@@ -91,4 +91,4 @@ Sql<void> PageCursor::advance(const Batch& batch) {
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

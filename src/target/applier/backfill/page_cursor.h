@@ -13,26 +13,27 @@
 #include "db/split_support.h"
 #include "history/ledger.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class PageCursor final : public BackfillCursor {
  public:
   // The references must outlive it. REQUIRES: db.split_support().
-  PageCursor(Driver& db, Ledger& ledger, const RunInfo& run, const Step& step, const Backfill& backfill)
+  PageCursor(db::Driver& db, history::Ledger& ledger, const history::RunInfo& run, const Step& step,
+             const migration::Backfill& backfill)
       : db_(db), pages_(*db.split_support()), ledger_(ledger), run_(run), step_(step), backfill_(backfill) {}
 
   // Finds the position from which an earlier run can be resumed, or else the first page.
-  Sql<void> open();
+  db::Sql<void> open();
   // Deferred. Writes that position to a new mark.
-  Sql<void> write_start() { return ledger_.write_reached(run_, step_.id, reached_); }
+  db::Sql<void> write_start() { return ledger_.write_reached(run_, step_.id, reached_); }
   [[nodiscard]] std::uint64_t page() const { return page_; }
   [[nodiscard]] std::uint64_t pages() const { return layout_.pages; }
 
   [[nodiscard]] BatchLimits limits() const override;
-  Sql<std::optional<Batch>> next(std::uint64_t size) override;
-  [[nodiscard]] Query is_current() const override { return ledger_.has_reached(run_, step_.id, reached_); }
-  Sql<void> submit(const Batch& batch, std::size_t index, const RunOptions& waits) override;
-  Sql<void> advance(const Batch& batch) override;
+  db::Sql<std::optional<Batch>> next(std::uint64_t size) override;
+  [[nodiscard]] db::Query is_current() const override { return ledger_.has_reached(run_, step_.id, reached_); }
+  db::Sql<void> submit(const Batch& batch, std::size_t index, const db::RunOptions& waits) override;
+  db::Sql<void> advance(const Batch& batch) override;
 
  private:
   enum class Phase : std::uint8_t {
@@ -45,13 +46,13 @@ class PageCursor final : public BackfillCursor {
   [[nodiscard]] std::string position_of(std::uint64_t page) const;
   [[nodiscard]] std::string batch_sql() const;
 
-  Connection& db_;
-  SplitSupport& pages_;
-  Ledger& ledger_;
-  const RunInfo& run_;
+  db::Connection& db_;
+  db::SplitSupport& pages_;
+  history::Ledger& ledger_;
+  const history::RunInfo& run_;
   const Step& step_;
-  const Backfill& backfill_;
-  TableLayout layout_;
+  const migration::Backfill& backfill_;
+  db::TableLayout layout_;
   Phase phase_ = Phase::kPages;
   std::uint64_t page_ = 0;
   std::uint64_t batch_end_ = 0;  // of the batch that next() returned last
@@ -59,4 +60,4 @@ class PageCursor final : public BackfillCursor {
   std::string reached_;  // what the mark says
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

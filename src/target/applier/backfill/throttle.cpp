@@ -8,7 +8,7 @@
 #include "applier/progress.h"
 #include "db/backfilling.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 using activity::Throttle;
@@ -19,7 +19,8 @@ constexpr Duration kRoundSilence{3'000};  // a round that fails records nothing;
 constexpr double kMegabyte = 1 << 20;
 
 // The first reason stays.
-void hold_for(BackfillThrottle& throttle, Throttle by, std::string detail, double value = 0, double limit = 0) {
+void hold_for(history::BackfillThrottle& throttle, Throttle by, std::string detail, double value = 0,
+              double limit = 0) {
   if (throttle.by != Throttle::kNone) return;
   throttle.by = by;
   throttle.detail = std::move(detail);
@@ -27,23 +28,24 @@ void hold_for(BackfillThrottle& throttle, Throttle by, std::string detail, doubl
   throttle.limit = limit;
 }
 
-void note_unreadable(BackfillThrottle& throttle, Throttle signal, const std::string& warning) {
+void note_unreadable(history::BackfillThrottle& throttle, Throttle signal, const std::string& warning) {
   throttle.unreadable.push_back(signal);
   throttle.warning += (throttle.warning.empty() ? "" : "; ") + warning;
 }
 
 }  // namespace
 
-LoadSignals::LoadSignals(Driver& db, Ledger& ledger, const BackfillOptions& options, bool outside_round)
+LoadSignals::LoadSignals(db::Driver& db, history::Ledger& ledger, const db::BackfillOptions& options,
+                         bool outside_round)
     : db_(db), ledger_(ledger), options_(options), outside_round_(outside_round), wal_(options.max_wal_rate) {}
 
 Duration LoadSignals::interval() const {
   return std::max(options_.max_wal_rate > 0 ? kWalEvery : kSignalsEvery, db_.latency() * 10);
 }
 
-Sql<BackfillThrottle> LoadSignals::read() {
-  BackfillThrottle throttle;
-  Sql<void> done;
+db::Sql<history::BackfillThrottle> LoadSignals::read() {
+  history::BackfillThrottle throttle;
+  db::Sql<void> done;
   if (outside_round_) done = read_round(throttle);
   if (done && options_.max_lag.count() > 0) done = read_lag(throttle);
   if (done && options_.max_wal_rate > 0) done = read_wal_rate(throttle);
@@ -54,7 +56,7 @@ Sql<BackfillThrottle> LoadSignals::read() {
 
 // A round shows itself by a new claim, and by the locks of its steps. Those are looked up rather than tried, which
 // would get in the applier's way.
-Sql<void> LoadSignals::read_round(BackfillThrottle& throttle) {
+db::Sql<void> LoadSignals::read_round(history::BackfillThrottle& throttle) {
   const auto claim = ledger_.open_claim();
   if (!claim) return std::unexpected(claim.error());
   const std::optional<Token> before = std::exchange(open_claim_, claim->value_or(Token{}));
@@ -71,10 +73,10 @@ Sql<void> LoadSignals::read_round(BackfillThrottle& throttle) {
   return {};
 }
 
-Sql<void> LoadSignals::read_lag(BackfillThrottle& throttle) {
+db::Sql<void> LoadSignals::read_lag(history::BackfillThrottle& throttle) {
   auto lag = db_.backfilling().replica_lag();
-  if (!lag && lag.error().kind == SqlError::Kind::kLost) return std::unexpected(lag.error());
-  if (!lag) lag = ReplicaLag{Duration{0}, lag.error().words};
+  if (!lag && lag.error().kind == db::SqlError::Kind::kLost) return std::unexpected(lag.error());
+  if (!lag) lag = db::ReplicaLag{Duration{0}, lag.error().words};
   if (!lag->unreadable.empty()) {
     note_unreadable(throttle, Throttle::kReplicaLag, "replica lag cannot be read for --max-lag: " + lag->unreadable);
   }
@@ -87,18 +89,19 @@ Sql<void> LoadSignals::read_lag(BackfillThrottle& throttle) {
   return {};
 }
 
-Sql<void> LoadSignals::read_wal_rate(BackfillThrottle& throttle) {
-  Replication* const replication = db_.replication();
-  const Sql<std::uint64_t> position =
-      replication != nullptr ? replication->log_position()
-                             : std::unexpected(SqlError{SqlError::Kind::kRefused, "it needs PostgreSQL", "", 0});
+db::Sql<void> LoadSignals::read_wal_rate(history::BackfillThrottle& throttle) {
+  db::Replication* const replication = db_.replication();
+  const db::Sql<std::uint64_t> position =
+      replication != nullptr
+          ? replication->log_position()
+          : std::unexpected(db::SqlError{db::SqlError::Kind::kRefused, "it needs PostgreSQL", "", 0});
   if (!position) {
-    if (position.error().kind == SqlError::Kind::kLost) return std::unexpected(position.error());
+    if (position.error().kind == db::SqlError::Kind::kLost) return std::unexpected(position.error());
     note_unreadable(throttle, Throttle::kWalRate,
                     "the WAL rate cannot be read for --max-wal-rate: " + position.error().words);
     return {};
   }
-  const auto now = Steady::now();
+  const auto now = db::Steady::now();
   const auto took = std::chrono::duration_cast<Micros>(now - std::exchange(wal_read_, now));
   if (wal_position_ && *position >= *wal_position_) wal_.add(*position - *wal_position_, took);
   wal_position_ = *position;
@@ -113,12 +116,12 @@ Sql<void> LoadSignals::read_wal_rate(BackfillThrottle& throttle) {
 }
 
 // A query that fails pauses the backfill: it may be failing because of the very load that it is meant to detect.
-Sql<void> LoadSignals::read_query(BackfillThrottle& throttle) {
+db::Sql<void> LoadSignals::read_query(history::BackfillThrottle& throttle) {
   const std::string& query = options_.pause_when;
   const auto rows = db_.backfilling().ask("select * from (" + query.substr(0, query.find_last_not_of("; \t\r\n") + 1) +
                                           "\n) as pause_when limit 1");
   if (!rows) {
-    if (rows.error().kind == SqlError::Kind::kLost) return std::unexpected(rows.error());
+    if (rows.error().kind == db::SqlError::Kind::kLost) return std::unexpected(rows.error());
     note_unreadable(throttle, Throttle::kQuery, "the query of --pause-when failed: " + rows.error().words);
     hold_for(throttle, Throttle::kQuery, "the query of --pause-when fails");
   } else if (!rows->empty() && !rows->front().empty() && asks_to_pause(rows->front().front())) {
@@ -127,4 +130,4 @@ Sql<void> LoadSignals::read_query(BackfillThrottle& throttle) {
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -7,17 +7,17 @@
 #include "applier/progress.h"
 #include "base/kill_point.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 // As the planner made it, for the messages about its statement.
-PlannedStep step_of(Dialect dialect, const BackfillRecord& record) {
-  PlannedStep step;
+migration::PlannedStep step_of(migration::Dialect dialect, const history::BackfillRecord& record) {
+  migration::PlannedStep step;
   step.step = record.step;
   step.name = record.name;
   step.file = "backfill " + record.step.id.value;
   step.statements.emplace_back().text = record.statement;
-  step.analyses.push_back(analyze_statement(dialect, record.statement));
+  step.analyses.push_back(migration::analyze_statement(dialect, record.statement));
   return step;
 }
 
@@ -37,31 +37,32 @@ Result<BackfillEnd> BackfillWorker::run() {
   const auto found = find_queued();
   if (!found) return std::unexpected(found.error());
   if (!*found) return BackfillEnd::kUnavailable;
-  const BackfillRecord& queued = **found;
-  Backfilling& backfilling = db_.backfilling();
-  auto statement = read_batched(backfilling.dialect(), queued.statement);
+  const history::BackfillRecord& queued = **found;
+  db::Backfilling& backfilling = db_.backfilling();
+  auto statement = migration::read_batched(backfilling.dialect(), queued.statement);
   if (!statement) return refuse(queued, statement.error());
   // The table may have changed since the backfill was queued.
   const auto table = inspect_backfill(backfilling, queued.settings, *statement, queued.key);
-  if (!table && table.error().kind == SqlError::Kind::kLockTimeout) return BackfillEnd::kUnavailable;
-  if (!table && table.error().kind != SqlError::Kind::kLost) return refuse(queued, table.error().words + ". Fix that");
+  if (!table && table.error().kind == db::SqlError::Kind::kLockTimeout) return BackfillEnd::kUnavailable;
+  if (!table && table.error().kind != db::SqlError::Kind::kLost)
+    return refuse(queued, table.error().words + ". Fix that");
   if (table && !*table) return refuse(queued, table->error());
   auto claimed = table ? claim(queued) : std::unexpected(table.error());
-  if (!claimed) return std::unexpected(to_error(claimed.error(), db_, "claim backfill " + work_.id.value));
+  if (!claimed) return std::unexpected(db::to_error(claimed.error(), db_, "claim backfill " + work_.id.value));
   if (!*claimed) return BackfillEnd::kUnavailable;
   return run_batches(**claimed, std::move(*statement), **table);
 }
 
-Result<std::optional<BackfillRecord>> BackfillWorker::find_queued() {
+Result<std::optional<history::BackfillRecord>> BackfillWorker::find_queued() {
   const auto seen = services_.reader.snapshot({});
   if (!seen) return std::unexpected(seen.error());
   if (auto other = refuses_other_name(db_.describe(), options_, seen->target))
     return std::unexpected(std::move(*other));
-  const auto queued = std::ranges::find_if(seen->backfills, [&](const BackfillRecord& one) {
-    return same_id(one.step.id, work_.id) && one.background && one.control == BackfillControl::kRun;
+  const auto queued = std::ranges::find_if(seen->backfills, [&](const history::BackfillRecord& one) {
+    return same_id(one.step.id, work_.id) && one.background && one.control == history::BackfillControl::kRun;
   });
   if (queued == seen->backfills.end()) return std::nullopt;
-  const auto is_it = [&](const KnownStep& step) { return same_id(step.id, work_.id); };
+  const auto is_it = [&](const history::KnownStep& step) { return same_id(step.id, work_.id); };
   if (const auto kept = services_.tool_history.table(); kept && std::ranges::none_of(work_.directory, is_it)) {
     return failure(ErrorCode::kFailedPrecondition, "BACKFILL_NEEDS_DIRECTORY",
                    "backfill " + work_.id.value + " must also be recorded in " + kept->tool + "'s " + kept->table +
@@ -70,8 +71,8 @@ Result<std::optional<BackfillRecord>> BackfillWorker::find_queued() {
   return *queued;
 }
 
-Sql<std::optional<BackfillRecord>> BackfillWorker::claim(const BackfillRecord& seen) {
-  BackfillRecord claimed = seen;
+db::Sql<std::optional<history::BackfillRecord>> BackfillWorker::claim(const history::BackfillRecord& seen) {
+  history::BackfillRecord claimed = seen;
   ++claimed.revision;
   claimed.incarnation = work_.incarnation;
   claimed.worker = work_.who;
@@ -84,8 +85,8 @@ Sql<std::optional<BackfillRecord>> BackfillWorker::claim(const BackfillRecord& s
   if (done) done = db_.commit_unflushed({});
   if (!done) {
     db_.rollback();
-    const SqlError::Kind kind = done.error().kind;
-    if (kind == SqlError::Kind::kUnmet || kind == SqlError::Kind::kLockTimeout) return std::nullopt;
+    const db::SqlError::Kind kind = done.error().kind;
+    if (kind == db::SqlError::Kind::kUnmet || kind == db::SqlError::Kind::kLockTimeout) return std::nullopt;
     return std::unexpected(done.error());
   }
   SYZYGY_KILL_POINT("target_backfill_claim_after_commit");
@@ -95,12 +96,12 @@ Sql<std::optional<BackfillRecord>> BackfillWorker::claim(const BackfillRecord& s
   return held;
 }
 
-std::unexpected<Error> BackfillWorker::refuse(const BackfillRecord& queued, const std::string& why) {
+std::unexpected<Error> BackfillWorker::refuse(const history::BackfillRecord& queued, const std::string& why) {
   // Best effort, for `backfill status`. The claim leaves a row alone that another worker has.
   db_.rollback();
   if (!stop_.stop_requested() && db_.connected()) {
     if (auto held = claim(queued); held && held->has_value()) {
-      BackfillRecord& failed = **held;
+      history::BackfillRecord& failed = **held;
       failed.error = why;
       auto done = db_.begin_write();
       if (done) done = backfills_.write_released(failed);
@@ -108,21 +109,22 @@ std::unexpected<Error> BackfillWorker::refuse(const BackfillRecord& queued, cons
       if (!done) db_.rollback();
     }
   }
-  return failure(ErrorCode::kFailedPrecondition, "BACKFILL_FAILED",
-                 "backfill " + work_.id.value + " cannot continue: " + why + ", or run " +
-                     suggest(suggested::kBackfillCancel, options_.command_flags, {work_.id.value}));
+  return failure(
+      ErrorCode::kFailedPrecondition, "BACKFILL_FAILED",
+      "backfill " + work_.id.value + " cannot continue: " + why + ", or run " +
+          migration::suggest(migration::suggested::kBackfillCancel, options_.command_flags, {work_.id.value}));
 }
 
-Result<BackfillEnd> BackfillWorker::run_batches(BackfillRecord& record, BatchedStatement statement,
+Result<BackfillEnd> BackfillWorker::run_batches(history::BackfillRecord& record, migration::BatchedStatement statement,
                                                 const KeyedTable& table) {
-  const auto began = Steady::now();
-  RunInfo run;
+  const auto began = db::Steady::now();
+  history::RunInfo run;
   run.round = record.round;
   run.token = record.token;
   run.incarnation = work_.incarnation;
   run.who = work_.who;
   run.directory = work_.directory;
-  const PlannedStep step = step_of(db_.backfilling().dialect(), record);
+  const migration::PlannedStep step = step_of(db_.backfilling().dialect(), record);
   const ApplyOptions options;
   StepRunner runner(services_, {run, step, options, progress_, stop_});
   const std::string what = batched_text(statement);
@@ -132,16 +134,16 @@ Result<BackfillEnd> BackfillWorker::run_batches(BackfillRecord& record, BatchedS
   const BackfillLoop::Ending ending = loop.run();
   if (const auto* result = std::get_if<ApplyResult>(&ending)) return end_of_work(*result);
   if (std::get<BackfillEnd>(ending) != BackfillEnd::kComplete) return std::get<BackfillEnd>(ending);
-  const ApplyResult result = complete(runner, record, record.age + since(began));
+  const ApplyResult result = complete(runner, record, record.age + db::since(began));
   record.complete = std::holds_alternative<Applied>(result);
   tell(progress_, {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record});
   return end_of_work(result);
 }
 
 // The fence row is locked as for any change of the history, which waits for a step that is being applied.
-ApplyResult BackfillWorker::complete(StepRunner& runner, const BackfillRecord& record, Duration took) {
+ApplyResult BackfillWorker::complete(StepRunner& runner, const history::BackfillRecord& record, Duration took) {
   if (const auto read = services_.reader.snapshot({}); !read) return Lost{read.error()};
-  const TransactionBody body = [&](const RunOptions& waits) {
+  const TransactionBody body = [&](const db::RunOptions& waits) {
     auto done = ledger_.lock_row();
     if (done) done = backfills_.require_worker(record);
     return done ? runner.write_applied(took, waits) : done;
@@ -155,4 +157,4 @@ ApplyResult BackfillWorker::complete(StepRunner& runner, const BackfillRecord& r
   return Applied{took, false};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,7 +11,7 @@
 #include "applier/backfill/key_cursor.h"
 #include "applier/execution/runner.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class BackfillWorker {
  public:
@@ -25,20 +25,21 @@ class BackfillWorker {
 
  private:
   // For both, nullopt: the backfill is not available to this worker.
-  Result<std::optional<BackfillRecord>> find_queued();
-  Sql<std::optional<BackfillRecord>> claim(const BackfillRecord& seen);
-  std::unexpected<Error> refuse(const BackfillRecord& queued, const std::string& why);
-  Result<BackfillEnd> run_batches(BackfillRecord& record, BatchedStatement statement, const KeyedTable& table);
-  ApplyResult complete(StepRunner& runner, const BackfillRecord& record, Duration took);
+  Result<std::optional<history::BackfillRecord>> find_queued();
+  db::Sql<std::optional<history::BackfillRecord>> claim(const history::BackfillRecord& seen);
+  std::unexpected<Error> refuse(const history::BackfillRecord& queued, const std::string& why);
+  Result<BackfillEnd> run_batches(history::BackfillRecord& record, migration::BatchedStatement statement,
+                                  const KeyedTable& table);
+  ApplyResult complete(StepRunner& runner, const history::BackfillRecord& record, Duration took);
 
   const StepServices services_;
   const BackfillWork& work_;
   const OnProgress& progress_;
   const std::stop_token& stop_;
-  Driver& db_ = services_.session.db();
-  Ledger& ledger_ = services_.session.ledger();
-  const TargetOptions& options_ = services_.session.options();
-  BackfillTable& backfills_ = services_.session.backfills();
+  db::Driver& db_ = services_.session.db();
+  history::Ledger& ledger_ = services_.session.ledger();
+  const db::TargetOptions& options_ = services_.session.options();
+  history::BackfillTable& backfills_ = services_.session.backfills();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

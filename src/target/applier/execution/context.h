@@ -10,12 +10,12 @@
 #include "applier/target.h"
 #include "db/connection.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // The arguments of apply_step().
 struct StepContext {
-  const RunInfo& run;
-  const PlannedStep& step;
+  const history::RunInfo& run;
+  const migration::PlannedStep& step;
   const ApplyOptions& options;
   const OnProgress& progress;
   const std::stop_token& stop;
@@ -41,7 +41,7 @@ enum class YieldPolicy : std::uint8_t {
 
 // An error of the database, and the statement that it belongs to.
 struct Rejection {
-  SqlError error;
+  db::SqlError error;
   std::optional<std::size_t> statement;  // of the step; nullopt: one of Syzygy's own, which `what` names
   std::string what;
   bool committed = false;   // a part of an atomic step was committed despite all guards
@@ -51,6 +51,6 @@ struct Rejection {
 inline constexpr const char* kStopped = "stopped";
 
 // The stop was requested before a statement was sent.
-inline SqlError stopped_error() { return {SqlError::Kind::kCancelled, kStopped, "", 0}; }
+inline db::SqlError stopped_error() { return {db::SqlError::Kind::kCancelled, kStopped, "", 0}; }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -7,10 +7,10 @@
 #include "applier/progress.h"
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
-std::string next_step_after(Leftover left, const std::string& step, const CommandFlags& flags) {
+std::string next_step_after(Leftover left, const std::string& step, const migration::CommandFlags& flags) {
   switch (left) {
     case Leftover::kNothing:
       return "The migration was rolled back. Fix the error and rerun the command.";
@@ -24,13 +24,14 @@ std::string next_step_after(Leftover left, const std::string& step, const Comman
   }
   return "The statement committed an unknown part of its work, so it is not retried automatically. Inspect the "
          "database, then run " +
-         suggest(suggested::kResolve, flags) + ". Without a daemon, run " +
-         suggest(suggested::kHistoryAdopt, flags, {"--at", step}) + " if the migration is complete, or " +
-         suggest(suggested::kHistoryRepair, flags, {step}) + " if it is safe to repeat.";
+         migration::suggest(migration::suggested::kResolve, flags) + ". Without a daemon, run " +
+         migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", step}) +
+         " if the migration is complete, or " +
+         migration::suggest(migration::suggested::kHistoryRepair, flags, {step}) + " if it is safe to repeat.";
 }
 
 // Advice for a migration that refers to its tool's history table, in a database where that tool never ran.
-std::string how_to_make_history_table(const SqlError& error) {
+std::string how_to_make_history_table(const db::SqlError& error) {
   struct Table {
     std::string_view tool, name, rest;
   };
@@ -58,43 +59,44 @@ std::string how_to_make_history_table(const SqlError& error) {
 }
 
 // Whether the statement failed because its object or column exists. REQUIRES: no transaction.
-bool creates_existing(Driver& db, const SqlError& error, const Action& action) {
-  if (!error.state.empty()) return db.classify(error.state) == ErrorClass::kDuplicateObject;
+bool creates_existing(db::Driver& db, const db::SqlError& error, const migration::Action& action) {
+  if (!error.state.empty()) return db.classify(error.state) == db::ErrorClass::kDuplicateObject;
   // SQLite has one code for all errors in a statement.
-  if (error.kind != SqlError::Kind::kRefused || action.if_exists) return false;
-  const std::string name = quoted_identifier(action.object.name);
-  if (action.kind == ActionKind::kAddColumn) {
-    return db.query("select " + name + "." + quoted_identifier(action.part) + " from " + name + " limit 0").has_value();
+  if (error.kind != db::SqlError::Kind::kRefused || action.if_exists) return false;
+  const std::string name = db::quoted_identifier(action.object.name);
+  if (action.kind == migration::ActionKind::kAddColumn) {
+    return db.query("select " + name + "." + db::quoted_identifier(action.part) + " from " + name + " limit 0")
+        .has_value();
   }
-  if (action.kind != ActionKind::kCreate) return false;
+  if (action.kind != migration::ActionKind::kCreate) return false;
   const auto objects = db.existing_objects();
-  return objects && std::ranges::find(*objects, action.object.name, &ExistingObject::name) != objects->end();
+  return objects && std::ranges::find(*objects, action.object.name, &migration::ExistingObject::name) != objects->end();
 }
 
 }  // namespace
 
-Rejection rejection_of(SqlError error, std::optional<std::size_t> statement, std::string what) {
+Rejection rejection_of(db::SqlError error, std::optional<std::size_t> statement, std::string what) {
   Rejection refused{std::move(error), statement, std::move(what)};
   if (!refused.error.origin) return refused;
   refused.statement.reset();
   switch (refused.error.origin->part) {
-    case Origin::Part::kMigration:
+    case db::Origin::Part::kMigration:
       refused.statement = refused.error.origin->statement;
       break;
-    case Origin::Part::kBegin:
+    case db::Origin::Part::kBegin:
       refused.what = "the BEGIN";
       break;
-    case Origin::Part::kCondition:
-    case Origin::Part::kHistory:
-    case Origin::Part::kOtherHistory:
+    case db::Origin::Part::kCondition:
+    case db::Origin::Part::kHistory:
+    case db::Origin::Part::kOtherHistory:
       refused.what = "the history update";
       break;
-    case Origin::Part::kCommit:
+    case db::Origin::Part::kCommit:
       refused.what = "the COMMIT";
       break;
-    case Origin::Part::kStepEnd:
+    case db::Origin::Part::kStepEnd:
       refused.what = "the final check";
-      if (refused.error.kind != SqlError::Kind::kRefused) break;
+      if (refused.error.kind != db::SqlError::Kind::kRefused) break;
       refused.error.words = "the migration ended its own transaction, or ran CLOSE ALL";
       refused.committed = true;
       break;
@@ -105,12 +107,12 @@ Rejection rejection_of(SqlError error, std::optional<std::size_t> statement, std
 ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left) {
   if (refused.committed && left == Leftover::kNothing) left = Leftover::kSome;
   const bool nothing_left = left == Leftover::kNothing;
-  const SqlError& error = refused.error;
-  if (error.kind == SqlError::Kind::kLost) {
+  const db::SqlError& error = refused.error;
+  if (error.kind == db::SqlError::Kind::kLost) {
     db_.disconnect();
-    return Lost{to_error(error, db_, "finish step " + step_.step.id.value)};
+    return Lost{db::to_error(error, db_, "finish step " + step_.step.id.value)};
   }
-  if (error.kind == SqlError::Kind::kCancelled) {
+  if (error.kind == db::SqlError::Kind::kCancelled) {
     db_.disconnect();
     return Cancelled{nothing_left};
   }
@@ -130,19 +132,19 @@ ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left)
   return failed;
 }
 
-std::string FailureExplainer::explain_statement(const SqlError& error, std::size_t index, StepFailed& failed) {
-  const Statement& statement = step_.statements[index];
+std::string FailureExplainer::explain_statement(const db::SqlError& error, std::size_t index, StepFailed& failed) {
+  const migration::Statement& statement = step_.statements[index];
   failed.line = statement.place.line + (error.line == 0 ? 0 : error.line - 1);
   failed.statement = statement.text;
   failed.message += ":" + std::to_string(failed.line) + ": " + error.words + "\n" + db_.describe() +
                     " rejected this statement of step " + step_.step.id.value + ": " + one_shown_line(failed.statement);
   std::string advice;
   if (index < step_.analyses.size()) {
-    const Analysis& analysis = step_.analyses[index];
-    const Action& action = analysis.actions.front();
+    const migration::Analysis& analysis = step_.analyses[index];
+    const migration::Action& action = analysis.actions.front();
     advice = db_.advice(error, analysis, step_.step.atomic);
-    if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kSchema &&
-        db_.table("").starts_with(quoted_identifier(action.object.name))) {
+    if (action.kind == migration::ActionKind::kCreate && action.object.kind == migration::ObjectKind::kSchema &&
+        db_.table("").starts_with(db::quoted_identifier(action.object.name))) {
       advice = "This schema holds Syzygy's history. Leave it out of the dump: pg_dump --exclude-schema=" +
                action.object.name;
     } else if (step_.step.direction == Direction::kUp && !failed.unfinished) {
@@ -150,22 +152,22 @@ std::string FailureExplainer::explain_statement(const SqlError& error, std::size
     }
   }
   const std::string how =
-      db_.classify(error.state) == ErrorClass::kUndefinedTable ? how_to_make_history_table(error) : "";
+      db_.classify(error.state) == db::ErrorClass::kUndefinedTable ? how_to_make_history_table(error) : "";
   return how.empty() ? advice : how;
 }
 
 std::string FailureExplainer::explain_own_query(const Rejection& refused, StepFailed& failed) {
-  const SqlError& error = refused.error;
+  const db::SqlError& error = refused.error;
   failed.message +=
       ": " + error.words + "\n" + db_.describe() + " rejected " + refused.what + " of step " + step_.step.id.value;
   std::string advice = db_.advice(error);
   const auto kept = tool_history_.table();
-  if (kept && error.origin && error.origin->part == Origin::Part::kOtherHistory &&
-      db_.classify(error.state) == ErrorClass::kRaised) {
+  if (kept && error.origin && error.origin->part == db::Origin::Part::kOtherHistory &&
+      db_.classify(error.state) == db::ErrorClass::kRaised) {
     advice = "Syzygy also records migrations in " + kept->tool + "'s " + kept->table +
              ", and a trigger forbids that. To allow it, run: ALTER TABLE " + kept->table + " DISABLE TRIGGER USER;";
   }
   return advice;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

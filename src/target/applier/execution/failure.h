@@ -9,14 +9,14 @@
 #include "applier/history/tool_history.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // `statement` and `what` apply unless the error has an origin.
-Rejection rejection_of(SqlError error, std::optional<std::size_t> statement, std::string what);
+Rejection rejection_of(db::SqlError error, std::optional<std::size_t> statement, std::string what);
 
 class FailureExplainer {
  public:
-  FailureExplainer(TargetSession& session, const ToolHistory& tool_history, const PlannedStep& step)
+  FailureExplainer(TargetSession& session, const ToolHistory& tool_history, const migration::PlannedStep& step)
       : db_(session.db()), options_(session.options()), tool_history_(tool_history), step_(step) {}
 
   // Lost and Cancelled also end the session. REQUIRES: no transaction, because advice may query the database.
@@ -24,13 +24,13 @@ class FailureExplainer {
 
  private:
   // Both complete `failed`, and return advice or "".
-  std::string explain_statement(const SqlError& error, std::size_t index, StepFailed& failed);
+  std::string explain_statement(const db::SqlError& error, std::size_t index, StepFailed& failed);
   std::string explain_own_query(const Rejection& refused, StepFailed& failed);
 
-  Driver& db_;
-  const TargetOptions& options_;
+  db::Driver& db_;
+  const db::TargetOptions& options_;
   const ToolHistory& tool_history_;
-  const PlannedStep& step_;
+  const migration::PlannedStep& step_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

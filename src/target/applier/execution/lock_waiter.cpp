@@ -7,7 +7,7 @@
 #include "applier/progress.h"
 #include "applier/statements.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr Duration kAskAgainMin{10};  // after a brief attempt
@@ -15,16 +15,17 @@ constexpr Duration kAskAgainMax{250};
 
 constexpr Duration kBriefMax{1'000};  // shorter waits are not reported
 
-std::vector<std::string> transactions_of(const std::vector<LockHolder>& holders) {
+std::vector<std::string> transactions_of(const std::vector<db::LockHolder>& holders) {
   std::vector<std::string> transactions;
   transactions.reserve(holders.size());
-  for (const LockHolder& holder : holders) transactions.push_back(holder.transaction);
+  for (const db::LockHolder& holder : holders) transactions.push_back(holder.transaction);
   return transactions;
 }
 
 }  // namespace
 
-LockWaiter::LockWaiter(TargetSession& session, StepReporter& reporter, const StepContext& context, LockRequest request)
+LockWaiter::LockWaiter(TargetSession& session, StepReporter& reporter, const StepContext& context,
+                       db::LockRequest request)
     : session_(session),
       reporter_(reporter),
       context_(context),
@@ -38,30 +39,30 @@ LockWaiter::LockWaiter(TargetSession& session, StepReporter& reporter, const Ste
 }
 
 std::expected<void, Rejection> LockWaiter::wait_until_free() {
-  TableLocking* locking = db_.table_locking();
+  db::TableLocking* locking = db_.table_locking();
   attempt_ = {.limit = options_.lock_timeout};
   if (locking == nullptr || request_.wanted.empty()) return {};
-  const auto refused = [&](SqlError error) {
+  const auto refused = [&](db::SqlError error) {
     return std::unexpected(Rejection{std::move(error), request_.wanted.front().statement, ""});
   };
   const Duration waited_before = waited_;
-  const auto began = Steady::now();
+  const auto began = db::Steady::now();
   int ended_autovacuum = 0;
   while (!context_.stop.stop_requested()) {
     auto seen = survey(*locking);
-    if (!seen && seen.error().kind == SqlError::Kind::kLost) return refused(seen.error());
+    if (!seen && seen.error().kind == db::SqlError::Kind::kLost) return refused(seen.error());
     if (!seen) {
       continue_without_survey(seen.error());
       return {};
     }
     found_ = std::move(seen->found);
-    const auto wait = approach_.look(since(began_), transactions_of(seen->holders));
-    waited_ = waited_before + since(began);
+    const auto wait = approach_.look(db::since(began_), transactions_of(seen->holders));
+    waited_ = waited_before + db::since(began);
     if (wait) {
       budget_ = costly_ ? options_.lock_timeout : *wait;
       return {};
     }
-    const LockHolder& first = seen->holders.front();
+    const db::LockHolder& first = seen->holders.front();
     if (is_exhausted()) {
       return refused(db_.lock_timeout_error("timed out after " + in_words(waited_) +
                                             " (--lock-patience) waiting for a lock on " + first.table + ", held by " +
@@ -73,23 +74,23 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
       }
       report_holders(seen->holders);
     }
-    if (!pause(approach_.pause(), context_.stop)) break;
+    if (!db::pause(approach_.pause(), context_.stop)) break;
   }
   return refused(stopped_error());
 }
 
 // The holders include those on the replicas.
-Sql<LockSurvey> LockWaiter::survey(TableLocking& locking) {
+db::Sql<db::LockSurvey> LockWaiter::survey(db::TableLocking& locking) {
   auto seen = locking.survey(request_);
   // A session that is lost here held nothing.
-  if (!seen && seen.error().kind == SqlError::Kind::kLost && reconnects_ && db_.connect())
+  if (!seen && seen.error().kind == db::SqlError::Kind::kLost && reconnects_ && db_.connect())
     seen = locking.survey(request_);
   if (seen)
     std::ranges::move(session_.replicas().holders(seen->found, context_.progress), std::back_inserter(seen->holders));
   return seen;
 }
 
-void LockWaiter::continue_without_survey(const SqlError& error) {
+void LockWaiter::continue_without_survey(const db::SqlError& error) {
   reporter_.warn_once(
       context_.progress,
       "cannot check who holds locks, so queries may wait for up to --lock-timeout behind this migration: " +
@@ -99,8 +100,8 @@ void LockWaiter::continue_without_survey(const SqlError& error) {
   budget_ = options_.lock_timeout;
 }
 
-void LockWaiter::report_holders(const std::vector<LockHolder>& holders) {
-  const LockHolder& first = holders.front();
+void LockWaiter::report_holders(const std::vector<db::LockHolder>& holders) {
+  const db::LockHolder& first = holders.front();
   if (last_reported_ == first.transaction && waited_ < report_at_) return;
   last_reported_ = first.transaction;
   report_at_ = waited_ + report_interval();
@@ -113,7 +114,7 @@ void LockWaiter::report_holders(const std::vector<LockHolder>& holders) {
                            .waited = waited_});
 }
 
-Sql<void> LockWaiter::take_locks(std::size_t index) {
+db::Sql<void> LockWaiter::take_locks(std::size_t index) {
   if (found_.empty()) return {};
   attempt_.own_limit = attempt_.own_limit || sets_lock_timeout(context_.step, index);
   const std::vector<std::size_t> strong = strong_locks_of(index);
@@ -122,24 +123,25 @@ Sql<void> LockWaiter::take_locks(std::size_t index) {
 
   // The server times each wait separately, so the locks that are left to the statement share the budget.
   std::ptrdiff_t left = 0;
-  for (const std::size_t wanted : strong) left += std::ranges::count(found_for(wanted), false, &FoundLock::certain);
+  for (const std::size_t wanted : strong) left += std::ranges::count(found_for(wanted), false, &db::FoundLock::certain);
   const Duration limit = strong.empty()
                              ? options_.lock_timeout
                              : std::max(Duration{1}, Duration{budget_.count() / std::max<std::ptrdiff_t>(left, 1)});
-  return std::exchange(attempt_.limit, limit) == limit ? Sql<void>{} : db_.table_locking()->limit_lock_wait(limit);
+  return std::exchange(attempt_.limit, limit) == limit ? db::Sql<void>{} : db_.table_locking()->limit_lock_wait(limit);
 }
 
 // Each lock is taken just before the statement that needs it. One that was refused in an earlier attempt is taken first
 // instead, because the application evidently uses the tables in another order.
-Sql<void> LockWaiter::acquire(const std::vector<std::size_t>& strong) {
+db::Sql<void> LockWaiter::acquire(const std::vector<std::size_t>& strong) {
   std::vector<std::size_t> order = strong.empty() || attempt_.holds_locks ? std::vector<std::size_t>{} : refused_;
   std::ranges::copy_if(strong, std::back_inserter(order),
                        [&](std::size_t wanted) { return std::ranges::find(refused_, wanted) == refused_.end(); });
   for (const std::size_t wanted : order) {
-    std::vector<FoundLock> tables;
-    std::ranges::copy_if(found_for(wanted), std::back_inserter(tables), &FoundLock::certain);
-    const LockBudget budget{attempt_.own_limit ? Duration{0} : budget_, options_.lock_timeout, attempt_.holds_locks};
-    const Origin origin{Origin::Part::kMigration, request_.wanted[wanted].statement, wanted};
+    std::vector<db::FoundLock> tables;
+    std::ranges::copy_if(found_for(wanted), std::back_inserter(tables), &db::FoundLock::certain);
+    const db::LockBudget budget{attempt_.own_limit ? Duration{0} : budget_, options_.lock_timeout,
+                                attempt_.holds_locks};
+    const db::Origin origin{db::Origin::Part::kMigration, request_.wanted[wanted].statement, wanted};
     if (auto done = db_.table_locking()->acquire(tables, budget, origin); !done) return done;
     attempt_.holds_locks = attempt_.holds_locks || !tables.empty();
   }
@@ -148,10 +150,10 @@ Sql<void> LockWaiter::acquire(const std::vector<std::size_t>& strong) {
 }
 
 bool LockWaiter::retries(Rejection& refused, Duration took) {
-  if (refused.error.kind != SqlError::Kind::kLockTimeout && refused.error.kind != SqlError::Kind::kYielded)
+  if (refused.error.kind != db::SqlError::Kind::kLockTimeout && refused.error.kind != db::SqlError::Kind::kYielded)
     return false;
   if (refused.error.origin && !found_.empty()) {
-    const Origin& origin = *refused.error.origin;
+    const db::Origin& origin = *refused.error.origin;
     if (origin.lock) {
       std::erase(refused_, *origin.lock);
       refused_.insert(refused_.begin(), *origin.lock);
@@ -162,7 +164,7 @@ bool LockWaiter::retries(Rejection& refused, Duration took) {
   }
   if (pause_before_retry(refused)) return true;
   if (context_.stop.stop_requested()) {
-    refused.error.kind = SqlError::Kind::kCancelled;
+    refused.error.kind = db::SqlError::Kind::kCancelled;
   } else {
     explain_lock_timeout(refused);
   }
@@ -170,11 +172,11 @@ bool LockWaiter::retries(Rejection& refused, Duration took) {
 }
 
 bool LockWaiter::pause_before_retry(const Rejection& refused) {
-  const bool yielded = refused.error.kind == SqlError::Kind::kYielded;
+  const bool yielded = refused.error.kind == db::SqlError::Kind::kYielded;
   const bool shortened = limit_.count() > 0 && limit_ < options_.lock_timeout;
   const bool brief = !yielded && (shortened || db_.table_locking() == nullptr);  // it has hardly blocked others
   ++attempts_;
-  if (refused.error.kind == SqlError::Kind::kLockTimeout) waited_ += limit_;
+  if (refused.error.kind == db::SqlError::Kind::kLockTimeout) waited_ += limit_;
   if (yielded) waited_ += options_.yield_after;
   if (is_exhausted()) return false;
   if (brief) approach_.refused();
@@ -182,19 +184,19 @@ bool LockWaiter::pause_before_retry(const Rejection& refused) {
   const bool noticeable = !shortened || waited_ >= kBriefMax;
   if (!brief || (noticeable && waited_ >= report_at_)) report_retry(refused, delay);
   waited_ += delay;
-  return pause(delay, context_.stop);
+  return db::pause(delay, context_.stop);
 }
 
 void LockWaiter::report_retry(const Rejection& refused, Duration delay) {
-  const bool yielded = refused.error.kind == SqlError::Kind::kYielded;
+  const bool yielded = refused.error.kind == db::SqlError::Kind::kYielded;
   report_at_ = waited_ + report_interval();
-  const std::optional<Blocker> by = context_.progress && !yielded ? holder(refused) : std::nullopt;
+  const std::optional<db::Blocker> by = context_.progress && !yielded ? holder(refused) : std::nullopt;
   const std::string what =
       refused.statement ? one_shown_line(context_.step.statements[*refused.statement].text) : refused.what;
   std::string why = "timed out after " + std::to_string(limit_.count()) + " ms waiting for a lock";
-  const ErrorClass cause = db_.classify(refused.error.state);
-  if (cause == ErrorClass::kDeadlock) why = "rolled back after a deadlock";
-  if (cause == ErrorClass::kSerializationFailure) why = "the transaction conflicted with a concurrent one";
+  const db::ErrorClass cause = db_.classify(refused.error.state);
+  if (cause == db::ErrorClass::kDeadlock) why = "rolled back after a deadlock";
+  if (cause == db::ErrorClass::kSerializationFailure) why = "the transaction conflicted with a concurrent one";
   if (yielded) why = "yielded to the sessions that it blocked";
   tell(context_.progress,
        {.kind = yielded ? Progress::Kind::kYielded : Progress::Kind::kLockTimeout,
@@ -209,7 +211,7 @@ void LockWaiter::report_retry(const Rejection& refused, Duration delay) {
 void LockWaiter::explain_lock_timeout(Rejection& refused) {
   const std::string tried = std::to_string(attempts_) + (attempts_ == 1 ? " attempt in " : " attempts in ") +
                             in_words(waited_) + ", the limit set by --lock-patience";
-  if (refused.error.kind == SqlError::Kind::kYielded) {
+  if (refused.error.kind == db::SqlError::Kind::kYielded) {
     refused.error.words =
         "every attempt was cancelled because it blocked other sessions for longer than --yield-after " +
         in_words(options_.yield_after) + " (" + tried +
@@ -217,29 +219,30 @@ void LockWaiter::explain_lock_timeout(Rejection& refused) {
     return;
   }
   if (attempts_ == 0) return;  // the lock was never requested, and the error says why
-  const std::optional<Blocker> by = holder(refused);
+  const std::optional<db::Blocker> by = holder(refused);
   refused.error.words += " (" + tried + "; the lock is held by " + (by ? by->session : "another session") + ")";
 }
 
 // Best effort: by now the holder may be another one, or none.
-std::optional<Blocker> LockWaiter::holder(const Rejection& refused) {
+std::optional<db::Blocker> LockWaiter::holder(const Rejection& refused) {
   if (refused.statement && *refused.statement >= context_.step.analyses.size()) return std::nullopt;
   if (refused.statement && db_.table_locking() == nullptr) return std::nullopt;
   auto held = refused.statement ? db_.table_locking()->holder_of(context_.step.analyses[*refused.statement])
-              : refused.error.kind == SqlError::Kind::kRefused ? db_.step_lock_holder()
-                                                               : db_.writer();
+              : refused.error.kind == db::SqlError::Kind::kRefused ? db_.step_lock_holder()
+                                                                   : db_.writer();
   return held ? *held : std::nullopt;
 }
 
-std::span<const FoundLock> LockWaiter::found_for(std::size_t wanted) const {
-  return std::ranges::equal_range(found_, wanted, {}, &FoundLock::wanted);
+std::span<const db::FoundLock> LockWaiter::found_for(std::size_t wanted) const {
+  return std::ranges::equal_range(found_, wanted, {}, &db::FoundLock::wanted);
 }
 
 std::vector<std::size_t> LockWaiter::strong_locks_of(std::size_t statement) const {
   std::vector<std::size_t> strong;
-  for (const auto& one : std::ranges::equal_range(request_.wanted, statement, {}, &LockRequest::Wanted::statement)) {
+  for (const auto& one :
+       std::ranges::equal_range(request_.wanted, statement, {}, &db::LockRequest::Wanted::statement)) {
     const auto wanted = static_cast<std::size_t>(&one - request_.wanted.data());
-    if (holds_others_up(one.lock.mode) && !found_for(wanted).empty()) strong.push_back(wanted);
+    if (db::holds_others_up(one.lock.mode) && !found_for(wanted).empty()) strong.push_back(wanted);
   }
   return strong;
 }
@@ -257,4 +260,4 @@ bool LockWaiter::is_exhausted() const {
   return options_.lock_patience.count() > 0 && waited_ >= options_.lock_patience;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

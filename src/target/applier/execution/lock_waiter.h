@@ -15,12 +15,12 @@
 #include "applier/execution/reporter.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class LockWaiter {
  public:
   // The references must outlive it. With an empty `request`, the statements lock without a prior check.
-  LockWaiter(TargetSession& session, StepReporter& reporter, const StepContext& context, LockRequest request);
+  LockWaiter(TargetSession& session, StepReporter& reporter, const StepContext& context, db::LockRequest request);
 
   // The session holds nothing that a later transaction needs, so a survey may replace it. Not in a break-glass run.
   void allow_reconnect() { reconnects_ = !session_.in_break_glass(); }
@@ -28,14 +28,14 @@ class LockWaiter {
   // Begins an attempt: waits, with no transaction open, until no session seems to hold a conflicting lock.
   std::expected<void, Rejection> wait_until_free();
   // Takes the locks of that statement ahead of it, or limits its wait for them. Deferred.
-  Sql<void> take_locks(std::size_t index);
+  db::Sql<void> take_locks(std::size_t index);
   // True after the pause before another attempt. Otherwise `refused` says why there is none. `took`: the last attempt.
   bool retries(Rejection& refused, Duration took);
   // That pause. False: stopped, or the total wait is over.
   bool pause_before_retry(const Rejection& refused);
 
   // What the last survey has found.
-  [[nodiscard]] bool blocks_others() const { return holds_others_up(request_); }
+  [[nodiscard]] bool blocks_others() const { return db::holds_others_up(request_); }
   [[nodiscard]] std::size_t locks_found() const { return found_.size(); }
   // How long this attempt may wait for locks that would block other sessions.
   [[nodiscard]] Duration budget() const { return budget_; }
@@ -54,14 +54,14 @@ class LockWaiter {
     bool holds_locks = false;  // strong ones
   };
 
-  Sql<LockSurvey> survey(TableLocking& locking);
-  void continue_without_survey(const SqlError& error);
-  void report_holders(const std::vector<LockHolder>& holders);
-  Sql<void> acquire(const std::vector<std::size_t>& strong);
+  db::Sql<db::LockSurvey> survey(db::TableLocking& locking);
+  void continue_without_survey(const db::SqlError& error);
+  void report_holders(const std::vector<db::LockHolder>& holders);
+  db::Sql<void> acquire(const std::vector<std::size_t>& strong);
   void report_retry(const Rejection& refused, Duration delay);
   void explain_lock_timeout(Rejection& refused);
-  std::optional<Blocker> holder(const Rejection& refused);
-  [[nodiscard]] std::span<const FoundLock> found_for(std::size_t wanted) const;
+  std::optional<db::Blocker> holder(const Rejection& refused);
+  [[nodiscard]] std::span<const db::FoundLock> found_for(std::size_t wanted) const;
   // The indexes in request_ of the statement's locks on existing tables that would block the application.
   [[nodiscard]] std::vector<std::size_t> strong_locks_of(std::size_t statement) const;
   [[nodiscard]] Duration report_interval() const;
@@ -71,24 +71,24 @@ class LockWaiter {
   TargetSession& session_;
   StepReporter& reporter_;
   const StepContext& context_;
-  Driver& db_ = session_.db();
-  const TargetOptions& options_ = session_.options();
-  LockRequest request_;
-  std::vector<FoundLock> found_;      // by the last survey
+  db::Driver& db_ = session_.db();
+  const db::TargetOptions& options_ = session_.options();
+  db::LockRequest request_;
+  std::vector<db::FoundLock> found_;  // by the last survey
   std::vector<std::size_t> refused_;  // indexes in request_, the most recently refused first
   Attempt attempt_;
   bool reconnects_ = false;
   bool costly_ = false;  // an attempt has worked for longer than the lock timeout before it was refused
-  Approach approach_;
-  const Steady::time_point began_ = Steady::now();
+  db::Approach approach_;
+  const db::Steady::time_point began_ = db::Steady::now();
   Duration budget_;
   Duration limit_;
-  int attempts_ = 0;           // that were refused a lock
-  Duration waited_{0};         // in total, without the time in which statements ran
-  Duration report_at_{0};      // when waited_ is next reported
-  std::string last_reported_;  // the blocking transaction that was reported last
-  Backoff queued_backoff_;     // between attempts that block others
-  Backoff brief_backoff_;      // between attempts that hardly do
+  int attempts_ = 0;            // that were refused a lock
+  Duration waited_{0};          // in total, without the time in which statements ran
+  Duration report_at_{0};       // when waited_ is next reported
+  std::string last_reported_;   // the blocking transaction that was reported last
+  db::Backoff queued_backoff_;  // between attempts that block others
+  db::Backoff brief_backoff_;   // between attempts that hardly do
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -5,7 +5,7 @@
 
 #include "applier/progress.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr Duration kWorkingEvery{2'000};  // between two progress reports
@@ -14,10 +14,10 @@ constexpr Duration kBehindMax{1'000};     // before a blocked session is reporte
 // The observed state of a running statement.
 class ObservedStatus {
  public:
-  void update(const StatementStatus& seen) {
+  void update(const db::StatementStatus& seen) {
     if (seen.done && seen_.done && *seen.done < *seen_.done) from_.reset();  // the next table, or the next index
     seen_ = seen;
-    if (seen.done && !from_) from_ = {Steady::now(), *seen.done};
+    if (seen.done && !from_) from_ = {db::Steady::now(), *seen.done};
   }
   [[nodiscard]] std::string description() const {
     std::string text;
@@ -35,19 +35,19 @@ class ObservedStatus {
     }
     return text;
   }
-  [[nodiscard]] const StatementStatus& last() const { return seen_; }
+  [[nodiscard]] const db::StatementStatus& last() const { return seen_; }
 
  private:
   // Uses the rate since progress was first seen, because earlier lock waits would distort it.
   [[nodiscard]] std::string left() const {
     constexpr double kEnough = 0.01;
     if (!from_ || *seen_.done - from_->second < kEnough || *seen_.done >= 1) return "";
-    const double pace = static_cast<double>(since(from_->first).count()) / (*seen_.done - from_->second);
+    const double pace = static_cast<double>(db::since(from_->first).count()) / (*seen_.done - from_->second);
     return ", about " + in_words(Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))}) + " left";
   }
 
-  StatementStatus seen_;
-  std::optional<std::pair<Steady::time_point, double>> from_;
+  db::StatementStatus seen_;
+  std::optional<std::pair<db::Steady::time_point, double>> from_;
 };
 
 // What the callbacks of one RunOptions share.
@@ -56,7 +56,7 @@ class StatementMonitor {
   StatementMonitor(TargetSession& session, const OnProgress& progress, std::string what, YieldPolicy yield)
       : db_(session.db()), options_(session.options()), progress_(progress), yield_(yield), current_{std::move(what)} {}
 
-  void start(const PlannedStep& step, std::size_t index, int attempt) {
+  void start(const migration::PlannedStep& step, std::size_t index, int attempt) {
     current_ = {one_shown_line(step.statements[index].text)};
     tell(progress_, {.kind = Progress::Kind::kStatement,
                      .text = current_.what,
@@ -66,7 +66,7 @@ class StatementMonitor {
                      .blocker = std::nullopt});
   }
 
-  void update(const StatementStatus& status) {
+  void update(const db::StatementStatus& status) {
     current_.status.update(status);
     const std::string text = current_.status.description();
     if (status.behind_for >= kBehindMax && !std::exchange(current_.blocking_reported, true)) {
@@ -75,13 +75,13 @@ class StatementMonitor {
            {.kind = Progress::Kind::kWaiting,
             .text = text + ": " + current_.what + (could_yield ? " (--yield-after would cancel and retry it)" : ""),
             .blocker = status.ahead});
-    } else if (!text.empty() && since(current_.reported_at) >= kWorkingEvery) {
-      current_.reported_at = Steady::now();
+    } else if (!text.empty() && db::since(current_.reported_at) >= kWorkingEvery) {
+      current_.reported_at = db::Steady::now();
       tell(progress_, {.kind = Progress::Kind::kWorking, .text = text + ": " + current_.what, .blocker = status.ahead});
     }
   }
 
-  [[nodiscard]] bool must_yield(const StatementStatus& status) const {
+  [[nodiscard]] bool must_yield(const db::StatementStatus& status) const {
     if (yield_ == YieldPolicy::kWhileWaiting) return status.ahead && status.behind_for >= options_.lock_timeout;
     return yields_after_time() && status.behind_for >= options_.yield_after;
   }
@@ -105,7 +105,7 @@ class StatementMonitor {
   struct Current {
     std::string what;
     ObservedStatus status = {};
-    Steady::time_point reported_at = Steady::now();
+    db::Steady::time_point reported_at = db::Steady::now();
     bool blocking_reported = false;
   };
 
@@ -113,8 +113,8 @@ class StatementMonitor {
     return yield_ == YieldPolicy::kToBlockedSessions && options_.yield_after.count() > 0;
   }
 
-  const Driver& db_;
-  const TargetOptions& options_;
+  const db::Driver& db_;
+  const db::TargetOptions& options_;
   const OnProgress& progress_;
   const YieldPolicy yield_;
   Current current_;
@@ -122,10 +122,10 @@ class StatementMonitor {
 
 }  // namespace
 
-RunOptions StepReporter::run_options(const StepContext& context, std::string what, YieldPolicy yield, int attempt) {
+db::RunOptions StepReporter::run_options(const StepContext& context, std::string what, YieldPolicy yield, int attempt) {
   const OnProgress& progress = context.progress;
   const auto monitor = std::make_shared<StatementMonitor>(session_, progress, std::move(what), yield);
-  RunOptions waits;
+  db::RunOptions waits;
   waits.stop = context.stop;
   if (yield == YieldPolicy::kWhileWaiting) waits.look_within = session_.options().lock_timeout;
   if (yield == YieldPolicy::kToBlockedSessions) waits.look_within = session_.options().yield_after;
@@ -136,7 +136,7 @@ RunOptions StepReporter::run_options(const StepContext& context, std::string wha
   }
   waits.on_notice = [&progress](const std::string& text) { report(progress, Progress::Kind::kNotice, text); };
   waits.on_warning = [this, &progress](const std::string& text) { warn_once(progress, text); };
-  waits.on_seen = [this, monitor, &progress](const StatementStatus& status) {
+  waits.on_seen = [this, monitor, &progress](const db::StatementStatus& status) {
     if (!status.unavailable.empty()) {
       warn_unobserved(progress, status.unavailable);
       return false;
@@ -160,4 +160,4 @@ void StepReporter::warn_unobserved(const OnProgress& progress, const std::string
              "a silent connection may go unnoticed: " + why);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

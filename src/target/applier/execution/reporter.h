@@ -7,7 +7,7 @@
 #include "applier/execution/context.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class StepReporter {
  public:
@@ -20,7 +20,7 @@ class StepReporter {
 
   // Callbacks that report on `what` while it runs. With an `attempt`, they also report each statement of the step as it
   // starts. This object and what `context` refers to must outlive them.
-  RunOptions run_options(const StepContext& context, std::string what, YieldPolicy yield, int attempt = 0);
+  db::RunOptions run_options(const StepContext& context, std::string what, YieldPolicy yield, int attempt = 0);
 
  private:
   void warn_unobserved(const OnProgress& progress, const std::string& why);
@@ -30,4 +30,4 @@ class StepReporter {
   bool unobserved_reported_ = false;  // once for all steps
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

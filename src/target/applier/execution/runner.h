@@ -19,7 +19,7 @@
 #include "applier/history/reader.h"
 #include "applier/history/writer.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // The parts of a target that outlive a step.
 struct StepServices {
@@ -47,11 +47,11 @@ struct TransactionSpec {
   YieldPolicy yield = YieldPolicy::kNever;
   bool announces = false;  // its statements are the step's, and are reported as they start
   bool flushes = true;
-  std::vector<Submitted> prelude = {};
+  std::vector<db::Submitted> prelude = {};
 };
 
 // The contents of a transaction. It is called once per attempt.
-using TransactionBody = std::function<Sql<void>(const RunOptions& waits)>;
+using TransactionBody = std::function<db::Sql<void>(const db::RunOptions& waits)>;
 
 class StepRunner {
  public:
@@ -64,7 +64,7 @@ class StepRunner {
   TargetSession& session() { return services_.session; }
   ToolHistory& tool_history() { return services_.tool_history; }
   StepReporter& reporter() { return services_.reporter; }
-  LockWaiter lock_waiter(LockRequest request = {}) { return {session(), reporter(), context_, std::move(request)}; }
+  LockWaiter lock_waiter(db::LockRequest request = {}) { return {session(), reporter(), context_, std::move(request)}; }
   ApplyResult result_of(const Rejection& refused, Leftover left) { return failures_.result_of(refused, left); }
 
   // ---- transactions
@@ -77,43 +77,43 @@ class StepRunner {
   // write_done() in a transaction of its own, for a step whose work is committed. It ignores a request to stop.
   ApplyResult record_applied(StepGuard guard, Leftover left, Duration took);
   // A single attempt. After an error the caller rolls back, and after kUnmet it calls explain_unmet().
-  Sql<void> attempt(const TransactionSpec& transaction, const RunOptions& waits, const TransactionBody& body) {
+  db::Sql<void> attempt(const TransactionSpec& transaction, const db::RunOptions& waits, const TransactionBody& body) {
     return attempt(context_, transaction, waits, body);
   }
   // Reads which condition was false.
-  Sql<ApplyResult> explain_unmet(StepGuard guard);
+  db::Sql<ApplyResult> explain_unmet(StepGuard guard);
 
   // ---- inside a TransactionBody
   // The step is not in the history, and its predecessor is. Deferred.
-  Sql<void> require_pending();
+  db::Sql<void> require_pending();
   // Makes the later transactions of this step fail if the server has been restarted or replaced meanwhile.
-  Sql<void> pin_server();
+  db::Sql<void> pin_server();
   // As in HistoryWriter. Both call verify_done_after_flush().
-  Sql<void> write_done(Duration took, const RunOptions& waits);
-  Sql<void> write_applied(Duration took, const RunOptions& waits);
+  db::Sql<void> write_done(Duration took, const db::RunOptions& waits);
+  db::Sql<void> write_applied(Duration took, const db::RunOptions& waits);
   // The flush of this transaction must find the step done, which proves that its commit has survived.
   void verify_done_after_flush() { proof_ = ledger_.is_done(context_.step.step); }
 
   // Makes the later transactions of this step fail if the server has lost the progress that `reached` describes.
-  void pin_progress(Query reached) { reached_ = std::move(reached); }
+  void pin_progress(db::Query reached) { reached_ = std::move(reached); }
 
  private:
   // `context` is context_, possibly without its stop token and its reports.
   EarlyResult retry(const StepContext& context, const TransactionSpec& transaction, const TransactionBody& body);
-  Sql<void> attempt(const StepContext& context, const TransactionSpec& transaction, const RunOptions& waits,
-                    const TransactionBody& body);
-  Sql<void> begin(const TransactionSpec& transaction);
+  db::Sql<void> attempt(const StepContext& context, const TransactionSpec& transaction, const db::RunOptions& waits,
+                        const TransactionBody& body);
+  db::Sql<void> begin(const TransactionSpec& transaction);
 
   const StepServices services_;
   const StepContext context_;
-  Driver& db_ = services_.session.db();
-  Ledger& ledger_ = services_.session.ledger();
+  db::Driver& db_ = services_.session.db();
+  history::Ledger& ledger_ = services_.session.ledger();
   FailureExplainer failures_{services_.session, services_.tool_history, context_.step};
-  std::optional<Query> same_server_;
-  std::optional<Query> reached_;
+  std::optional<db::Query> same_server_;
+  std::optional<db::Query> reached_;
   // Of the last attempt:
   bool requires_pending_ = false;
-  std::optional<Query> proof_;
+  std::optional<db::Query> proof_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

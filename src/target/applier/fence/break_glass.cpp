@@ -9,10 +9,10 @@
 #include "base/kill_point.h"
 #include "base/name.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
-Error coordinated_error(const std::string& place, const Coordinated& by) {
+Error coordinated_error(const std::string& place, const history::Coordinated& by) {
   return {ErrorCode::kFailedPrecondition,
           "COORDINATED",
           place + " is coordinated by a daemon (application " + legible(by.application) +
@@ -34,7 +34,7 @@ class Takeover {
   // nullopt: this session holds it.
   std::optional<BreakGlassResult> take_step_lock() {
     for (;;) {
-      const auto held = db_.try_step_lock(StepLock::kExclusive);
+      const auto held = db_.try_step_lock(db::StepLock::kExclusive);
       if (!held) return give_up(held.error());
       if (*held) return std::nullopt;
       const auto holder = db_.step_lock_holder();
@@ -47,8 +47,9 @@ class Takeover {
   std::expected<Token, BreakGlassResult> claim() {
     for (;;) {
       const auto taken = take_fence_row(session_);
-      if (!taken && taken.error().kind != SqlError::Kind::kLockTimeout) return std::unexpected(give_up(taken.error()));
-      const auto* fence = taken ? std::get_if<Ledger::Fence>(&*taken) : nullptr;
+      if (!taken && taken.error().kind != db::SqlError::Kind::kLockTimeout)
+        return std::unexpected(give_up(taken.error()));
+      const auto* fence = taken ? std::get_if<history::Ledger::Fence>(&*taken) : nullptr;
       if (fence == nullptr) {
         if (auto over = wait(taken ? std::get<LockBusy>(*taken).blocker : std::nullopt))
           return std::unexpected(std::move(*over));
@@ -59,26 +60,26 @@ class Takeover {
       if (left == Duration{0}) return commit_token(*fence);
       db_.rollback();
       report_unfenced(fence->claim);
-      if (!pause(std::min(options_.poll_interval, left), stop_)) return std::unexpected(ClaimCancelled{false});
+      if (!db::pause(std::min(options_.poll_interval, left), stop_)) return std::unexpected(ClaimCancelled{false});
     }
   }
 
  private:
-  Error give_up(const SqlError& error) {
+  Error give_up(const db::SqlError& error) {
     db_.disconnect();
-    return to_error(error, db_, "start the " + kind_of(request_) + " run");
+    return db::to_error(error, db_, "start the " + kind_of(request_) + " run");
   }
 
   // Pauses between two polls. nullopt: poll again.
-  std::optional<BreakGlassResult> wait(const std::optional<Blocker>& blocker) {
-    if (deadline_.over()) return ClaimBlocked{blocker.value_or(Blocker{}), false};
+  std::optional<BreakGlassResult> wait(const std::optional<db::Blocker>& blocker) {
+    if (deadline_.over()) return ClaimBlocked{blocker.value_or(db::Blocker{}), false};
     if (blocker) blockers_.handle(*blocker);
-    if (!pause(options_.poll_interval, stop_)) return ClaimCancelled{false};
+    if (!db::pause(options_.poll_interval, stop_)) return ClaimCancelled{false};
     return std::nullopt;
   }
 
   // An error ends the transaction.
-  std::optional<Error> refuses(const Ledger::Fence& fence) {
+  std::optional<Error> refuses(const history::Ledger::Fence& fence) {
     if (auto other = refuses_other_name(db_.describe(), options_, fence.target)) {
       db_.rollback();
       return other;
@@ -93,13 +94,13 @@ class Takeover {
   }
 
   // How long the previous run may still be active. 0: it is fenced, or counts as stopped.
-  Duration time_left_of(const ClaimRow& previous) {
+  Duration time_left_of(const history::ClaimRow& previous) {
     if (previous.fenced || previous.ended || request_.attest_stopped) return Duration{0};
     if (!unfenced_run_) unfenced_run_.emplace(request_.unfenced_wait);
     return unfenced_run_->over() ? Duration{0} : unfenced_run_->left() + Duration{1};
   }
 
-  void report_unfenced(const ClaimRow& previous) const {
+  void report_unfenced(const history::ClaimRow& previous) const {
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(request_.unfenced_wait).count();
     report(progress_, Progress::Kind::kBlocked,
            "the previous run (token " + std::to_string(previous.token.value) +
@@ -107,10 +108,10 @@ class Takeover {
                " s (--attest-stopped skips this)");
   }
 
-  std::expected<Token, BreakGlassResult> commit_token(const Ledger::Fence& fence) {
+  std::expected<Token, BreakGlassResult> commit_token(const history::Ledger::Fence& fence) {
     // A lost store may have granted tokens that were never claimed. Skip past them.
     const Token token{fence.claim.token.value + kBreakGlassLeap};
-    const ClaimRow mine{token, request_.incarnation, request_.round, true, true};
+    const history::ClaimRow mine{token, request_.incarnation, request_.round, true, true};
     auto written = write_claim(session_, mine, fence);
     if (written && !request_.local) {
       written = ledger_.write_audit({"break-glass", StepId{},
@@ -132,12 +133,12 @@ class Takeover {
   const BreakGlass& request_;
   const OnProgress& progress_;
   const std::stop_token& stop_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
-  const Deadline deadline_{request_.wait_max};
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
+  const db::Deadline deadline_{request_.wait_max};
   BlockerHandler blockers_{db_, request_.policy, progress_, request_.local};
-  std::optional<Deadline> unfenced_run_;  // when the previous run counts as stopped
+  std::optional<db::Deadline> unfenced_run_;  // when the previous run counts as stopped
 };
 
 }  // namespace
@@ -176,8 +177,8 @@ Result<void> BreakGlassRun::break_glass_end() {
 
 Result<void> BreakGlassRun::refuse_coordinated() {
   if (auto here = session_.read_identity(); !here) return std::unexpected(here.error());
-  const auto by =
-      session_.with_retries<std::optional<Coordinated>>("read the fence", [&]() -> Sql<std::optional<Coordinated>> {
+  const auto by = session_.with_retries<std::optional<history::Coordinated>>(
+      "read the fence", [&]() -> db::Sql<std::optional<history::Coordinated>> {
         const auto version = ledger_.version();
         if (!version) return std::unexpected(version.error());
         if (*version == 0) return std::nullopt;
@@ -188,4 +189,4 @@ Result<void> BreakGlassRun::refuse_coordinated() {
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

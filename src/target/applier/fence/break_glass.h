@@ -9,7 +9,7 @@
 #include "applier/history/reader.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class BreakGlassRun {
  public:
@@ -23,8 +23,8 @@ class BreakGlassRun {
  private:
   TargetSession& session_;
   HistoryReader& reader_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

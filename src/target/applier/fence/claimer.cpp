@@ -5,7 +5,7 @@
 
 #include "base/kill_point.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr int kLossesMax = 5;  // lost connections before a claim gives up
@@ -13,8 +13,8 @@ constexpr int kLossesMax = 5;  // lost connections before a claim gives up
 }  // namespace
 
 ClaimResult Claimer::claim(const ClaimRequest& request, const OnProgress& progress, const std::stop_token& stop) {
-  const Deadline deadline(request.wait_max);
-  std::optional<ClaimRow> previous;  // set once the token is committed
+  const db::Deadline deadline(request.wait_max);
+  std::optional<history::ClaimRow> previous;  // set once the token is committed
   BlockerHandler blockers(db_, request.policy, progress, false);
   int losses = 0;
   for (;;) {
@@ -23,19 +23,20 @@ ClaimResult Claimer::claim(const ClaimRequest& request, const OnProgress& progre
     auto seen = poll(request, previous);
     if (!seen) {
       db_.rollback();
-      if (seen.error().kind == SqlError::Kind::kLost && ++losses < kLossesMax) continue;
-      if (seen.error().kind != SqlError::Kind::kLockTimeout) return to_error(seen.error(), db_, "claim the target");
+      if (seen.error().kind == db::SqlError::Kind::kLost && ++losses < kLossesMax) continue;
+      if (seen.error().kind != db::SqlError::Kind::kLockTimeout)
+        return db::to_error(seen.error(), db_, "claim the target");
     } else if (auto* result = std::get_if<ClaimResult>(&*seen)) {
       return std::move(*result);
     } else {
       const auto& blocker = std::get<LockBusy>(*seen).blocker;
-      if (deadline.over()) return ClaimBlocked{blocker.value_or(Blocker{}), previous.has_value()};
+      if (deadline.over()) return ClaimBlocked{blocker.value_or(db::Blocker{}), previous.has_value()};
       // Another claimer's poll holds the lock only briefly, and is not reported.
       if (blocker) blockers.handle(*blocker);
     }
     if (deadline.over()) return ClaimBlocked{{}, previous.has_value()};
-    Backoff around(options_.poll_interval, options_.poll_interval);
-    if (!pause(std::min(around.next(), deadline.left() + Duration{1}), stop))
+    db::Backoff around(options_.poll_interval, options_.poll_interval);
+    if (!db::pause(std::min(around.next(), deadline.left() + Duration{1}), stop))
       return ClaimCancelled{previous.has_value()};
   }
 }
@@ -47,7 +48,7 @@ Result<Target::Fencing> Claimer::fencing() {
 }
 
 Result<bool> Claimer::mark_ended(Token token, const IncarnationId& incarnation) {
-  return session_.with_retries<bool>("record the end of the run", [&]() -> Sql<bool> {
+  return session_.with_retries<bool>("record the end of the run", [&]() -> db::Sql<bool> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
@@ -64,14 +65,14 @@ Result<bool> Claimer::mark_ended(Token token, const IncarnationId& incarnation) 
 }
 
 // A result, or the blocker. Sets `previous` when the token is committed.
-Sql<Claimer::Poll> Claimer::poll(const ClaimRequest& request, std::optional<ClaimRow>& previous) {
+db::Sql<Claimer::Poll> Claimer::poll(const ClaimRequest& request, std::optional<history::ClaimRow>& previous) {
   if (!previous) {
     auto written = commit_token(request);
     if (!written) return std::unexpected(written.error());
     if (auto* other = std::get_if<Poll>(&*written)) return std::move(*other);
-    previous = std::get<ClaimRow>(*written);
+    previous = std::get<history::ClaimRow>(*written);
   }
-  const auto free = db_.step_lock_free(StepLock::kExclusive);
+  const auto free = db_.step_lock_free(db::StepLock::kExclusive);
   if (!free) return std::unexpected(free.error());
   if (!*free) return step_lock_busy(db_);
   auto snap = reader_.snapshot(request.round);
@@ -84,18 +85,18 @@ Sql<Claimer::Poll> Claimer::poll(const ClaimRequest& request, std::optional<Clai
 }
 
 // ClaimRow: the token is committed, and this was the claim before it.
-Sql<std::variant<ClaimRow, Claimer::Poll>> Claimer::commit_token(const ClaimRequest& request) {
+db::Sql<std::variant<history::ClaimRow, Claimer::Poll>> Claimer::commit_token(const ClaimRequest& request) {
   auto taken = take_fence_row(session_);
   if (!taken) return std::unexpected(taken.error());
   if (auto* blocked = std::get_if<LockBusy>(&*taken)) return Poll{std::move(*blocked)};
-  const Ledger::Fence& fence = std::get<Ledger::Fence>(*taken);
+  const history::Ledger::Fence& fence = std::get<history::Ledger::Fence>(*taken);
   if (auto other = refuses_other_name(db_.describe(), options_, fence.target)) {
     db_.rollback();
     return Poll{ClaimResult{std::move(*other)}};
   }
 
   // Held exclusively only by a break-glass run, which must not lose the fence in the middle.
-  auto busy = check_step_lock(db_, StepLock::kShared);
+  auto busy = check_step_lock(db_, db::StepLock::kShared);
   if (!busy) return std::unexpected(busy.error());
   if (*busy) return Poll{std::move(**busy)};
   const bool again = fence.claim.token == request.token && fence.claim.incarnation == request.incarnation;
@@ -108,7 +109,7 @@ Sql<std::variant<ClaimRow, Claimer::Poll>> Claimer::commit_token(const ClaimRequ
     return fence.previous;
   }
   // A fenced run need not record its end: the next claim locks it out.
-  const ClaimRow mine{request.token, request.incarnation, request.round, request.fenced, request.fenced};
+  const history::ClaimRow mine{request.token, request.incarnation, request.round, request.fenced, request.fenced};
   if (auto written = write_claim(session_, mine, fence); !written) {
     db_.rollback();
     return std::unexpected(written.error());
@@ -122,4 +123,4 @@ Sql<std::variant<ClaimRow, Claimer::Poll>> Claimer::commit_token(const ClaimRequ
   return fence.claim;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,7 +11,7 @@
 #include "applier/history/reader.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class Claimer {
  public:
@@ -24,14 +24,14 @@ class Claimer {
  private:
   using Poll = std::variant<ClaimResult, LockBusy>;
 
-  Sql<Poll> poll(const ClaimRequest& request, std::optional<ClaimRow>& previous);
-  Sql<std::variant<ClaimRow, Poll>> commit_token(const ClaimRequest& request);
+  db::Sql<Poll> poll(const ClaimRequest& request, std::optional<history::ClaimRow>& previous);
+  db::Sql<std::variant<history::ClaimRow, Poll>> commit_token(const ClaimRequest& request);
 
   TargetSession& session_;
   HistoryReader& reader_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -1,20 +1,20 @@
 #include "applier/fence/ddl_guard.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-Result<std::string> DdlGuardInstaller::ddl_guard_script(const DdlGuard& guard) {
-  if (const DdlGuarding* guarding = db_.ddl_guarding()) return guarding->install_script(guard);
+Result<std::string> DdlGuardInstaller::ddl_guard_script(const db::DdlGuard& guard) {
+  if (const db::DdlGuarding* guarding = db_.ddl_guarding()) return guarding->install_script(guard);
   return failure(
       ErrorCode::kFailedPrecondition, "GUARD_NOT_POSSIBLE",
       db_.describe() + " has no event triggers. The DDL guard requires PostgreSQL; use this database without it.");
 }
 
-Result<DdlGuard> DdlGuardInstaller::ddl_guard() {
-  if (db_.ddl_guarding() == nullptr) return DdlGuard{};
-  return session_.with_retries<DdlGuard>("read the DDL guard", [&] { return db_.ddl_guarding()->read_guard(); });
+Result<db::DdlGuard> DdlGuardInstaller::ddl_guard() {
+  if (db_.ddl_guarding() == nullptr) return db::DdlGuard{};
+  return session_.with_retries<db::DdlGuard>("read the DDL guard", [&] { return db_.ddl_guarding()->read_guard(); });
 }
 
-Result<void> DdlGuardInstaller::install_ddl_guard(const DdlGuard& guard, std::string_view who,
+Result<void> DdlGuardInstaller::install_ddl_guard(const db::DdlGuard& guard, std::string_view who,
                                                   std::string_view reason) {
   auto script = ddl_guard_script(guard);
   if (!script) return std::unexpected(script.error());
@@ -25,7 +25,7 @@ Result<void> DdlGuardInstaller::install_ddl_guard(const DdlGuard& guard, std::st
 Result<bool> DdlGuardInstaller::remove_ddl_guard(std::string_view who, std::string_view reason) {
   auto installed = ddl_guard();
   if (!installed) return std::unexpected(installed.error());
-  if (installed->mode == DdlGuard::Mode::kNone) return false;
+  if (installed->mode == db::DdlGuard::Mode::kNone) return false;
   auto done = change_ddl_guard(db_.ddl_guarding()->removal_script(), {"guard", StepId{}, "removed", std::string(who),
                                                                       std::string(reason), Instant{}, Token{}});
   if (!done) return std::unexpected(done.error());
@@ -33,19 +33,20 @@ Result<bool> DdlGuardInstaller::remove_ddl_guard(std::string_view who, std::stri
 }
 
 // Runs `script` and writes the audit row, in one transaction.
-Result<void> DdlGuardInstaller::change_ddl_guard(const std::string& script, const AuditEntry& entry) {
+Result<void> DdlGuardInstaller::change_ddl_guard(const std::string& script, const history::AuditEntry& entry) {
   std::optional<Error> refused;
-  auto done = session_.with_retries<bool>("change the DDL guard", [&]() -> Sql<bool> {
+  auto done = session_.with_retries<bool>("change the DDL guard", [&]() -> db::Sql<bool> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     if (auto run = db_.ddl_guarding()->run_script(script); !run) {
-      if (run.error().kind != SqlError::Kind::kRights) return std::unexpected(run.error());
-      refused = Error{ErrorCode::kPermissionDenied,
-                      "GUARD_NEEDS_SUPERUSER",
-                      db_.describe() + ": only a superuser can create or drop an event trigger (" + run.error().words +
-                          "). Set --database to a superuser's URL, or have a superuser run the output of: " +
-                          suggest(suggested::kGuardInstall, options_.command_flags, {"--print"}) + ".",
-                      {},
-                      std::nullopt};
+      if (run.error().kind != db::SqlError::Kind::kRights) return std::unexpected(run.error());
+      refused =
+          Error{ErrorCode::kPermissionDenied,
+                "GUARD_NEEDS_SUPERUSER",
+                db_.describe() + ": only a superuser can create or drop an event trigger (" + run.error().words +
+                    "). Set --database to a superuser's URL, or have a superuser run the output of: " +
+                    migration::suggest(migration::suggested::kGuardInstall, options_.command_flags, {"--print"}) + ".",
+                {},
+                std::nullopt};
       db_.rollback();
       return false;
     }
@@ -58,4 +59,4 @@ Result<void> DdlGuardInstaller::change_ddl_guard(const std::string& script, cons
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

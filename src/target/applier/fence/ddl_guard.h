@@ -8,24 +8,24 @@
 
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class DdlGuardInstaller {
  public:
   explicit DdlGuardInstaller(TargetSession& session) : session_(session) {}
 
-  Result<std::string> ddl_guard_script(const DdlGuard& guard);
-  Result<DdlGuard> ddl_guard();
-  Result<void> install_ddl_guard(const DdlGuard& guard, std::string_view who, std::string_view reason);
+  Result<std::string> ddl_guard_script(const db::DdlGuard& guard);
+  Result<db::DdlGuard> ddl_guard();
+  Result<void> install_ddl_guard(const db::DdlGuard& guard, std::string_view who, std::string_view reason);
   Result<bool> remove_ddl_guard(std::string_view who, std::string_view reason);
 
  private:
-  Result<void> change_ddl_guard(const std::string& script, const AuditEntry& entry);
+  Result<void> change_ddl_guard(const std::string& script, const history::AuditEntry& entry);
 
   TargetSession& session_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -4,39 +4,39 @@
 
 #include "applier/progress.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-Sql<std::variant<Ledger::Fence, LockBusy>> take_fence_row(TargetSession& session) {
-  Driver& db = session.db();
+db::Sql<std::variant<history::Ledger::Fence, LockBusy>> take_fence_row(TargetSession& session) {
+  db::Driver& db = session.db();
   auto begun = db.begin_write();
   auto fence = begun ? session.ledger().lock_fence(true) : std::unexpected(begun.error());
   if (fence && fence->has_value()) return std::move(**fence);
   db.rollback();
   if (fence) {
-    return std::unexpected(SqlError{SqlError::Kind::kRefused,
-                                    "the fence row of the application " + session.options().application +
-                                        " is missing, because Syzygy's tables were removed; rerun this command",
-                                    "", 0});
+    return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused,
+                                        "the fence row of the application " + session.options().application +
+                                            " is missing, because Syzygy's tables were removed; rerun this command",
+                                        "", 0});
   }
-  if (fence.error().kind != SqlError::Kind::kLockTimeout) return std::unexpected(fence.error());
+  if (fence.error().kind != db::SqlError::Kind::kLockTimeout) return std::unexpected(fence.error());
   auto writer = db.writer();
   if (!writer) return std::unexpected(writer.error());
   return LockBusy{std::move(*writer)};
 }
 
-Sql<void> write_claim(TargetSession& session, const ClaimRow& claim, const Ledger::Fence& fence) {
+db::Sql<void> write_claim(TargetSession& session, const history::ClaimRow& claim, const history::Ledger::Fence& fence) {
   const std::string& name = session.options().target;
   auto written = session.ledger().write_claim(claim, fence.claim);
   return written && fence.target.empty() && !name.empty() ? session.ledger().write_target(name) : written;
 }
 
-Sql<LockBusy> step_lock_busy(Driver& db) {
+db::Sql<LockBusy> step_lock_busy(db::Driver& db) {
   auto holder = db.step_lock_holder();
   if (!holder) return std::unexpected(holder.error());
   return LockBusy{std::move(*holder)};
 }
 
-Sql<std::optional<LockBusy>> check_step_lock(Driver& db, StepLock mode) {
+db::Sql<std::optional<LockBusy>> check_step_lock(db::Driver& db, db::StepLock mode) {
   const auto free = db.step_lock_free(mode);
   if (free && *free) return std::nullopt;
   db.rollback();
@@ -44,7 +44,7 @@ Sql<std::optional<LockBusy>> check_step_lock(Driver& db, StepLock mode) {
   return step_lock_busy(db);
 }
 
-void BlockerHandler::handle(const Blocker& blocker) {
+void BlockerHandler::handle(const db::Blocker& blocker) {
   std::string by = blocker.break_glass ? "a break-glass run" : "the old applier";
   if (local_) by = "another run";
   tell(progress_,
@@ -59,4 +59,4 @@ void BlockerHandler::handle(const Blocker& blocker) {
   tell(progress_, {.kind = Progress::Kind::kTerminated, .text = std::move(text), .blocker = blocker});
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -10,37 +10,37 @@
 
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // Another session holds the lock, and this one holds nothing.
 struct LockBusy {
-  std::optional<Blocker> blocker;
+  std::optional<db::Blocker> blocker;
 };
 
 // Begins a transaction and locks the fence row in it, without waiting. LockBusy and errors: rolled back.
-Sql<std::variant<Ledger::Fence, LockBusy>> take_fence_row(TargetSession& session);
+db::Sql<std::variant<history::Ledger::Fence, LockBusy>> take_fence_row(TargetSession& session);
 // Replaces the claim, and records the target's name if the row has none. Deferred. REQUIRES: the row is locked.
-Sql<void> write_claim(TargetSession& session, const ClaimRow& claim, const Ledger::Fence& fence);
+db::Sql<void> write_claim(TargetSession& session, const history::ClaimRow& claim, const history::Ledger::Fence& fence);
 // Finds the holder of a step lock that was refused.
-Sql<LockBusy> step_lock_busy(Driver& db);
+db::Sql<LockBusy> step_lock_busy(db::Driver& db);
 // nullopt: the step lock is free in that mode until the transaction ends. Otherwise the transaction is rolled back.
-Sql<std::optional<LockBusy>> check_step_lock(Driver& db, StepLock mode);
+db::Sql<std::optional<LockBusy>> check_step_lock(db::Driver& db, db::StepLock mode);
 
 // Reports the session that blocks a claim, and terminates it if the policy says so.
 class BlockerHandler {
  public:
   // The references must outlive it. `local`: the claim is that of a local run.
-  BlockerHandler(Driver& db, BlockedPolicy policy, const OnProgress& progress, bool local)
+  BlockerHandler(db::Driver& db, BlockedPolicy policy, const OnProgress& progress, bool local)
       : db_(db), policy_(policy), progress_(progress), local_(local) {}
 
-  void handle(const Blocker& blocker);
+  void handle(const db::Blocker& blocker);
 
  private:
-  Driver& db_;
+  db::Driver& db_;
   const BlockedPolicy policy_;
   const OnProgress& progress_;
   const bool local_;
   std::string last_reported_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

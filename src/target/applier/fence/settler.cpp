@@ -5,14 +5,14 @@
 
 #include "applier/progress.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
-Settled::What outcome_in(const Snapshot& snapshot, const RunInfo& run, const Step& step) {
+Settled::What outcome_in(const history::Snapshot& snapshot, const history::RunInfo& run, const Step& step) {
   if (snapshot.claim.token != run.token || snapshot.claim.incarnation != run.incarnation)
     return Settled::What::kFencedOut;
-  if (is_done(snapshot, step)) return Settled::What::kApplied;
-  const bool begun = std::ranges::any_of(snapshot.begun, [&](const BegunStep& one) {
+  if (history::is_done(snapshot, step)) return Settled::What::kApplied;
+  const bool begun = std::ranges::any_of(snapshot.begun, [&](const history::BegunStep& one) {
     return same_id(one.id, step.id) && one.round == run.round && one.ended.empty();
   });
   return begun ? Settled::What::kBegun : Settled::What::kNotApplied;
@@ -29,10 +29,10 @@ Error old_session_runs(const std::string& place, const std::string& by) {
 
 }  // namespace
 
-SettleResult Settler::settle(const RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
-                             const std::stop_token& stop) {
-  const Deadline deadline(wait_max);
-  Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
+SettleResult Settler::settle(const history::RunInfo& run, const Step& step, Duration wait_max,
+                             const OnProgress& progress, const std::stop_token& stop) {
+  const db::Deadline deadline(wait_max);
+  db::Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
   for (;;) {
     if (stop.stop_requested()) return SettleCancelled{};
     std::optional<Error> error;
@@ -40,8 +40,8 @@ SettleResult Settler::settle(const RunInfo& run, const Step& step, Duration wait
       error = connected.error();
     } else if (auto seen = poll(run, step, stop); !seen) {
       db_.rollback();
-      error = to_error(seen.error(), db_, "determine the outcome of step " + step.id.value);
-      if (seen.error().kind != SqlError::Kind::kLost && seen.error().kind != SqlError::Kind::kLockTimeout)
+      error = db::to_error(seen.error(), db_, "determine the outcome of step " + step.id.value);
+      if (seen.error().kind != db::SqlError::Kind::kLost && seen.error().kind != db::SqlError::Kind::kLockTimeout)
         return *error;
     } else if (auto* settled = std::get_if<Settled>(&*seen)) {
       return std::move(*settled);
@@ -55,17 +55,19 @@ SettleResult Settler::settle(const RunInfo& run, const Step& step, Duration wait
     if (error) report(progress, Progress::Kind::kReconnecting, error->message);
     if (error && deadline.over()) return *error;
     const Duration delay = error ? backoff.next() : options_.poll_interval;
-    if (!pause(std::min(delay, deadline.left() + Duration{1}), stop)) return SettleCancelled{};
+    if (!db::pause(std::min(delay, deadline.left() + Duration{1}), stop)) return SettleCancelled{};
   }
 }
 
 // The outcome, or the blocker. The old session has ended if this one can take the locks that it held.
-Sql<std::variant<Settled, LockBusy>> Settler::poll(const RunInfo& run, const Step& step, const std::stop_token& stop) {
-  if (Sessions* sessions = db_.sessions()) sessions->end_lost_session();
-  if (!db_.connected()) return std::unexpected(SqlError{SqlError::Kind::kLost, "the connection was lost again", "", 0});
+db::Sql<std::variant<Settled, LockBusy>> Settler::poll(const history::RunInfo& run, const Step& step,
+                                                       const std::stop_token& stop) {
+  if (db::Sessions* sessions = db_.sessions()) sessions->end_lost_session();
+  if (!db_.connected())
+    return std::unexpected(db::SqlError{db::SqlError::Kind::kLost, "the connection was lost again", "", 0});
   const bool locks = db_.why_no_step_lock().empty();
   if (session_.in_break_glass()) {
-    auto held = db_.try_step_lock(StepLock::kExclusive);
+    auto held = db_.try_step_lock(db::StepLock::kExclusive);
     if (!held) return std::unexpected(held.error());
     if (!*held) return step_lock_busy(db_);
   }
@@ -73,18 +75,18 @@ Sql<std::variant<Settled, LockBusy>> Settler::poll(const RunInfo& run, const Ste
   if (!taken) return std::unexpected(taken.error());
   if (auto* blocked = std::get_if<LockBusy>(&*taken)) return std::move(*blocked);
   if (!step.atomic && locks && !session_.in_break_glass()) {
-    auto busy = check_step_lock(db_, StepLock::kExclusive);
+    auto busy = check_step_lock(db_, db::StepLock::kExclusive);
     if (!busy) return std::unexpected(busy.error());
     if (*busy) return std::move(**busy);
   }
   auto snap = reader_.read_snapshot(run.round);
   db_.rollback();
   if (!snap) return std::unexpected(snap.error());
-  RunOptions until_stopped;
+  db::RunOptions until_stopped;
   until_stopped.stop = stop;
   if (auto durable = db_.flush(until_stopped, std::nullopt); !durable) return std::unexpected(durable.error());
   const Settled::What what = outcome_in(*snap, run, step);
   return Settled{what, std::move(*snap)};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -7,35 +7,36 @@
 #include "base/kill_point.h"
 #include "history/foreign.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 // Names the table that was read. Without a `source`, it will not be kept in sync.
-std::string source_name(const ForeignHistory* source, const std::vector<ForeignHistory>& foreign) {
+std::string source_name(const history::ForeignHistory* source, const std::vector<history::ForeignHistory>& foreign) {
   if (source != nullptr) return source->tool + "'s " + source->table;
-  const auto is_read = [](const ForeignHistory& theirs) { return theirs.readable && theirs.refuses; };
+  const auto is_read = [](const history::ForeignHistory& theirs) { return theirs.readable && theirs.refuses; };
   if (std::ranges::count_if(foreign, is_read) != 1) return "another tool's table";
-  const ForeignHistory& theirs = *std::ranges::find_if(foreign, is_read);
+  const history::ForeignHistory& theirs = *std::ranges::find_if(foreign, is_read);
   return theirs.tool + "'s " + theirs.table;
 }
 
 // Records `steps` in the table of the directory's own tool if that is empty, as in a schema-only copy, and returns the
 // histories as they then are. A table that refuses a row stays empty. REQUIRES: a transaction; `steps` is not empty.
-Sql<std::vector<ForeignHistory>> fill_empty_table(Driver& db, const TargetOptions& options,
-                                                  const std::vector<ForeignHistory>& foreign,
-                                                  const std::vector<KnownStep>& directory,
-                                                  const std::vector<KnownStep>& steps, const std::string& who) {
+db::Sql<std::vector<history::ForeignHistory>> fill_empty_table(db::Driver& db, const db::TargetOptions& options,
+                                                               const std::vector<history::ForeignHistory>& foreign,
+                                                               const std::vector<history::KnownStep>& directory,
+                                                               const std::vector<history::KnownStep>& steps,
+                                                               const std::string& who) {
   if (!options.new_table) return foreign;
-  const NewTable& own = *options.new_table;
-  const auto of_tool = [&](const ForeignHistory& one) { return one.refuses && one.tool == own.tool; };
+  const db::NewTable& own = *options.new_table;
+  const auto of_tool = [&](const history::ForeignHistory& one) { return one.refuses && one.tool == own.tool; };
   if (std::ranges::count_if(foreign, of_tool) != 1) return foreign;
-  const ForeignHistory& theirs = *std::ranges::find_if(foreign, of_tool);
-  if (!records_nothing(theirs) || !theirs.table.contains(own.name)) return foreign;
+  const history::ForeignHistory& theirs = *std::ranges::find_if(foreign, of_tool);
+  if (!history::records_nothing(theirs) || !theirs.table.contains(own.name)) return foreign;
   const auto exists = db.has_table(own.spelled);
   if (!exists) return std::unexpected(exists.error());
   if (!*exists) return foreign;
 
-  ForeignWrite rows;
+  db::ForeignWrite rows;
   rows.warning = "could not fill " + theirs.table;
   // goose and tern create their tables with a first row.
   if (!own.create.empty() && own.create.back().starts_with("insert ")) {
@@ -43,29 +44,29 @@ Sql<std::vector<ForeignHistory>> fill_empty_table(Driver& db, const TargetOption
     if (!any) return std::unexpected(any.error());
     if (any->empty()) rows.queries.push_back({own.create.back()});
   }
-  const KeptTable kept{theirs.tool, theirs.table};
+  const history::KeptTable kept{theirs.tool, theirs.table};
   std::vector<StepId> applied;
-  for (const KnownStep& one : steps) {
+  for (const history::KnownStep& one : steps) {
     applied.push_back(one.id);
     if (theirs.cumulative && applied.size() < steps.size()) continue;
     const Step step{one.id, Direction::kUp, Stage::kPreDeploy, one.content, true};
-    for (Query& query : queries_to_keep(db, kept, step, directory, applied, Duration{0}, who)) {
+    for (db::Query& query : history::queries_to_keep(db, kept, step, directory, applied, Duration{0}, who)) {
       rows.queries.push_back(std::move(query));
     }
   }
   if (rows.queries.empty()) return foreign;
-  const RunOptions waits{};  // must outlive the deferred write
+  const db::RunOptions waits{};  // must outlive the deferred write
   if (auto written = db.write_foreign(rows, waits); !written) return std::unexpected(written.error());
-  const auto candidates = db.query_all({foreign_candidates(db)});
+  const auto candidates = db.query_all({history::foreign_candidates(db)});
   if (!candidates) return std::unexpected(candidates.error());
-  return read_foreign(db, candidates->front(), options.schemas);
+  return history::read_foreign(db, candidates->front(), options.schemas);
 }
 
 }  // namespace
 
-Result<Adoption> HistoryAdopter::adopt(const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
-                                       std::string_view who) {
-  auto outcome = session_.with_retries<Result<Adoption>>("adopt the history", [&]() -> Sql<Result<Adoption>> {
+Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& directory,
+                                       const std::optional<StepId>& at, std::string_view who) {
+  auto outcome = session_.with_retries<Result<Adoption>>("adopt the history", [&]() -> db::Sql<Result<Adoption>> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
@@ -73,7 +74,7 @@ Result<Adoption> HistoryAdopter::adopt(const std::vector<KnownStep>& directory, 
     if (!snap) return std::unexpected(snap.error());
     if (!snap->begun.empty()) {
       // A non-transactional step holds no row lock. Only its session lock shows that it is running.
-      auto free = db_.step_lock_free(StepLock::kExclusive);
+      auto free = db_.step_lock_free(db::StepLock::kExclusive);
       if (!free) return std::unexpected(free.error());
       if (!*free) {
         db_.rollback();
@@ -94,15 +95,16 @@ Result<Adoption> HistoryAdopter::adopt(const std::vector<KnownStep>& directory, 
 }
 
 // Fills an empty history. REQUIRES: the transaction that holds the fence row; ends it.
-Sql<Result<Adoption>> HistoryAdopter::adopt_first(Snapshot& snap, const std::vector<KnownStep>& directory,
-                                                  const std::optional<StepId>& at, std::string_view who) {
-  auto steps = plan_adoption(snap.foreign, directory, at, options_.command_flags);
+db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
+                                                      const std::vector<history::KnownStep>& directory,
+                                                      const std::optional<StepId>& at, std::string_view who) {
+  auto steps = history::plan_adoption(snap.foreign, directory, at, options_.command_flags);
   if (!steps) {
     db_.rollback();
     return Result<Adoption>{std::unexpected(steps.error())};
   }
   Adoption adoption;
-  for (const KnownStep& step : *steps) {
+  for (const history::KnownStep& step : *steps) {
     if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
     adoption.adopted.push_back(step.id);
   }
@@ -112,10 +114,12 @@ Sql<Result<Adoption>> HistoryAdopter::adopt_first(Snapshot& snap, const std::vec
     snap.foreign = std::move(*filled);
   }
   // A table that disagrees with --at is wrong or belongs to another directory, so it is not updated.
-  const ForeignHistory* source = steps->empty() && at ? nullptr : that_says(snap.foreign, directory, adoption.adopted);
+  const history::ForeignHistory* source =
+      steps->empty() && at ? nullptr : history::that_says(snap.foreign, directory, adoption.adopted);
   adoption.from = at ? "--at " + at->value : source_name(source, snap.foreign);
   adoption.kept = source != nullptr;
-  auto written = ledger_.write_adoption(adoption.kept ? to_text(KeptTable{source->tool, source->table}) : "");
+  auto written =
+      ledger_.write_adoption(adoption.kept ? history::to_text(history::KeptTable{source->tool, source->table}) : "");
   if (written) written = ledger_.write_schema(who);
   if (!written) return std::unexpected(written.error());
   auto logged = ledger_.write_audit({"adopt", steps->empty() ? StepId{} : steps->back().id,
@@ -130,8 +134,8 @@ Sql<Result<Adoption>> HistoryAdopter::adopt_first(Snapshot& snap, const std::vec
 
 // Records an interrupted non-transactional step that an operator has verified as complete. REQUIRES: the transaction
 // that holds the fence row; ends it.
-Sql<Result<Adoption>> HistoryAdopter::adopt_begun(const Snapshot& snap, const KnownStep& step, Direction direction,
-                                                  std::string_view who) {
+db::Sql<Result<Adoption>> HistoryAdopter::adopt_begun(const history::Snapshot& snap, const history::KnownStep& step,
+                                                      Direction direction, std::string_view who) {
   const bool up = direction == Direction::kUp;
   auto written = up ? ledger_.write_adopted(step, who) : ledger_.write_adopted_revert(step.id, who);
   if (!written) return std::unexpected(written.error());
@@ -147,26 +151,28 @@ Sql<Result<Adoption>> HistoryAdopter::adopt_begun(const Snapshot& snap, const Kn
 
 // Adopts what the other tool has done since its table was adopted. REQUIRES: the transaction that holds the fence row;
 // ends it.
-Sql<Result<Adoption>> HistoryAdopter::adopt_more(const Snapshot& snap, const std::vector<KnownStep>& directory,
-                                                 const std::optional<StepId>& at, std::string_view who) {
+db::Sql<Result<Adoption>> HistoryAdopter::adopt_more(const history::Snapshot& snap,
+                                                     const std::vector<history::KnownStep>& directory,
+                                                     const std::optional<StepId>& at, std::string_view who) {
   const auto refuse = [&](Error error) {
     db_.rollback();
     return Result<Adoption>{std::unexpected(std::move(error))};
   };
-  const auto kept = std::ranges::find_if(snap.foreign, [](const ForeignHistory& one) { return one.kept; });
+  const auto kept = std::ranges::find_if(snap.foreign, [](const history::ForeignHistory& one) { return one.kept; });
   std::vector<StepId> applied;
-  for (const AppliedRow& row : snap.applied) applied.push_back(row.step.id);
-  const Drift drift =
-      kept != snap.foreign.end() && kept->readable && !at ? drift_of(*kept, directory, applied) : Drift{};
+  for (const history::AppliedRow& row : snap.applied) applied.push_back(row.step.id);
+  const history::Drift drift = kept != snap.foreign.end() && kept->readable && !at
+                                   ? history::drift_of(*kept, directory, applied)
+                                   : history::Drift{};
   if (drift.empty()) {
     return refuse(history_error(
         "HISTORY_NOT_EMPTY", db_.describe() + " already has a Syzygy history (" + std::to_string(snap.applied.size()) +
                                  " steps, the latest " + snap.applied.back().step.id.value +
                                  "): there is nothing to adopt. To list the applied migrations, run: " +
-                                 suggest(suggested::kHistory, options_.command_flags)));
+                                 migration::suggest(migration::suggested::kHistory, options_.command_flags)));
   }
   if (kept->dirty)
-    return refuse(history_error("FOREIGN_DIRTY", dirty_history_message(*kept) + ", then rerun this command."));
+    return refuse(history_error("FOREIGN_DIRTY", history::dirty_history_message(*kept) + ", then rerun this command."));
   Adoption adoption;
   adoption.from = kept->tool + "'s " + kept->table;
   adoption.kept = true;
@@ -174,7 +180,7 @@ Sql<Result<Adoption>> HistoryAdopter::adopt_more(const Snapshot& snap, const std
     if (auto done = ledger_.write_adopted_revert(id, who); !done) return std::unexpected(done.error());
     adoption.reverted.push_back(id);
   }
-  for (const KnownStep& step : drift.applied) {
+  for (const history::KnownStep& step : drift.applied) {
     if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
     adoption.adopted.push_back(step.id);
   }
@@ -188,4 +194,4 @@ Sql<Result<Adoption>> HistoryAdopter::adopt_more(const Snapshot& snap, const std
   return Result<Adoption>{std::move(adoption)};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

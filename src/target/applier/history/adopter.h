@@ -8,28 +8,28 @@
 #include "applier/history/reader.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class HistoryAdopter {
  public:
   HistoryAdopter(TargetSession& session, HistoryReader& reader) : session_(session), reader_(reader) {}
 
-  Result<Adoption> adopt(const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
+  Result<Adoption> adopt(const std::vector<history::KnownStep>& directory, const std::optional<StepId>& at,
                          std::string_view who);
 
  private:
-  Sql<Result<Adoption>> adopt_first(Snapshot& snap, const std::vector<KnownStep>& directory,
-                                    const std::optional<StepId>& at, std::string_view who);
-  Sql<Result<Adoption>> adopt_begun(const Snapshot& snap, const KnownStep& step, Direction direction,
-                                    std::string_view who);
-  Sql<Result<Adoption>> adopt_more(const Snapshot& snap, const std::vector<KnownStep>& directory,
-                                   const std::optional<StepId>& at, std::string_view who);
+  db::Sql<Result<Adoption>> adopt_first(history::Snapshot& snap, const std::vector<history::KnownStep>& directory,
+                                        const std::optional<StepId>& at, std::string_view who);
+  db::Sql<Result<Adoption>> adopt_begun(const history::Snapshot& snap, const history::KnownStep& step,
+                                        Direction direction, std::string_view who);
+  db::Sql<Result<Adoption>> adopt_more(const history::Snapshot& snap, const std::vector<history::KnownStep>& directory,
+                                       const std::optional<StepId>& at, std::string_view who);
 
   TargetSession& session_;
   HistoryReader& reader_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

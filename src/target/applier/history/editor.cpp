@@ -7,19 +7,19 @@
 #include "base/kill_point.h"
 #include "history/accepted_change.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 Result<std::string> HistoryEditor::accept(const StepId& step, const std::string& content, std::string_view who,
                                           std::string_view reason) {
   auto outcome =
-      session_.with_retries<Result<std::string>>("accept the changed file", [&]() -> Sql<Result<std::string>> {
+      session_.with_retries<Result<std::string>>("accept the changed file", [&]() -> db::Sql<Result<std::string>> {
         auto version = ledger_.version();
         if (!version) return std::unexpected(version.error());
         const auto unknown = [&] {
-          return Result<std::string>{std::unexpected(
-              history_error("STEP_UNKNOWN", "Step " + step.value + " is not applied in " + db_.describe() +
-                                                ": there is nothing to accept. Check the step ID with " +
-                                                suggest(suggested::kHistory, options_.command_flags) + "."))};
+          return Result<std::string>{std::unexpected(history_error(
+              "STEP_UNKNOWN", "Step " + step.value + " is not applied in " + db_.describe() +
+                                  ": there is nothing to accept. Check the step ID with " +
+                                  migration::suggest(migration::suggested::kHistory, options_.command_flags) + "."))};
         };
         if (*version == 0) return unknown();
         if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
@@ -28,14 +28,14 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
         auto applied = ledger_.applied();
         if (!applied) return std::unexpected(applied.error());
         const auto row =
-            std::ranges::find_if(*applied, [&](const AppliedRow& one) { return same_id(one.step.id, step); });
+            std::ranges::find_if(*applied, [&](const history::AppliedRow& one) { return same_id(one.step.id, step); });
         if (!fence->has_value() || row == applied->end()) {
           db_.rollback();
           return unknown();
         }
         std::string was = row->step.content;
         if (auto done = ledger_.write_content(step, content); !done) return std::unexpected(done.error());
-        auto logged = ledger_.write_audit({"accept", row->step.id, AcceptedChange{was, content}.detail(),
+        auto logged = ledger_.write_audit({"accept", row->step.id, history::AcceptedChange{was, content}.detail(),
                                            std::string(who), std::string(reason), Instant{}, (*fence)->claim.token});
         if (!logged) return std::unexpected(logged.error());
         SYZYGY_KILL_POINT("target_accept_before_commit");
@@ -47,10 +47,11 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
   return std::move(*outcome);
 }
 
-Result<std::vector<BegunStep>> HistoryEditor::settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
-                                                           std::string_view reason) {
-  using Outcome = Result<std::vector<BegunStep>>;
-  auto outcome = session_.with_retries<Outcome>("resolve the interrupted step", [&]() -> Sql<Outcome> {
+Result<std::vector<history::BegunStep>> HistoryEditor::settle_begun(const history::RunInfo& run,
+                                                                    const std::vector<StepId>& steps,
+                                                                    std::string_view reason) {
+  using Outcome = Result<std::vector<history::BegunStep>>;
+  auto outcome = session_.with_retries<Outcome>("resolve the interrupted step", [&]() -> db::Sql<Outcome> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
@@ -65,12 +66,12 @@ Result<std::vector<BegunStep>> HistoryEditor::settle_begun(const RunInfo& run, c
     }
     auto marks = ledger_.begun();
     if (!marks) return std::unexpected(marks.error());
-    std::erase_if(*marks, [&](const BegunStep& mark) {
+    std::erase_if(*marks, [&](const history::BegunStep& mark) {
       const bool asked =
           mark.round == run.round || std::ranges::any_of(steps, [&](const StepId& id) { return same_id(id, mark.id); });
       return !asked || !mark.ended.empty();
     });
-    for (const BegunStep& mark : *marks) {
+    for (const history::BegunStep& mark : *marks) {
       auto written = write_settled(mark, run.who, reason, run.token);
       if (!written) return std::unexpected(written.error());
     }
@@ -83,18 +84,18 @@ Result<std::vector<BegunStep>> HistoryEditor::settle_begun(const RunInfo& run, c
   return std::move(*outcome);
 }
 
-Result<BegunStep> HistoryEditor::repair(const StepId& step, std::string_view who, std::string_view reason) {
-  using Outcome = Result<BegunStep>;
-  auto outcome = session_.with_retries<Outcome>("repair the history", [&]() -> Sql<Outcome> {
+Result<history::BegunStep> HistoryEditor::repair(const StepId& step, std::string_view who, std::string_view reason) {
+  using Outcome = Result<history::BegunStep>;
+  auto outcome = session_.with_retries<Outcome>("repair the history", [&]() -> db::Sql<Outcome> {
     const auto refuse = [&](Error why) {
       db_.rollback();
       return Outcome{std::unexpected(std::move(why))};
     };
     const auto not_begun = [&] {
-      return refuse(history_error("STEP_NOT_BEGUN", "Step " + step.value + " is not marked as interrupted in " +
-                                                        db_.describe() +
-                                                        ": there is nothing to repair. Check the step ID with " +
-                                                        suggest(suggested::kHistory, options_.command_flags) + "."));
+      return refuse(history_error(
+          "STEP_NOT_BEGUN", "Step " + step.value + " is not marked as interrupted in " + db_.describe() +
+                                ": there is nothing to repair. Check the step ID with " +
+                                migration::suggest(migration::suggested::kHistory, options_.command_flags) + "."));
     };
     auto version = ledger_.version();
     if (!version) return std::unexpected(version.error());
@@ -105,7 +106,7 @@ Result<BegunStep> HistoryEditor::repair(const StepId& step, std::string_view who
     auto mark = ledger_.begun(step);
     if (!mark) return std::unexpected(mark.error());
     if (!fence->has_value() || !*mark || !(*mark)->ended.empty()) return not_begun();
-    auto free = db_.step_lock_free(StepLock::kExclusive);
+    auto free = db_.step_lock_free(db::StepLock::kExclusive);
     if (!free) return std::unexpected(free.error());
     if (!*free) return refuse(step_runs(db_.describe(), "repair " + step.value));
     auto written = write_settled(**mark, who, reason, (*fence)->claim.token);
@@ -117,12 +118,12 @@ Result<BegunStep> HistoryEditor::repair(const StepId& step, std::string_view who
   return std::move(*outcome);
 }
 
-Result<void> HistoryEditor::mark_applied(const RunInfo& run, const Step& step, std::string_view reason) {
-  auto outcome = session_.with_retries<Result<void>>("record step " + step.id.value, [&]() -> Sql<Result<void>> {
+Result<void> HistoryEditor::mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) {
+  auto outcome = session_.with_retries<Result<void>>("record step " + step.id.value, [&]() -> db::Sql<Result<void>> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     const auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
-    if (!*fence) return std::unexpected(SqlError{SqlError::Kind::kRefused, "the fence row is missing", "", 0});
+    if (!*fence) return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused, "the fence row is missing", "", 0});
     const auto applied = ledger_.is_applied(step.id);
     if (!applied) return std::unexpected(applied.error());
     if (*applied) {
@@ -138,9 +139,10 @@ Result<void> HistoryEditor::mark_applied(const RunInfo& run, const Step& step, s
   return std::move(*outcome);
 }
 
-Result<void> HistoryEditor::record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) {
+Result<void> HistoryEditor::record_begun(const history::RunInfo& run, const Step& step, bool last,
+                                         std::string_view reason) {
   using Recorded = Result<void>;
-  auto outcome = session_.with_retries<Recorded>("record step " + step.id.value, [&]() -> Sql<Recorded> {
+  auto outcome = session_.with_retries<Recorded>("record step " + step.id.value, [&]() -> db::Sql<Recorded> {
     const auto refuse = [&](ErrorCode code, std::string why, std::string message) {
       db_.rollback();
       return Recorded{failure(code, std::move(why), std::move(message))};
@@ -159,7 +161,8 @@ Result<void> HistoryEditor::record_begun(const RunInfo& run, const Step& step, b
     if (!fence->has_value() || !*mark || !(*mark)->ended.empty() || (*mark)->direction != step.direction) {
       return refuse(ErrorCode::kFailedPrecondition, "STEP_NOT_BEGUN",
                     "Step " + step.id.value + " is no longer marked as interrupted in " + db_.describe() +
-                        "; nothing was recorded. Check " + suggest(suggested::kHistory, options_.command_flags) + ".");
+                        "; nothing was recorded. Check " +
+                        migration::suggest(migration::suggested::kHistory, options_.command_flags) + ".");
     }
     return record_by_hand(run, step, last,
                           {"adopt", step.id, "interrupted outside a transaction; verified as complete", run.who,
@@ -169,12 +172,12 @@ Result<void> HistoryEditor::record_begun(const RunInfo& run, const Step& step, b
   return std::move(*outcome);
 }
 
-Sql<void> HistoryEditor::write_settled(const BegunStep& mark, std::string_view who, std::string_view reason,
-                                       Token token) {
+db::Sql<void> HistoryEditor::write_settled(const history::BegunStep& mark, std::string_view who,
+                                           std::string_view reason, Token token) {
   const std::string message = "settled by " + std::string(who) + ": " + std::string(reason);
   if (auto done = ledger_.write_begun_ended(mark.id, message); !done) return done;
   // The operator has inspected the whole step, so the next run starts at its first statement.
-  if (auto done = ledger_.write_reached(RunInfo{}, mark.id, ""); !done) return done;
+  if (auto done = ledger_.write_reached(history::RunInfo{}, mark.id, ""); !done) return done;
   return ledger_.write_audit({"settle", mark.id,
                               "begun by round " + mark.round.value + " under token " +
                                   std::to_string(mark.token.value) + ", outcome unknown; it may run again",
@@ -182,10 +185,10 @@ Sql<void> HistoryEditor::write_settled(const BegunStep& mark, std::string_view w
 }
 
 // Writes the history of a step that this process did not run, and commits. REQUIRES: the fence row is locked.
-Sql<Result<void>> HistoryEditor::record_by_hand(const RunInfo& run, const Step& step, bool last,
-                                                const AuditEntry& entry) {
+db::Sql<Result<void>> HistoryEditor::record_by_hand(const history::RunInfo& run, const Step& step, bool last,
+                                                    const history::AuditEntry& entry) {
   // A non-transactional step holds no row lock while it runs, only the lock of its session.
-  const auto idle = db_.step_lock_free(StepLock::kExclusive);
+  const auto idle = db_.step_lock_free(db::StepLock::kExclusive);
   if (!idle) return std::unexpected(idle.error());
   if (!*idle) {
     db_.rollback();
@@ -194,7 +197,7 @@ Sql<Result<void>> HistoryEditor::record_by_hand(const RunInfo& run, const Step& 
                 "A migration is still running in " + db_.describe() + "; rerun this command when it has ended.")};
   }
   if (const auto read = reader_.read_history(run.round); !read) return std::unexpected(read.error());
-  const RunOptions waits{};  // must outlive the deferred writes
+  const db::RunOptions waits{};  // must outlive the deferred writes
   auto written = writer_.write_done(run, step, last, Duration{0}, waits);
   tool_history_.invalidate();
   if (written) written = ledger_.write_audit(entry);
@@ -203,4 +206,4 @@ Sql<Result<void>> HistoryEditor::record_by_hand(const RunInfo& run, const Step& 
   return Result<void>{};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -12,7 +12,7 @@
 #include "applier/history/writer.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class HistoryEditor {
  public:
@@ -21,23 +21,25 @@ class HistoryEditor {
 
   Result<std::string> accept(const StepId& step, const std::string& content, std::string_view who,
                              std::string_view reason);
-  Result<std::vector<BegunStep>> settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
-                                              std::string_view reason);
-  Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason);
-  Result<void> mark_applied(const RunInfo& run, const Step& step, std::string_view reason);
-  Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason);
+  Result<std::vector<history::BegunStep>> settle_begun(const history::RunInfo& run, const std::vector<StepId>& steps,
+                                                       std::string_view reason);
+  Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason);
+  Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason);
+  Result<void> record_begun(const history::RunInfo& run, const Step& step, bool last, std::string_view reason);
 
  private:
-  Sql<void> write_settled(const BegunStep& mark, std::string_view who, std::string_view reason, Token token);
-  Sql<Result<void>> record_by_hand(const RunInfo& run, const Step& step, bool last, const AuditEntry& entry);
+  db::Sql<void> write_settled(const history::BegunStep& mark, std::string_view who, std::string_view reason,
+                              Token token);
+  db::Sql<Result<void>> record_by_hand(const history::RunInfo& run, const Step& step, bool last,
+                                       const history::AuditEntry& entry);
 
   TargetSession& session_;
   HistoryReader& reader_;
   HistoryWriter& writer_;
   ToolHistory& tool_history_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 Error history_error(std::string reason, std::string message) {
   return {ErrorCode::kFailedPrecondition, std::move(reason), std::move(message), {}, std::nullopt};
@@ -13,4 +13,4 @@ Error step_runs(const std::string& place, const std::string& what) {
                                         ". Wait for it to end; if it is not in the history then, " + what + " again.");
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -5,11 +5,11 @@
 
 #include "base/result.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // Of code kFailedPrecondition.
 Error history_error(std::string reason, std::string message);
 // STEP_RUNS. `place` is Target::describe(), and `what` the command to repeat.
 Error step_runs(const std::string& place, const std::string& what);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

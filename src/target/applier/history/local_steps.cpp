@@ -3,27 +3,27 @@
 #include "db/backfilling.h"
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr const char* kLocalStepLayout = R"(create table if not exists {schema}local_step (
   application text not null, step text not null, content text not null, name text not null,
   statements bigint not null, primary key (application, step, content)))";
 
-Sql<bool> has_local_steps(Driver& db) {
+db::Sql<bool> has_local_steps(db::Driver& db) {
   const std::string name = db.table("local_step");
-  return db.has_table(db.backfilling().dialect() == Dialect::kSqlite ? quoted_identifier(name) : name);
+  return db.has_table(db.backfilling().dialect() == migration::Dialect::kSqlite ? db::quoted_identifier(name) : name);
 }
 
 }  // namespace
 
-Result<void> LocalSteps::note_local_steps(const std::vector<PlannedStep>& steps) {
-  const auto noted = session_.with_retries<bool>("record the names of the migrations", [&]() -> Sql<bool> {
+Result<void> LocalSteps::note_local_steps(const std::vector<migration::PlannedStep>& steps) {
+  const auto noted = session_.with_retries<bool>("record the names of the migrations", [&]() -> db::Sql<bool> {
     const auto exists = has_local_steps(db_);
     if (!exists) return exists;
     auto done = db_.begin_write();
     if (done && !*exists) done = db_.write({db_.ddl(kLocalStepLayout)});
-    for (const PlannedStep& step : steps) {
+    for (const migration::PlannedStep& step : steps) {
       if (!done || step.step.direction != Direction::kUp) continue;
       done = db_.write({"insert into " + db_.table("local_step") +
                             " values ($1, $2, $3, $4, $5) on conflict (application, step, content) "
@@ -39,9 +39,9 @@ Result<void> LocalSteps::note_local_steps(const std::vector<PlannedStep>& steps)
   return {};
 }
 
-Result<std::optional<AppliedFile>> LocalSteps::local_step(const AppliedStep& step) {
-  using Found = std::optional<AppliedFile>;
-  return session_.with_retries<Found>("read the name of a migration", [&]() -> Sql<Found> {
+Result<std::optional<migration::AppliedFile>> LocalSteps::local_step(const migration::AppliedStep& step) {
+  using Found = std::optional<migration::AppliedFile>;
+  return session_.with_retries<Found>("read the name of a migration", [&]() -> db::Sql<Found> {
     const auto exists = has_local_steps(db_);
     if (!exists) return std::unexpected(exists.error());
     if (!*exists) return std::nullopt;
@@ -49,8 +49,8 @@ Result<std::optional<AppliedFile>> LocalSteps::local_step(const AppliedStep& ste
                                     " where application = $1 and step = $2 and content = $3",
                                 {options_.application, step.id.value, step.content});
     if (!rows) return std::unexpected(rows.error());
-    return rows->empty() ? Found() : AppliedFile{rows->front()[0], rows->front()[1] != "0"};
+    return rows->empty() ? Found() : migration::AppliedFile{rows->front()[0], rows->front()[1] != "0"};
   });
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

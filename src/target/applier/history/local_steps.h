@@ -8,19 +8,19 @@
 
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class LocalSteps {
  public:
   explicit LocalSteps(TargetSession& session) : session_(session) {}
 
-  Result<void> note_local_steps(const std::vector<PlannedStep>& steps);
-  Result<std::optional<AppliedFile>> local_step(const AppliedStep& step);
+  Result<void> note_local_steps(const std::vector<migration::PlannedStep>& steps);
+  Result<std::optional<migration::AppliedFile>> local_step(const migration::AppliedStep& step);
 
  private:
   TargetSession& session_;
-  Driver& db_ = session_.db();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  const db::TargetOptions& options_ = session_.options();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

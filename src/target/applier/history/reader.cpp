@@ -4,19 +4,19 @@
 #include <chrono>
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr Duration kYoung{60'000};  // PostgreSQL flushes its WAL within a second; allows for clock skew
 
 }  // namespace
 
-Result<Snapshot> HistoryReader::snapshot(const RoundId& round) {
-  return session_.with_retries<Snapshot>("read the history", [&]() -> Sql<Snapshot> {
+Result<history::Snapshot> HistoryReader::snapshot(const RoundId& round) {
+  return session_.with_retries<history::Snapshot>("read the history", [&]() -> db::Sql<history::Snapshot> {
     // On this session, and outside the transaction, which an error would abort.
     if (auto here = session_.read_identity(); !here) {
-      const auto kind = db_.connected() ? SqlError::Kind::kRefused : SqlError::Kind::kLost;
-      return std::unexpected(SqlError{kind, here.error().message, "", 0});
+      const auto kind = db_.connected() ? db::SqlError::Kind::kRefused : db::SqlError::Kind::kLost;
+      return std::unexpected(db::SqlError{kind, here.error().message, "", 0});
     }
     if (auto begun = db_.begin_read(); !begun) return std::unexpected(begun.error());
     auto snap = read_snapshot(round);
@@ -24,32 +24,36 @@ Result<Snapshot> HistoryReader::snapshot(const RoundId& round) {
     // The caller may report success from this snapshot, and the server can still lose a recent commit.
     using Clock = std::chrono::system_clock;
     const Instant now{std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()).count()};
-    const auto young = [now](const AppliedRow& row) { return row.at + kYoung > now; };
+    const auto young = [now](const history::AppliedRow& row) { return row.at + kYoung > now; };
     const bool durable = !session_.identity().standby && std::ranges::any_of(snap->applied, young);
     if (auto done = db_.end_read(durable); !done) return std::unexpected(done.error());
     return snap;
   });
 }
 
-Result<std::vector<HistoryEntry>> HistoryReader::history() {
-  return session_.with_retries<std::vector<HistoryEntry>>("read the history", [&]() -> Sql<std::vector<HistoryEntry>> {
-    auto version = ledger_.version();
-    if (!version) return std::unexpected(version.error());
-    if (*version == 0) return std::vector<HistoryEntry>{};
-    return ledger_.history();
-  });
+Result<std::vector<history::HistoryEntry>> HistoryReader::history() {
+  return session_.with_retries<std::vector<history::HistoryEntry>>(
+      "read the history", [&]() -> db::Sql<std::vector<history::HistoryEntry>> {
+        auto version = ledger_.version();
+        if (!version) return std::unexpected(version.error());
+        if (*version == 0) return std::vector<history::HistoryEntry>{};
+        return ledger_.history();
+      });
 }
 
-Result<std::vector<AuditEntry>> HistoryReader::audit() {
-  return session_.with_retries<std::vector<AuditEntry>>("read the audit log", [&]() -> Sql<std::vector<AuditEntry>> {
-    auto version = ledger_.version();
-    if (!version) return std::unexpected(version.error());
-    if (*version == 0) return std::vector<AuditEntry>{};
-    return ledger_.audit();
-  });
+Result<std::vector<history::AuditEntry>> HistoryReader::audit() {
+  return session_.with_retries<std::vector<history::AuditEntry>>("read the audit log",
+                                                                 [&]() -> db::Sql<std::vector<history::AuditEntry>> {
+                                                                   auto version = ledger_.version();
+                                                                   if (!version)
+                                                                     return std::unexpected(version.error());
+                                                                   if (*version == 0)
+                                                                     return std::vector<history::AuditEntry>{};
+                                                                   return ledger_.audit();
+                                                                 });
 }
 
-Sql<Snapshot> HistoryReader::read_snapshot(const RoundId& round) {
+db::Sql<history::Snapshot> HistoryReader::read_snapshot(const RoundId& round) {
   auto snap = read_history(round);
   if (!snap) return snap;
   auto first_deployment = read_first_deployment(*snap);
@@ -58,12 +62,12 @@ Sql<Snapshot> HistoryReader::read_snapshot(const RoundId& round) {
   return snap;
 }
 
-Sql<Snapshot> HistoryReader::read_history(const RoundId& round) {
-  auto read = ledger_.read_all(round, foreign_candidates(db_));
+db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
+  auto read = ledger_.read_all(round, history::foreign_candidates(db_));
   if (!read) return std::unexpected(read.error());
-  auto foreign = read_foreign(db_, read->also, options_.schemas);
+  auto foreign = history::read_foreign(db_, read->also, options_.schemas);
   if (!foreign) return std::unexpected(foreign.error());
-  Snapshot snap;
+  history::Snapshot snap;
   snap.foreign = std::move(*foreign);
   tool_history_.cache_no_table();
   if (read->has_tables && read->applied.empty() && !snap.foreign.empty()) {
@@ -71,11 +75,11 @@ Sql<Snapshot> HistoryReader::read_history(const RoundId& round) {
   }
   if (!read->fence) return snap;
 
-  const Ledger::Fence& fence = *read->fence;
+  const history::Ledger::Fence& fence = *read->fence;
   snap.prepared = true;
   snap.adopted = fence.adopted;
   // Of a copy, only the history describes this database. prepare() records that.
-  if (!is_copied(fence.id, session_.identity())) {
+  if (!history::is_copied(fence.id, session_.identity())) {
     snap.id = fence.id;
     snap.target = fence.target;
     snap.claim = fence.claim;
@@ -86,50 +90,51 @@ Sql<Snapshot> HistoryReader::read_history(const RoundId& round) {
   snap.begun = std::move(read->begun);
   snap.outcome = std::move(read->outcome);
   snap.other_schema = std::move(read->other_schema);
-  if (std::ranges::any_of(snap.begun, is_of_keyed_backfill)) {
+  if (std::ranges::any_of(snap.begun, history::is_of_keyed_backfill)) {
     if (auto done = add_backfills(snap); !done) return std::unexpected(done.error());
   }
 
-  const auto kept = kept_table(fence.kept_table);
-  for (ForeignHistory& history : snap.foreign) {
+  const auto kept = history::kept_table(fence.kept_table);
+  for (history::ForeignHistory& history : snap.foreign) {
     history.kept = kept && history.table == kept->table && history.tool == kept->tool;
   }
   tool_history_.cache(fence.kept_table, snap);
   return snap;
 }
 
-Sql<std::optional<FirstDeployment>> HistoryReader::read_first_deployment(const Snapshot& seen) {
-  const bool succeeded = seen.last_outcome && seen.last_outcome->outcome == Outcome::kSucceeded;
+db::Sql<std::optional<migration::FirstDeployment>> HistoryReader::read_first_deployment(const history::Snapshot& seen) {
+  const bool succeeded = seen.last_outcome && seen.last_outcome->outcome == history::Outcome::kSucceeded;
   if (seen.adopted || succeeded) return std::nullopt;
   if (!seen.applied.empty() || !seen.recent.empty() || !seen.begun.empty()) {
     auto in_progress = ledger_.first_deployment_in_progress();
     if (!in_progress) return std::unexpected(in_progress.error());
-    return *in_progress ? std::optional(FirstDeployment{true, {}}) : std::nullopt;
+    return *in_progress ? std::optional(migration::FirstDeployment{true, {}}) : std::nullopt;
   }
   auto existing_objects = db_.existing_objects();
   if (!existing_objects) return std::unexpected(existing_objects.error());
-  return FirstDeployment{false, std::move(*existing_objects)};
+  return migration::FirstDeployment{false, std::move(*existing_objects)};
 }
 
-Sql<void> HistoryReader::ignore_tables_of_others(std::vector<ForeignHistory>& foreign) {
+db::Sql<void> HistoryReader::ignore_tables_of_others(std::vector<history::ForeignHistory>& foreign) {
   const auto others = ledger_.tables_of_others();
   if (!others) return std::unexpected(others.error());
-  for (ForeignHistory& history : foreign) {
-    if (std::ranges::count(*others, to_text(KeptTable{history.tool, history.table})) > 0) history.refuses = false;
+  for (history::ForeignHistory& history : foreign) {
+    if (std::ranges::count(*others, history::to_text(history::KeptTable{history.tool, history.table})) > 0)
+      history.refuses = false;
   }
   return {};
 }
 
-Sql<void> HistoryReader::add_backfills(Snapshot& snap) {
+db::Sql<void> HistoryReader::add_backfills(history::Snapshot& snap) {
   auto records = backfills_.all();
   if (!records) return std::unexpected(records.error());
-  for (BackfillRecord& record : *records) {
+  for (history::BackfillRecord& record : *records) {
     if (record.complete || record.key.empty()) continue;
     if (record.background) snap.recent.insert(snap.recent.begin(), record.step);
     snap.backfills.push_back(std::move(record));
   }
-  if (snap.recent.size() > kRecentMax) snap.recent.resize(kRecentMax);
+  if (snap.recent.size() > history::kRecentMax) snap.recent.resize(history::kRecentMax);
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

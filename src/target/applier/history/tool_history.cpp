@@ -4,16 +4,16 @@
 
 #include "applier/repeat.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-void ToolHistory::cache(const std::string& table, const Snapshot& snapshot) {
+void ToolHistory::cache(const std::string& table, const history::Snapshot& snapshot) {
   Cache& cache = cache_.emplace(Cache{});
   cache.table = table;
   if (!table.empty()) {
-    for (const AppliedRow& row : snapshot.applied) cache.applied.push_back(row.step.id);
+    for (const history::AppliedRow& row : snapshot.applied) cache.applied.push_back(row.step.id);
   }
   cache.adopted = snapshot.adopted;
-  const auto takes_its_place = [&](const ForeignHistory& one) {
+  const auto takes_its_place = [&](const history::ForeignHistory& one) {
     return one.kept || (one.refuses && one.tool == options_.new_table->tool);
   };
   cache.wants_table =
@@ -22,22 +22,25 @@ void ToolHistory::cache(const std::string& table, const Snapshot& snapshot) {
 
 void ToolHistory::note_applied(const Step& step, bool warned) {
   if (!cache_) return;
-  if (!cache_->table.empty() && (is_repeatable(step.id) || warned)) return invalidate();
+  if (!cache_->table.empty() && (history::is_repeatable(step.id) || warned)) return invalidate();
   cache_->wants_table = false;
   cache_->applied = applied_after(step);
 }
 
-Sql<void> ToolHistory::require_current() { return db_.require(ledger_.keeps(cache_->table, cache_->applied.size())); }
+db::Sql<void> ToolHistory::require_current() {
+  return db_.require(ledger_.keeps(cache_->table, cache_->applied.size()));
+}
 
-Sql<void> ToolHistory::write_row(const RunInfo& run, const Step& step, Duration took, const RunOptions& waits) {
+db::Sql<void> ToolHistory::write_row(const history::RunInfo& run, const Step& step, Duration took,
+                                     const db::RunOptions& waits) {
   // The other tool never learned of a cancelled backfill, so there is nothing to revert in its table.
   const bool changes = step.direction == Direction::kUp ||
                        std::ranges::any_of(cache_->applied, [&](const StepId& id) { return same_id(id, step.id); });
   const auto kept = table();
   if (!kept || !changes) return {};
-  ForeignWrite row;
+  db::ForeignWrite row;
   row.if_exists = kept->table;
-  row.queries = queries_to_keep(db_, *kept, step, run.directory, applied_after(step), took, run.who);
+  row.queries = history::queries_to_keep(db_, *kept, step, run.directory, applied_after(step), took, run.who);
   if (!cache_->adopted) {
     // A kept table that lacks a row would say that the other tool has reverted the step.
     row.instead = ledger_.set_kept_table("");
@@ -47,7 +50,7 @@ Sql<void> ToolHistory::write_row(const RunInfo& run, const Step& step, Duration 
   }
   if (row.queries.empty()) return {};
   auto done = db_.write_foreign(row, waits);
-  if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kOtherHistory};
+  if (!done && !done.error().origin) done.error().origin = db::Origin{db::Origin::Part::kOtherHistory};
   return done;
 }
 
@@ -59,15 +62,15 @@ std::vector<StepId> ToolHistory::applied_after(const Step& step) const {
   return applied;
 }
 
-Sql<void> ToolHistory::prepare_database(const RunOptions& waits) {
+db::Sql<void> ToolHistory::prepare_database(const db::RunOptions& waits) {
   if (db_.visibility() != nullptr) {
     if (auto made = db_.visibility()->make_project_schemas(); !made) return made;
   }
-  return cache_ && cache_->wants_table ? make_new_table(waits) : Sql<void>{};
+  return cache_ && cache_->wants_table ? make_new_table(waits) : db::Sql<void>{};
 }
 
-Sql<void> ToolHistory::make_new_table(const RunOptions& waits) {
-  const NewTable& table = *options_.new_table;
+db::Sql<void> ToolHistory::make_new_table(const db::RunOptions& waits) {
+  const db::NewTable& table = *options_.new_table;
   if (table.create.empty()) {
     if (waits.on_warning) {
       waits.on_warning("a migration creates " + table.tool + "'s table " + table.name +
@@ -85,23 +88,23 @@ Sql<void> ToolHistory::make_new_table(const RunOptions& waits) {
   if (!exists) return std::unexpected(exists.error());
   if (*exists) return {};
 
-  ForeignWrite create;
+  db::ForeignWrite create;
   for (const std::string& statement : table.create) create.queries.push_back({statement});
   create.warning = "could not create " + table.tool + "'s table " + table.name +
                    "; continuing without it. Do not run " + table.tool +
                    " on this database, because it would apply every migration again";
-  const auto before = db_.query_all({foreign_candidates(db_)});
+  const auto before = db_.query_all({history::foreign_candidates(db_)});
   if (!before) return std::unexpected(before.error());
   if (auto created = db_.write_foreign(create, waits); !created) return created;
-  const auto after = db_.query_all({foreign_candidates(db_)});
+  const auto after = db_.query_all({history::foreign_candidates(db_)});
   if (!after) return std::unexpected(after.error());
   // The fence row needs the name as the catalog spells it.
-  const auto made = std::ranges::find_if(after->front(), [&](const Row& row) {
+  const auto made = std::ranges::find_if(after->front(), [&](const db::Row& row) {
     return row[1] == table.name && std::ranges::find(before->front(), row) == before->front().end();
   });
   if (made == after->front().end()) return {};
-  cache_->table = to_text(KeptTable{table.tool, made->front()});
+  cache_->table = history::to_text(history::KeptTable{table.tool, made->front()});
   return db_.write(ledger_.set_kept_table(cache_->table));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

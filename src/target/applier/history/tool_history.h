@@ -10,7 +10,7 @@
 #include "applier/target_session.h"
 #include "history/foreign.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class ToolHistory {
  public:
@@ -18,20 +18,22 @@ class ToolHistory {
 
   // False: the history must be read before the next step.
   [[nodiscard]] bool is_cached() const { return cache_.has_value(); }
-  [[nodiscard]] std::optional<KeptTable> table() const { return cache_ ? kept_table(cache_->table) : std::nullopt; }
+  [[nodiscard]] std::optional<history::KeptTable> table() const {
+    return cache_ ? history::kept_table(cache_->table) : std::nullopt;
+  }
 
   void invalidate() { cache_.reset(); }
   void cache_no_table() { cache_ = Cache{}; }
   // `table` is as the fence row names it.
-  void cache(const std::string& table, const Snapshot& snapshot);
+  void cache(const std::string& table, const history::Snapshot& snapshot);
   // The step is committed. After a warning, the table may have been given up.
   void note_applied(const Step& step, bool warned);
 
   // Creates the schemas and the table that the directory's own tool would, in a step's first transaction.
-  Sql<void> prepare_database(const RunOptions& waits);
+  db::Sql<void> prepare_database(const db::RunOptions& waits);
   // Both are deferred, and REQUIRE is_cached().
-  Sql<void> require_current();
-  Sql<void> write_row(const RunInfo& run, const Step& step, Duration took, const RunOptions& waits);
+  db::Sql<void> require_current();
+  db::Sql<void> write_row(const history::RunInfo& run, const Step& step, Duration took, const db::RunOptions& waits);
 
  private:
   struct Cache {
@@ -42,13 +44,13 @@ class ToolHistory {
   };
 
   [[nodiscard]] std::vector<StepId> applied_after(const Step& step) const;
-  Sql<void> make_new_table(const RunOptions& waits);
+  db::Sql<void> make_new_table(const db::RunOptions& waits);
 
   TargetSession& session_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
-  const TargetOptions& options_ = session_.options();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
+  const db::TargetOptions& options_ = session_.options();
   std::optional<Cache> cache_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

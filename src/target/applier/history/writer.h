@@ -6,22 +6,24 @@
 #include "applier/history/tool_history.h"
 #include "applier/target_session.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class HistoryWriter {
  public:
   HistoryWriter(TargetSession& session, ToolHistory& tool_history) : session_(session), tool_history_(tool_history) {}
 
   // Resets the session, and writes the step's history rows and what follows from them for the round.
-  Sql<void> write_done(const RunInfo& run, const Step& step, bool last, Duration took, const RunOptions& waits);
+  db::Sql<void> write_done(const history::RunInfo& run, const Step& step, bool last, Duration took,
+                           const db::RunOptions& waits);
   // Only the history rows, Syzygy's and another tool's.
-  Sql<void> write_applied(const RunInfo& run, const Step& step, Duration took, const RunOptions& waits);
+  db::Sql<void> write_applied(const history::RunInfo& run, const Step& step, Duration took,
+                              const db::RunOptions& waits);
 
  private:
   TargetSession& session_;
   ToolHistory& tool_history_;
-  Driver& db_ = session_.db();
-  Ledger& ledger_ = session_.ledger();
+  db::Driver& db_ = session_.db();
+  history::Ledger& ledger_ = session_.ledger();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

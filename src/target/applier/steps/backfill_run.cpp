@@ -7,7 +7,7 @@
 #include "base/escaping.h"
 #include "db/backfilling.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 BackfillRun::BackfillRun(StepRunner& runner, std::size_t index) : runner_(runner), index_(index) {
   record_.step = step_.step;
@@ -23,7 +23,7 @@ BackfillRun::BackfillRun(StepRunner& runner, std::size_t index) : runner_(runner
 // An operator's pause outlasts a restart. So do a cancellation and the wait for an edit, unless the statement has
 // been replaced.
 EarlyResult BackfillRun::read_earlier() {
-  return read_with_retries([&]() -> Sql<void> {
+  return read_with_retries([&]() -> db::Sql<void> {
     const auto exists = backfills_.exists();
     if (!exists) return std::unexpected(exists.error());
     table_exists_ = *exists;
@@ -32,8 +32,8 @@ EarlyResult BackfillRun::read_earlier() {
     earlier_ = std::move(*earlier);
     if (!earlier_) return {};
     record_.revision = earlier_->revision + 1;
-    const bool same = same_tokens(db_.backfilling().dialect(), earlier_->statement, record_.statement);
-    if ((earlier_->control == BackfillControl::kCancel || earlier_->edit_accepted) && !same) return {};
+    const bool same = migration::same_tokens(db_.backfilling().dialect(), earlier_->statement, record_.statement);
+    if ((earlier_->control == history::BackfillControl::kCancel || earlier_->edit_accepted) && !same) return {};
     record_.control = earlier_->control;
     record_.changed_by = earlier_->changed_by;
     record_.reason = earlier_->reason;
@@ -45,9 +45,9 @@ EarlyResult BackfillRun::create_table() {
   if (table_exists_) return std::nullopt;
   EarlyResult ended = runner_.in_transaction(
       {.kill_points = {"target_begun_before_commit", "target_begun_after_commit"}, .flushes = false},
-      [&](const RunOptions&) { return backfills_.create(); });
+      [&](const db::RunOptions&) { return backfills_.create(); });
   if (auto* failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
-      failed != nullptr && db_.classify(failed->sql_state) == ErrorClass::kInsufficientPrivilege) {
+      failed != nullptr && db_.classify(failed->sql_state) == db::ErrorClass::kInsufficientPrivilege) {
     const std::string table = db_.table("backfill");
     failed->message = step_.file + ": " + failed->words + "\nThe first backfill creates the table " + table +
                       ". Run it as a role that may, or let an administrator grant this role CREATE on the schema " +
@@ -58,7 +58,7 @@ EarlyResult BackfillRun::create_table() {
 
 EarlyResult BackfillRun::begin(bool from_start, const Work& open, const Work& mark) {
   const StepId& id = step_.step.id;
-  const TransactionBody body = [&](const RunOptions& waits) {
+  const TransactionBody body = [&](const db::RunOptions& waits) {
     auto done = runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = open();
@@ -71,7 +71,7 @@ EarlyResult BackfillRun::begin(bool from_start, const Work& open, const Work& ma
     if (!done || !record_.background) return done;
     runner_.verify_done_after_flush();
     done = ledger_.write_schema(context_.run.who);
-    return done && context_.options.last ? ledger_.write_outcome(context_.run, Outcome::kSucceeded) : done;
+    return done && context_.options.last ? ledger_.write_outcome(context_.run, history::Outcome::kSucceeded) : done;
   };
   return runner_.in_transaction({.kill_points = {"target_begun_before_commit", "target_begun_after_commit"},
                                  .left = Leftover::kResumes,
@@ -84,13 +84,14 @@ ApplyResult BackfillRun::run(BackfillCursor& cursor, std::string what) {
   BackfillLoop::Ending ending = loop.run();
   if (auto* result = std::get_if<ApplyResult>(&ending)) return std::move(*result);
   if (std::get<BackfillEnd>(ending) == BackfillEnd::kCancelled) {
-    return fail("the backfill was cancelled by " + record_.changed_by + " (" + record_.reason +
-                "), and is not applied. The rows that it changed stay changed. Remove the file, replace its statement, "
-                "or continue it: run " +
-                suggest(suggested::kBackfillResume, options_.command_flags, {step_.step.id.value}) +
-                ", then rerun this command.");
+    return fail(
+        "the backfill was cancelled by " + record_.changed_by + " (" + record_.reason +
+        "), and is not applied. The rows that it changed stay changed. Remove the file, replace its statement, "
+        "or continue it: run " +
+        migration::suggest(migration::suggested::kBackfillResume, options_.command_flags, {step_.step.id.value}) +
+        ", then rerun this command.");
   }
-  ApplyResult result = runner_.record_applied(StepGuard::kClaim, Leftover::kResumes, since(started_));
+  ApplyResult result = runner_.record_applied(StepGuard::kClaim, Leftover::kResumes, db::since(started_));
   record_.complete = std::holds_alternative<Applied>(result);
   record_.incarnation = {};
   report_state("");
@@ -104,11 +105,11 @@ EarlyResult BackfillRun::read_with_retries(const Work& read) {
     return Lost{connected.error()};
   }
   for (;;) {
-    const auto began = Steady::now();
+    const auto began = db::Steady::now();
     auto done = read();
     if (done) return std::nullopt;
     Rejection refused{std::move(done.error()), index_, ""};
-    if (!waiter.retries(refused, since(began))) {
+    if (!waiter.retries(refused, db::since(began))) {
       return runner_.result_of(refused, earlier_ ? Leftover::kResumes : Leftover::kNothing);
     }
   }
@@ -138,4 +139,4 @@ StepFailed BackfillRun::fail(const std::string& message) const {
   return failed;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -12,20 +12,20 @@
 #include "applier/backfill/cursor.h"
 #include "applier/execution/runner.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class BackfillRun {
  public:
-  using Work = std::function<Sql<void>()>;
+  using Work = std::function<db::Sql<void>()>;
 
   // `index` is that of the backfill's statement.
   BackfillRun(StepRunner& runner, std::size_t index);
 
   // The row that begin() writes. The caller completes it.
-  BackfillRecord& record() { return record_; }
+  history::BackfillRecord& record() { return record_; }
   // Of an incomplete run of this step.
-  [[nodiscard]] const std::optional<BackfillRecord>& earlier() const { return earlier_; }
-  [[nodiscard]] Duration elapsed() const { return since(started_); }
+  [[nodiscard]] const std::optional<history::BackfillRecord>& earlier() const { return earlier_; }
+  [[nodiscard]] Duration elapsed() const { return db::since(started_); }
   // Continues without a row, so that the backfill has no status and cannot be paused.
   void skip_record() { recorded_ = false; }
 
@@ -48,16 +48,16 @@ class BackfillRun {
   StepRunner& runner_;
   const std::size_t index_;
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
-  Ledger& ledger_ = runner_.session().ledger();
-  const TargetOptions& options_ = runner_.session().options();
-  BackfillTable& backfills_ = runner_.session().backfills();
-  const Steady::time_point started_ = Steady::now();
-  BackfillRecord record_;
-  std::optional<BackfillRecord> earlier_;
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
+  history::Ledger& ledger_ = runner_.session().ledger();
+  const db::TargetOptions& options_ = runner_.session().options();
+  history::BackfillTable& backfills_ = runner_.session().backfills();
+  const db::Steady::time_point started_ = db::Steady::now();
+  history::BackfillRecord record_;
+  std::optional<history::BackfillRecord> earlier_;
   bool table_exists_ = false;
   bool recorded_ = true;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -4,26 +4,27 @@
 
 #include "applier/progress.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 ApplyResult KeyedBackfillOperation::apply() {
-  Backfilling& backfilling = db_.backfilling();
-  auto statement = read_batched(backfilling.dialect(), record_.statement);
+  db::Backfilling& backfilling = db_.backfilling();
+  auto statement = migration::read_batched(backfilling.dialect(), record_.statement);
   if (!statement) return refuse(statement.error());
   record_.table = statement->table_sql;
   if (auto ended = run_.read_earlier()) return std::move(*ended);
-  const BackfillStart start =
+  const migration::BackfillStart start =
       earlier_ && !earlier_->key.empty()
-          ? where_to_start(backfilling.dialect(), earlier_->for_planner(), step_.step, record_.statement)
-          : BackfillStart::kFromStart;
-  if (start == BackfillStart::kRefused) return run_.fail(edited_backfill_text(step_.step.id, options_.command_flags));
-  const bool from_start = start == BackfillStart::kFromStart;
+          ? migration::where_to_start(backfilling.dialect(), earlier_->for_planner(), step_.step, record_.statement)
+          : migration::BackfillStart::kFromStart;
+  if (start == migration::BackfillStart::kRefused)
+    return run_.fail(migration::edited_backfill_text(step_.step.id, options_.command_flags));
+  const bool from_start = start == migration::BackfillStart::kFromStart;
 
   std::expected<KeyedTable, std::string> table;
   if (auto ended = run_.read_with_retries([&] { return inspect(*statement, from_start, table); }))
     return std::move(*ended);
   if (!table) return refuse(table.error());
-  if (!from_start && !same_tokens(backfilling.dialect(), earlier_->table, record_.table)) {
+  if (!from_start && !migration::same_tokens(backfilling.dialect(), earlier_->table, record_.table)) {
     return refuse("it continues the backfill of another table, " + earlier_->table + ". Restore the table's name");
   }
   if (record_.last_key.empty() && !earlier_) return record_empty();
@@ -33,7 +34,7 @@ ApplyResult KeyedBackfillOperation::apply() {
   record_.background = step_.backfill->background;
   if (record_.background) record_.incarnation = {};
   const auto mark = [&] { return ledger_.write_keyed_backfill(step_.step, record_.background); };
-  if (auto ended = run_.begin(from_start, [] { return Sql<void>{}; }, mark)) return std::move(*ended);
+  if (auto ended = run_.begin(from_start, [] { return db::Sql<void>{}; }, mark)) return std::move(*ended);
   if (auto ended = run_.read_with_retries([&] { return reread(); })) return std::move(*ended);
   if (record_.background) {
     runner_.tool_history().invalidate();
@@ -46,10 +47,10 @@ ApplyResult KeyedBackfillOperation::apply() {
 }
 
 // Completes record_, unless `table` is an error afterwards. A backfill keeps its first key and settings.
-Sql<void> KeyedBackfillOperation::inspect(const BatchedStatement& statement, bool from_start,
-                                          std::expected<KeyedTable, std::string>& table) {
-  Backfilling& backfilling = db_.backfilling();
-  auto settings = from_start ? backfilling.current_settings() : Sql<std::string>(earlier_->settings);
+db::Sql<void> KeyedBackfillOperation::inspect(const migration::BatchedStatement& statement, bool from_start,
+                                              std::expected<KeyedTable, std::string>& table) {
+  db::Backfilling& backfilling = db_.backfilling();
+  auto settings = from_start ? backfilling.current_settings() : db::Sql<std::string>(earlier_->settings);
   if (!settings) return std::unexpected(settings.error());
   record_.settings = std::move(*settings);
   auto inspected =
@@ -64,19 +65,20 @@ Sql<void> KeyedBackfillOperation::inspect(const BatchedStatement& statement, boo
 }
 
 // A worker may have moved the cursor until begin() replaced it.
-Sql<void> KeyedBackfillOperation::reread() {
+db::Sql<void> KeyedBackfillOperation::reread() {
   auto stored = backfills_.incomplete(step_.step.id);
   if (!stored) return std::unexpected(stored.error());
   if (*stored && (*stored)->incarnation == record_.incarnation) {
     record_ = std::move(**stored);
   } else if (!record_.background) {
-    return std::unexpected(SqlError{SqlError::Kind::kLost, "another process has taken over the backfill", "", 0});
+    return std::unexpected(
+        db::SqlError{db::SqlError::Kind::kLost, "another process has taken over the backfill", "", 0});
   }
   return {};
 }
 
 ApplyResult KeyedBackfillOperation::record_empty() {
-  const TransactionBody body = [&](const RunOptions& waits) {
+  const TransactionBody body = [&](const db::RunOptions& waits) {
     auto done = runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     return done ? runner_.write_done(run_.elapsed(), waits) : done;
@@ -91,4 +93,4 @@ StepFailed KeyedBackfillOperation::refuse(const std::string& why) const {
   return run_.fail("this statement cannot run as a backfill: " + why + ". This run has changed no row.");
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -9,7 +9,7 @@
 #include "applier/steps/backfill_run.h"
 #include "applier/steps/operation.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class KeyedBackfillOperation final : public Operation {
  public:
@@ -18,21 +18,22 @@ class KeyedBackfillOperation final : public Operation {
   ApplyResult apply() override;
 
  private:
-  Sql<void> inspect(const BatchedStatement& statement, bool from_start, std::expected<KeyedTable, std::string>& table);
-  Sql<void> reread();
+  db::Sql<void> inspect(const migration::BatchedStatement& statement, bool from_start,
+                        std::expected<KeyedTable, std::string>& table);
+  db::Sql<void> reread();
   ApplyResult record_empty();
   StepFailed refuse(const std::string& why) const;
 
   StepRunner& runner_;
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
-  Ledger& ledger_ = runner_.session().ledger();
-  const TargetOptions& options_ = runner_.session().options();
-  BackfillTable& backfills_ = runner_.session().backfills();
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
+  history::Ledger& ledger_ = runner_.session().ledger();
+  const db::TargetOptions& options_ = runner_.session().options();
+  history::BackfillTable& backfills_ = runner_.session().backfills();
   BackfillRun run_{runner_, 0};
-  BackfillRecord& record_ = run_.record();
-  const std::optional<BackfillRecord>& earlier_ = run_.earlier();
+  history::BackfillRecord& record_ = run_.record();
+  const std::optional<history::BackfillRecord>& earlier_ = run_.earlier();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

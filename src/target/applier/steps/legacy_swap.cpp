@@ -6,13 +6,13 @@
 #include "applier/steps/statement_sender.h"
 #include "db/split_support.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 ApplyResult LegacySwapOperation::apply() {
   EarlyResult ended;
   for (std::size_t index = 0; index < step_.statements.size() && !ended; ++index) {
-    auto swap = read_legacy_swap(step_.statements, index);
-    if (!swap) swap = read_legacy_not_null(step_.statements[index].text);
+    auto swap = migration::read_legacy_swap(step_.statements, index);
+    if (!swap) swap = migration::read_legacy_not_null(step_.statements[index].text);
     if (swap) ended = verify(index, *swap);
   }
   ApplyResult result = ended ? std::move(*ended) : as_written_->apply();
@@ -24,14 +24,14 @@ ApplyResult LegacySwapOperation::apply() {
   return result;
 }
 
-EarlyResult LegacySwapOperation::verify(std::size_t index, const LegacySwap& swap) {
+EarlyResult LegacySwapOperation::verify(std::size_t index, const migration::LegacySwap& swap) {
   tell(context_.progress,
        {.kind = Progress::Kind::kNotice,
         .text = "warning: " + step_.file + " belongs to a column swap that does not compare the columns; verifying " +
                 one_shown_line(swap.table + "." + swap.copy) + " first",
         .blocker = std::nullopt});
-  Validation validation;
-  const TransactionBody read = [&](const RunOptions& waits) -> Sql<void> {
+  migration::Validation validation;
+  const TransactionBody read = [&](const db::RunOptions& waits) -> db::Sql<void> {
     auto done = runner_.require_pending();
     if (done) done = StatementSender(runner_).submit_settings(index, waits);
     auto seen = done ? db_.split_support()->verification_for(swap, index) : std::unexpected(done.error());
@@ -49,4 +49,4 @@ EarlyResult LegacySwapOperation::verify(std::size_t index, const LegacySwap& swa
   return ended;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

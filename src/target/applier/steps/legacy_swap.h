@@ -14,7 +14,7 @@
 #include "applier/steps/validator.h"
 #include "migration/sql/generated/legacy_swap.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class LegacySwapOperation final : public Operation {
  public:
@@ -24,15 +24,15 @@ class LegacySwapOperation final : public Operation {
   ApplyResult apply() override;
 
  private:
-  EarlyResult verify(std::size_t index, const LegacySwap& swap);
+  EarlyResult verify(std::size_t index, const migration::LegacySwap& swap);
 
   StepRunner& runner_;
   const std::unique_ptr<Operation> as_written_;  // runs the file after the verification
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
   ConstraintValidator validator_{runner_};
-  std::vector<std::pair<std::size_t, Validation>> verified_;  // by statement
+  std::vector<std::pair<std::size_t, migration::Validation>> verified_;  // by statement
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -8,7 +8,7 @@
 #include "applier/steps/unit_runner.h"
 #include "base/kill_point.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 ApplyResult NonTransactionalOperation::apply() {
   if (runner_.session().in_break_glass()) return run_outside(true);  // the step lock is held already
@@ -26,8 +26,8 @@ EarlyResult NonTransactionalOperation::take_step_lock() {
   LockWaiter waiter = runner_.lock_waiter();
   for (int attempt = 1;; ++attempt) {
     if (context_.stop.stop_requested()) return Cancelled{true};
-    auto held = db_.try_step_lock(StepLock::kShared);
-    if (!held && held.error().kind == SqlError::Kind::kLost && attempt == 1) {
+    auto held = db_.try_step_lock(db::StepLock::kShared);
+    if (!held && held.error().kind == db::SqlError::Kind::kLost && attempt == 1) {
       // The session died while it was idle.
       db_.disconnect();
       if (auto again = db_.connect(); !again) return Lost{again.error()};
@@ -35,7 +35,7 @@ EarlyResult NonTransactionalOperation::take_step_lock() {
     }
     if (!held) return runner_.result_of({held.error(), std::nullopt, "the step lock"}, Leftover::kNothing);
     if (*held) return std::nullopt;
-    const Rejection busy{{SqlError::Kind::kRefused, "another run holds it", "", 0}, std::nullopt, "the step lock"};
+    const Rejection busy{{db::SqlError::Kind::kRefused, "another run holds it", "", 0}, std::nullopt, "the step lock"};
     if (waiter.pause_before_retry(busy)) continue;
     if (context_.stop.stop_requested()) return Cancelled{true};
     return runner_.result_of(busy, Leftover::kNothing);
@@ -47,7 +47,7 @@ ApplyResult NonTransactionalOperation::run_outside(bool fenced) {
   // Waiting for the first locks before the mark is written leaves nothing in doubt if the run ends meanwhile.
   LockWaiter waiter = runner_.lock_waiter(locks_of_unit(step_, 0));
   if (auto free = waiter.wait_until_free(); !free) return runner_.result_of(free.error(), Leftover::kNothing);
-  const auto started = Steady::now();
+  const auto started = db::Steady::now();
   std::size_t from = 0;
   if (auto ended = write_mark(fenced, from)) return std::move(*ended);
   if (from > 0) {
@@ -62,15 +62,15 @@ ApplyResult NonTransactionalOperation::run_outside(bool fenced) {
     return record_failed(guard, done.error(), finished);
   }
   SYZYGY_KILL_POINT("target_outside_statements_done");
-  ApplyResult result = runner_.record_applied(guard, Leftover::kSome, since(started));
+  ApplyResult result = runner_.record_applied(guard, Leftover::kSome, db::since(started));
   if (auto* fenced_out = std::get_if<FencedOut>(&result)) fenced_out->after_effect = true;
   return result;
 }
 
 // Sets `from` to the statement at which an earlier run is resumed.
 EarlyResult NonTransactionalOperation::write_mark(bool fenced, std::size_t& from) {
-  const RunInfo& run = context_.run;
-  const TransactionBody begin = [&](const RunOptions& waits) -> Sql<void> {
+  const history::RunInfo& run = context_.run;
+  const TransactionBody begin = [&](const db::RunOptions& waits) -> db::Sql<void> {
     auto done = runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = runner_.pin_server();
@@ -112,16 +112,16 @@ std::expected<void, Rejection> NonTransactionalOperation::run_remaining_statemen
 }
 
 ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Rejection& refused, std::size_t finished) {
-  const SqlError& error = refused.error;
-  if (error.kind == SqlError::Kind::kLost) return runner_.result_of(refused, Leftover::kSome);
+  const db::SqlError& error = refused.error;
+  if (error.kind == db::SqlError::Kind::kLost) return runner_.result_of(refused, Leftover::kSome);
   db_.rollback();  // a transaction that the file itself began
   // The mark stays as it is, which says that the outcome is unknown.
   if (refused.unfinished) return runner_.result_of(refused, Leftover::kUnknownPart);
-  const bool untouched = finished == 0 && error.kind == SqlError::Kind::kCancelled && error.words == kStopped;
+  const bool untouched = finished == 0 && error.kind == db::SqlError::Kind::kCancelled && error.words == kStopped;
   // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
-  const bool resumable = error.kind == SqlError::Kind::kCancelled && !leaves_unnamed_index(step_, finished);
+  const bool resumable = error.kind == db::SqlError::Kind::kCancelled && !leaves_unnamed_index(step_, finished);
   const std::string reached = finished == 0 && !resumable ? "" : reached_statements(step_, finished);
-  const TransactionBody mark = [&](const RunOptions&) {
+  const TransactionBody mark = [&](const db::RunOptions&) {
     auto done = db_.reset_session();
     if (done && untouched) return ledger_.forget_begun(step_.step.id);
     if (done)
@@ -138,4 +138,4 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
   return runner_.result_of(refused, reached.empty() ? Leftover::kSome : Leftover::kResumes);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -7,7 +7,7 @@
 
 #include "applier/steps/operation.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class NonTransactionalOperation final : public Operation {
  public:
@@ -24,9 +24,9 @@ class NonTransactionalOperation final : public Operation {
 
   StepRunner& runner_;
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
-  Ledger& ledger_ = runner_.session().ledger();
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
+  history::Ledger& ledger_ = runner_.session().ledger();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,7 +11,7 @@
 #include "applier/steps/transactional.h"
 #include "applier/steps/validation.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 std::unique_ptr<Operation> as_written(StepRunner& runner) {
@@ -21,7 +21,7 @@ std::unique_ptr<Operation> as_written(StepRunner& runner) {
 
 // Null unless the step consists of settings and one backfill or validation that `split` wrote.
 std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
-  const PlannedStep& step = runner.context().step;
+  const migration::PlannedStep& step = runner.context().step;
   std::vector<std::size_t> work;  // the statements that are not settings
   bool only_timeouts = true;      // of those that are: a backfill sets its own, and can apply no others
   for (std::size_t i = 0; i < step.statements.size(); ++i) {
@@ -34,10 +34,10 @@ std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
   if (work.size() != 1) return nullptr;
   const std::size_t index = work.front();
   const std::string& text = step.statements[index].text;
-  if (auto backfill = only_timeouts ? read_backfill(text) : std::nullopt) {
+  if (auto backfill = only_timeouts ? migration::read_backfill(text) : std::nullopt) {
     return std::make_unique<PagedBackfillOperation>(runner, index, std::move(*backfill));
   }
-  if (auto validation = read_validation(text))
+  if (auto validation = migration::read_validation(text))
     return std::make_unique<ValidationOperation>(runner, index, std::move(*validation));
   return nullptr;
 }
@@ -45,12 +45,12 @@ std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
 }  // namespace
 
 std::unique_ptr<Operation> make_operation(StepRunner& runner) {
-  const PlannedStep& step = runner.context().step;
-  Driver& db = runner.session().db();
+  const migration::PlannedStep& step = runner.context().step;
+  db::Driver& db = runner.session().db();
   if (step.backfill) return std::make_unique<KeyedBackfillOperation>(runner);
   if (db.split_support() == nullptr) return as_written(runner);
   if (auto generated = step.step.atomic ? nullptr : generated_operation(runner)) return generated;
   return std::make_unique<LegacySwapOperation>(runner, as_written(runner));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -8,7 +8,7 @@
 
 #include "applier/execution/runner.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class Operation {
  public:
@@ -21,4 +21,4 @@ class Operation {
 // For the step of `runner`, which must outlive the result. Sends nothing to the database.
 std::unique_ptr<Operation> make_operation(StepRunner& runner);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

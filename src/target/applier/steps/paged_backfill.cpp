@@ -5,7 +5,7 @@
 #include "applier/backfill/page_cursor.h"
 #include "applier/progress.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 ApplyResult PagedBackfillOperation::apply() {
   record_.table = backfill_.table;
@@ -13,7 +13,7 @@ ApplyResult PagedBackfillOperation::apply() {
   EarlyResult ended = run_.read_earlier();
   if (!ended) ended = run_.create_table();
   if (const auto* failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
-      failed != nullptr && db_.classify(failed->sql_state) == ErrorClass::kInsufficientPrivilege) {
+      failed != nullptr && db_.classify(failed->sql_state) == db::ErrorClass::kInsufficientPrivilege) {
     runner_.reporter().warn_once(context_.progress,
                                  "syzygy backfill cannot show or pause this backfill: " + failed->words);
     run_.skip_record();
@@ -22,8 +22,8 @@ ApplyResult PagedBackfillOperation::apply() {
   }
 
   PageCursor cursor(db_, ledger_, context_.run, step_.step, backfill_);
-  SideEffects effects;
-  const auto open = [&]() -> Sql<void> {
+  db::SideEffects effects;
+  const auto open = [&]() -> db::Sql<void> {
     if (auto opened = cursor.open(); !opened) return opened;
     auto seen = db_.split_support()->read_side_effects(backfill_);
     if (!seen) return std::unexpected(seen.error());
@@ -43,4 +43,4 @@ ApplyResult PagedBackfillOperation::apply() {
   return result;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -8,25 +8,25 @@
 #include "applier/steps/operation.h"
 #include "migration/rewrite/backfill.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class PagedBackfillOperation final : public Operation {
  public:
   // `backfill` is what statement `index` says.
-  PagedBackfillOperation(StepRunner& runner, std::size_t index, Backfill backfill)
+  PagedBackfillOperation(StepRunner& runner, std::size_t index, migration::Backfill backfill)
       : runner_(runner), backfill_(std::move(backfill)), run_(runner, index) {}
 
   ApplyResult apply() override;
 
  private:
   StepRunner& runner_;
-  const Backfill backfill_;
+  const migration::Backfill backfill_;
   BackfillRun run_;
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
-  Ledger& ledger_ = runner_.session().ledger();
-  BackfillRecord& record_ = run_.record();
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
+  history::Ledger& ledger_ = runner_.session().ledger();
+  history::BackfillRecord& record_ = run_.record();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -4,15 +4,15 @@
 #include "applier/statements.h"
 #include "base/escaping.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 namespace {
 
 constexpr std::size_t kAnnouncementsMax = 200;  // per transaction: each costs the server a little time under the lock
 
 }  // namespace
 
-Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t end, LockWaiter& waiter,
-                                             const RunOptions& waits) {
+db::Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t end, LockWaiter& waiter,
+                                                 const db::RunOptions& waits) {
   const bool other_syntax = changes_syntax(step_);
   const std::size_t every = (end - from) / kAnnouncementsMax + 1;
   for (std::size_t i = from; i < end; ++i) {
@@ -24,13 +24,13 @@ Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t end, 
     // The server parses a whole message with the settings that it had when the message arrived.
     if (done && other_syntax && sets_syntax(step_, i)) done = db_.send();
     if (done) continue;
-    if (!done.error().origin) done.error().origin = Origin{Origin::Part::kMigration, i};
+    if (!done.error().origin) done.error().origin = db::Origin{db::Origin::Part::kMigration, i};
     return done;
   }
   return {};
 }
 
-Sql<void> StatementSender::submit_settings(std::size_t end, const RunOptions& waits) {
+db::Sql<void> StatementSender::submit_settings(std::size_t end, const db::RunOptions& waits) {
   for (std::size_t i = 0; i < end; ++i) {
     if (!is_setting(step_, i) || sets_transaction(step_, i)) continue;
     if (auto done = db_.submit({step_.statements[i].text, i}, waits); !done) return done;
@@ -38,8 +38,8 @@ Sql<void> StatementSender::submit_settings(std::size_t end, const RunOptions& wa
   return {};
 }
 
-Sql<void> StatementSender::warn_of_hidden_rows(std::size_t index, const RunOptions& waits) {
-  Visibility* visibility = db_.visibility();
+db::Sql<void> StatementSender::warn_of_hidden_rows(std::size_t index, const db::RunOptions& waits) {
+  db::Visibility* visibility = db_.visibility();
   if (visibility == nullptr) return {};
   const auto tables = changed_tables(step_, index);
   if (index > 0 && tables == changed_tables(step_, index - 1)) return {};
@@ -56,4 +56,4 @@ Sql<void> StatementSender::warn_of_hidden_rows(std::size_t index, const RunOptio
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

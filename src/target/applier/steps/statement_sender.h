@@ -5,23 +5,23 @@
 
 #include "applier/execution/runner.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class StatementSender {
  public:
   explicit StatementSender(StepRunner& runner) : runner_(runner) {}
 
   // The statements from `from` up to `end`. REQUIRES: a transaction.
-  Sql<void> submit_statements(std::size_t from, std::size_t end, LockWaiter& waiter, const RunOptions& waits);
+  db::Sql<void> submit_statements(std::size_t from, std::size_t end, LockWaiter& waiter, const db::RunOptions& waits);
   // Only the settings before `end`, for generated SQL that runs in the place of that statement.
-  Sql<void> submit_settings(std::size_t end, const RunOptions& waits);
+  db::Sql<void> submit_settings(std::size_t end, const db::RunOptions& waits);
   // Warns if row-level security hides rows from that statement.
-  Sql<void> warn_of_hidden_rows(std::size_t index, const RunOptions& waits);
+  db::Sql<void> warn_of_hidden_rows(std::size_t index, const db::RunOptions& waits);
 
  private:
   StepRunner& runner_;
-  const PlannedStep& step_ = runner_.context().step;
-  Driver& db_ = runner_.session().db();
+  const migration::PlannedStep& step_ = runner_.context().step;
+  db::Driver& db_ = runner_.session().db();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -5,15 +5,15 @@
 #include "applier/statements.h"
 #include "applier/steps/statement_sender.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 ApplyResult TransactionalOperation::apply() {
   if (auto refused = refuse_transaction_control()) return std::move(*refused);
   LockWaiter waiter = runner_.lock_waiter(lock_request(step_, 0, step_.statements.size()));
   waiter.allow_reconnect();
-  auto started = Steady::now();
-  const TransactionBody body = [&](const RunOptions& waits) {
-    started = Steady::now();
+  auto started = db::Steady::now();
+  const TransactionBody body = [&](const db::RunOptions& waits) {
+    started = db::Steady::now();
     auto done = runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = db_.open_step();
@@ -24,7 +24,7 @@ ApplyResult TransactionalOperation::apply() {
       done = db_.reset_session();
       if (done) done = db_.send();
     }
-    return done ? runner_.write_done(since(started), waits) : done;
+    return done ? runner_.write_done(db::since(started), waits) : done;
   };
   auto ended = runner_.in_transaction({.kill_points = {"target_step_before_commit", "target_step_after_commit"},
                                        .waiter = &waiter,
@@ -33,7 +33,7 @@ ApplyResult TransactionalOperation::apply() {
                                        .prelude = prelude_of(step_)},
                                       body);
   if (ended) return std::move(*ended);
-  return Applied{since(started), context_.options.last};
+  return Applied{db::since(started), context_.options.last};
 }
 
 EarlyResult TransactionalOperation::refuse_transaction_control() {
@@ -42,7 +42,7 @@ EarlyResult TransactionalOperation::refuse_transaction_control() {
     // unfenced.
     if (bracket_of(step_.statements[i].text) == Bracket::kNone) continue;
     return runner_.result_of(
-        {{SqlError::Kind::kRefused,
+        {{db::SqlError::Kind::kRefused,
           "transaction control is not allowed in a transactional migration; remove the statement, or add "
           "-- syzygy:no-transaction to the file",
           "", 0},
@@ -53,4 +53,4 @@ EarlyResult TransactionalOperation::refuse_transaction_control() {
   return std::nullopt;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -4,7 +4,7 @@
 
 #include "applier/steps/operation.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class TransactionalOperation final : public Operation {
  public:
@@ -17,8 +17,8 @@ class TransactionalOperation final : public Operation {
 
   StepRunner& runner_;
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

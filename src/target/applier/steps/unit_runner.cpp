@@ -7,9 +7,9 @@
 #include "applier/repeat.h"
 #include "applier/statements.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-std::size_t end_of_unit(const PlannedStep& step, std::size_t index) {
+std::size_t end_of_unit(const migration::PlannedStep& step, std::size_t index) {
   const std::size_t count = step.statements.size();
   std::size_t last = index;
   if (index < count && bracket_of(step.statements[index].text) == Bracket::kOpens) {
@@ -18,15 +18,15 @@ std::size_t end_of_unit(const PlannedStep& step, std::size_t index) {
   return last + 1;
 }
 
-LockRequest locks_of_unit(const PlannedStep& step, std::size_t index) {
-  return builds_concurrently(step, index) ? LockRequest{} : lock_request(step, index, end_of_unit(step, index));
+db::LockRequest locks_of_unit(const migration::PlannedStep& step, std::size_t index) {
+  return builds_concurrently(step, index) ? db::LockRequest{} : lock_request(step, index, end_of_unit(step, index));
 }
 
 std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t end) {
   // After COMMIT AND CHAIN, a statement cannot be retried by itself.
   const bool inside = db_.in_transaction();
   const bool alone = !inside && end == index + 1;
-  LockWaiter waiter = runner_.lock_waiter(inside ? LockRequest{} : locks_of_unit(step_, index));
+  LockWaiter waiter = runner_.lock_waiter(inside ? db::LockRequest{} : locks_of_unit(step_, index));
   const YieldPolicy yield = alone ? yield_policy(index) : YieldPolicy::kNever;
   const bool keeps_waiting = yield == YieldPolicy::kWhileWaiting;
   const bool repeatable = alone && is_one_change(step_, index);
@@ -37,20 +37,21 @@ std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t en
       return std::unexpected(Rejection{limited.error(), index, ""});
     const bool wraps = repeatable && needs_transaction(index, waiter);
     waiter.note_server_timeout(wraps ? options_.lock_timeout : waiter.limit());
-    const auto began = Steady::now();
-    const RunOptions waits =
+    const auto began = db::Steady::now();
+    const db::RunOptions waits =
         runner_.reporter().run_options(context_, one_shown_line(step_.statements[index].text), yield, attempt);
     auto done = wraps || end > index + 1 ? run_together(index, end, waiter, waits) : run_alone(index, waits);
     if (done) return {};
 
     Rejection& refused = done.error();
-    if (keeps_waiting && refused.error.kind == SqlError::Kind::kYielded) {
+    if (keeps_waiting && refused.error.kind == db::SqlError::Kind::kYielded) {
       refused.error = db_.lock_timeout_error(
           "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock");
     }
-    if (keeps_waiting) waiter.set_limit(std::clamp(since(began), Duration{1}, std::max(waiter.limit(), Duration{1})));
+    if (keeps_waiting)
+      waiter.set_limit(std::clamp(db::since(began), Duration{1}, std::max(waiter.limit(), Duration{1})));
     if (refused.unfinished || inside || leaves_unnamed_index(step_, index)) return done;
-    if (!waiter.retries(refused, since(began))) return done;
+    if (!waiter.retries(refused, db::since(began))) return done;
   }
 }
 
@@ -73,14 +74,14 @@ Duration UnitRunner::lock_limit(std::size_t index, bool alone, YieldPolicy yield
 // Only a transaction can share one budget among several locks, or set a lock timeout behind a pooler.
 bool UnitRunner::needs_transaction(std::size_t index, const LockWaiter& waiter) const {
   return waiter.blocks_others() && (waiter.locks_found() > 1 || !direct_) &&
-         step_.analyses[index].in_transaction == InTransaction::kAllowed &&
+         step_.analyses[index].in_transaction == migration::InTransaction::kAllowed &&
          bracket_of(step_.statements[index].text) == Bracket::kNone;
 }
 
 // First removes or completes what an earlier run has left of the statement.
-std::expected<void, Rejection> UnitRunner::run_alone(std::size_t index, const RunOptions& waits) {
-  const auto refused = [&](SqlError error) { return std::unexpected(Rejection{std::move(error), index, ""}); };
-  Recovery* recovery = index < step_.analyses.size() ? db_.recovery() : nullptr;
+std::expected<void, Rejection> UnitRunner::run_alone(std::size_t index, const db::RunOptions& waits) {
+  const auto refused = [&](db::SqlError error) { return std::unexpected(Rejection{std::move(error), index, ""}); };
+  db::Recovery* recovery = index < step_.analyses.size() ? db_.recovery() : nullptr;
   if (recovery != nullptr) {
     if (auto clean = without_invalid_indexes(*recovery, step_.analyses[index]); !clean) return refused(clean.error());
     const auto rest = recovery->rest_of(step_.analyses[index]);
@@ -101,7 +102,7 @@ std::expected<void, Rejection> UnitRunner::run_alone(std::size_t index, const Ru
   auto done = db_.run(step_.statements[index].sql(), waits);
   if (done) return {};
   Rejection failed{std::move(done.error()), index, ""};
-  if (commits != Commits::kNever && failed.error.kind != SqlError::Kind::kLost) {
+  if (commits != Commits::kNever && failed.error.kind != db::SqlError::Kind::kLost) {
     const auto after = before ? recovery->transactions_begun() : std::nullopt;
     // Its own transaction, and that of the query.
     failed.unfinished = before && after ? *after > *before + 2 : commits == Commits::kLikely;
@@ -110,7 +111,7 @@ std::expected<void, Rejection> UnitRunner::run_alone(std::size_t index, const Ru
 }
 
 std::expected<void, Rejection> UnitRunner::run_together(std::size_t from, std::size_t end, LockWaiter& waiter,
-                                                        const RunOptions& waits) {
+                                                        const db::RunOptions& waits) {
   if (context_.stop.stop_requested()) {
     return std::unexpected(Rejection{stopped_error(), from, ""});
   }
@@ -126,24 +127,24 @@ std::expected<void, Rejection> UnitRunner::run_together(std::size_t from, std::s
   return std::unexpected(rejection_of(std::move(done.error()), from, ""));
 }
 
-Sql<void> UnitRunner::without_invalid_indexes(Recovery& recovery, const Analysis& analysis) {
-  const auto began = Steady::now();
+db::Sql<void> UnitRunner::without_invalid_indexes(db::Recovery& recovery, const migration::Analysis& analysis) {
+  const auto began = db::Steady::now();
   for (;;) {
     auto builder = recovery.index_builder(analysis);
     if (!builder) return std::unexpected(builder.error());
     if (!*builder) break;
-    if (options_.lock_patience.count() > 0 && since(began) >= options_.lock_patience) {
-      return std::unexpected(SqlError{
-          SqlError::Kind::kRefused,
-          (*builder)->session + " is still building this index after " + in_words(since(began)) + " (--lock-patience)",
-          "", 0});
+    if (options_.lock_patience.count() > 0 && db::since(began) >= options_.lock_patience) {
+      return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused,
+                                          (*builder)->session + " is still building this index after " +
+                                              in_words(db::since(began)) + " (--lock-patience)",
+                                          "", 0});
     }
     tell(context_.progress,
          {.kind = Progress::Kind::kBlocked,
           .text = "waiting for another session to finish building this index: " + (*builder)->session,
           .blocker = *builder,
-          .waited = since(began)});
-    if (!pause(options_.poll_interval, context_.stop)) {
+          .waited = db::since(began)});
+    if (!db::pause(options_.poll_interval, context_.stop)) {
       return std::unexpected(stopped_error());
     }
   }
@@ -156,4 +157,4 @@ Sql<void> UnitRunner::without_invalid_indexes(Recovery& recovery, const Analysis
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

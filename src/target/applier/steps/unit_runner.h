@@ -8,11 +8,11 @@
 #include "applier/execution/runner.h"
 #include "applier/steps/statement_sender.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 // One past the statement that ends the transaction which `index` begins; otherwise one past `index`.
-std::size_t end_of_unit(const PlannedStep& step, std::size_t index);
-LockRequest locks_of_unit(const PlannedStep& step, std::size_t index);
+std::size_t end_of_unit(const migration::PlannedStep& step, std::size_t index);
+db::LockRequest locks_of_unit(const migration::PlannedStep& step, std::size_t index);
 
 class UnitRunner {
  public:
@@ -26,18 +26,18 @@ class UnitRunner {
   [[nodiscard]] YieldPolicy yield_policy(std::size_t index) const;
   [[nodiscard]] Duration lock_limit(std::size_t index, bool alone, YieldPolicy yield, const LockWaiter& waiter) const;
   [[nodiscard]] bool needs_transaction(std::size_t index, const LockWaiter& waiter) const;
-  std::expected<void, Rejection> run_alone(std::size_t index, const RunOptions& waits);
+  std::expected<void, Rejection> run_alone(std::size_t index, const db::RunOptions& waits);
   std::expected<void, Rejection> run_together(std::size_t from, std::size_t end, LockWaiter& waiter,
-                                              const RunOptions& waits);
-  Sql<void> without_invalid_indexes(Recovery& recovery, const Analysis& analysis);
+                                              const db::RunOptions& waits);
+  db::Sql<void> without_invalid_indexes(db::Recovery& recovery, const migration::Analysis& analysis);
 
   StepRunner& runner_;
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
-  const TargetOptions& options_ = runner_.session().options();
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
+  const db::TargetOptions& options_ = runner_.session().options();
   const bool direct_ = db_.why_no_step_lock().empty();  // not through a pooler
   StatementSender sender_{runner_};
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -4,12 +4,12 @@
 
 #include "applier/steps/validator.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 ApplyResult ValidationOperation::apply() {
-  const auto started = Steady::now();
+  const auto started = db::Steady::now();
   if (auto ended = ConstraintValidator(runner_).validate(index_, validation_)) return std::move(*ended);
-  return runner_.record_applied(StepGuard::kClaim, Leftover::kResumes, since(started));
+  return runner_.record_applied(StepGuard::kClaim, Leftover::kResumes, db::since(started));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

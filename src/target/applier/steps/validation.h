@@ -7,12 +7,12 @@
 #include "applier/steps/operation.h"
 #include "migration/sql/generated/validation.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class ValidationOperation final : public Operation {
  public:
   // `validation` is what statement `index` says.
-  ValidationOperation(StepRunner& runner, std::size_t index, Validation validation)
+  ValidationOperation(StepRunner& runner, std::size_t index, migration::Validation validation)
       : runner_(runner), index_(index), validation_(std::move(validation)) {}
 
   ApplyResult apply() override;
@@ -20,7 +20,7 @@ class ValidationOperation final : public Operation {
  private:
   StepRunner& runner_;
   const std::size_t index_;
-  const Validation validation_;
+  const migration::Validation validation_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

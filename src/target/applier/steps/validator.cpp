@@ -6,9 +6,9 @@
 #include "applier/statements.h"
 #include "applier/steps/statement_sender.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
-EarlyResult ConstraintValidator::validate(std::size_t index, const Validation& validation) {
+EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Validation& validation) {
   if (auto ended = run_on_behalf(index, {validation.drop(), validation.add()}, Leftover::kNothing)) return ended;
   EarlyResult ended = run_on_behalf(index, {validation.validate()}, Leftover::kResumes);
   auto* const failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
@@ -24,7 +24,7 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const Validation& v
 
   failed->nothing_left = !run_on_behalf(index, {validation.drop()}, Leftover::kResumes);
   failed->message = failed->file + ":" + std::to_string(failed->line) + ": " + failed->words;
-  const bool about_rows = db_.classify(failed->sql_state) == ErrorClass::kInvalidData;
+  const bool about_rows = db_.classify(failed->sql_state) == db::ErrorClass::kInvalidData;
   failed->message += "\ndetail: migration " + step_.step.id.value + " was not applied, because the rows of " +
                      validation.table + (about_rows ? " failed verification." : " could not be verified.");
   if (!failed->nothing_left) failed->message += " " + remains;
@@ -34,13 +34,14 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const Validation& v
 
 EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vector<std::string>& statements,
                                                Leftover left) {
-  LockRequest request{.wanted = {}, .settings = lock_request(step_, 0, index).settings};
-  for (TableLock& lock : table_locks(analyze_statement(Dialect::kPostgres, statements.back()))) {
+  db::LockRequest request{.wanted = {}, .settings = lock_request(step_, 0, index).settings};
+  for (db::TableLock& lock :
+       db::table_locks(migration::analyze_statement(migration::Dialect::kPostgres, statements.back()))) {
     request.wanted.push_back({std::move(lock), index, request.settings.size()});
   }
   LockWaiter waiter = runner_.lock_waiter(std::move(request));
   waiter.allow_reconnect();
-  const TransactionBody body = [&](const RunOptions& waits) {
+  const TransactionBody body = [&](const db::RunOptions& waits) {
     auto done = runner_.require_pending();
     if (done) done = runner_.pin_server();
     if (done) done = db_.write({"set local client_min_messages = warning"});
@@ -62,4 +63,4 @@ EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vec
                                 body);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -11,7 +11,7 @@
 #include "applier/execution/runner.h"
 #include "migration/sql/generated/validation.h"
 
-namespace syzygy::migration {
+namespace syzygy::applier {
 
 class ConstraintValidator {
  public:
@@ -19,7 +19,7 @@ class ConstraintValidator {
 
   // nullopt: the constraint is in place and valid. After a failure it has been dropped, or the message says how to.
   // `index` is the statement of the step that it works for.
-  EarlyResult validate(std::size_t index, const Validation& validation);
+  EarlyResult validate(std::size_t index, const migration::Validation& validation);
   // Runs generated SQL for statement `index` in one transaction, under the settings that precede that statement. The
   // last of `statements` takes the strongest lock.
   EarlyResult run_on_behalf(std::size_t index, const std::vector<std::string>& statements, Leftover left);
@@ -27,8 +27,8 @@ class ConstraintValidator {
  private:
   StepRunner& runner_;
   const StepContext& context_ = runner_.context();
-  const PlannedStep& step_ = context_.step;
-  Driver& db_ = runner_.session().db();
+  const migration::PlannedStep& step_ = context_.step;
+  db::Driver& db_ = runner_.session().db();
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::applier

@@ -5,7 +5,7 @@
 
 #include "migration/rules/messages.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 void add(std::vector<std::string>& statements, std::string statement) {
@@ -17,9 +17,10 @@ std::string become_owner(const std::string& owner, bool superuser, const std::st
   return superuser ? "ALTER TABLE " + table + " OWNER TO " + role : "GRANT " + owner + " TO " + role;
 }
 
-bool is_data(ActionKind kind) {
-  return kind == ActionKind::kInsert || kind == ActionKind::kUpdate || kind == ActionKind::kDelete ||
-         kind == ActionKind::kTruncate || kind == ActionKind::kSelect;
+bool is_data(migration::ActionKind kind) {
+  return kind == migration::ActionKind::kInsert || kind == migration::ActionKind::kUpdate ||
+         kind == migration::ActionKind::kDelete || kind == migration::ActionKind::kTruncate ||
+         kind == migration::ActionKind::kSelect;
 }
 
 // Collects the privileges that a statement needs and this role lacks.
@@ -27,17 +28,18 @@ class MissingPrivileges {
  public:
   explicit MissingPrivileges(Driver& db) : db_(db) {}
 
-  std::vector<std::string> lacking(const std::vector<Action>& actions) {
+  std::vector<std::string> lacking(const std::vector<migration::Action>& actions) {
     look(actions);
     return std::move(grants_);
   }
 
  private:
-  void look(const std::vector<Action>& actions) {
-    for (const Action& action : actions) {
-      const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
+  void look(const std::vector<migration::Action>& actions) {
+    for (const migration::Action& action : actions) {
+      const bool creates =
+          action.kind == migration::ActionKind::kCreate || action.kind == migration::ActionKind::kReplace;
       if (creates) look_at_place(action);
-      const ObjectName& table = action.on.name.empty() ? action.object : action.on;
+      const migration::ObjectName& table = action.on.name.empty() ? action.object : action.on;
       if (!creates || !action.on.name.empty()) look_at_table(table, is_data(action.kind) ? Need::kData : Need::kOwner);
       if (!action.other.name.empty()) look_at_table(action.other, Need::kReferences);
       look(action.parts);
@@ -45,9 +47,10 @@ class MissingPrivileges {
   }
 
   // Checks the schema or database in which an object is created.
-  void look_at_place(const Action& action) {
-    if (action.object.kind == ObjectKind::kNone) return;
-    const bool in_database = action.object.kind == ObjectKind::kSchema || action.object.kind == ObjectKind::kExtension;
+  void look_at_place(const migration::Action& action) {
+    if (action.object.kind == migration::ObjectKind::kNone) return;
+    const bool in_database =
+        action.object.kind == migration::ObjectKind::kSchema || action.object.kind == migration::ObjectKind::kExtension;
     auto rows = db_.query(
         "select pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database()), "
         "pg_catalog.has_database_privilege(pg_catalog.current_database(), 'create'), "
@@ -63,7 +66,7 @@ class MissingPrivileges {
   }
 
   enum class Need { kOwner, kData, kReferences };
-  void look_at_table(const ObjectName& name, Need need) {
+  void look_at_table(const migration::ObjectName& name, Need need) {
     if (name.name.empty()) return;
     // CASE forces the order: the privilege function fails on anything but a sequence.
     auto rows = db_.query(
@@ -191,23 +194,24 @@ std::string advice_on_ours(Driver& db, const SqlError& error, const std::string&
   return run_by_administrator({"GRANT " + row[0] + " TO " + row[2]});
 }
 
-std::string advice_on_statement(Driver& db, const SqlError& error, const Analysis& analysis, bool atomic,
+std::string advice_on_statement(Driver& db, const SqlError& error, const migration::Analysis& analysis, bool atomic,
                                 bool limit_asked_for) {
   if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
   // invalid_transaction_termination, active_sql_transaction
   if (atomic && (error.state == "2D000" || error.state == "25001")) {
     return "This statement cannot run in the migration's transaction. Add -- syzygy:no-transaction to the file.";
   }
-  const Action& action = analysis.actions.front();
+  const migration::Action& action = analysis.actions.front();
   const bool violated = error.state == "23503" || error.state == "23514";  // a foreign key, a CHECK
-  if (violated && action.kind == ActionKind::kValidateConstraint && action.object.kind == ObjectKind::kTable) {
+  if (violated && action.kind == migration::ActionKind::kValidateConstraint &&
+      action.object.kind == migration::ObjectKind::kTable) {
     return "The constraint remains NOT VALID and still applies to new writes. Correct the existing rows, or, to "
            "abandon "
            "it, replace this statement with:\n  ALTER TABLE " +
-           sql_name(action.object) + " DROP CONSTRAINT " + sql_name(action.part) + ";";
+           migration::sql_name(action.object) + " DROP CONSTRAINT " + migration::sql_name(action.part) + ";";
   }
   if (error.kind != SqlError::Kind::kRights) return "";
   return run_by_administrator(MissingPrivileges(db).lacking(analysis.actions));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -9,7 +9,7 @@
 
 #include "db/driver.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // The GRANT statements that this role needs in order to use Syzygy's tables. Empty if it has every privilege.
 Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& schema);
@@ -18,10 +18,10 @@ Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& sche
 std::string advice_on_ours(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for);
 
 // For a statement of a migration. `atomic`: it ran in the step's transaction.
-std::string advice_on_statement(Driver& db, const SqlError& error, const Analysis& analysis, bool atomic,
+std::string advice_on_statement(Driver& db, const SqlError& error, const migration::Analysis& analysis, bool atomic,
                                 bool limit_asked_for);
 
 // "a; b", for one line.
 std::string joined(const std::vector<std::string>& statements);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -10,7 +10,7 @@
 #include "db/quote.h"
 #include "migration/sql/json.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr std::uint64_t kCountedRowsMax = 100'000;  // a larger table is estimated
@@ -168,7 +168,8 @@ Sql<void> PostgresBackfilling::limit_statement_time(Duration max) {
                    std::min<Duration::rep>(max.count(), INT32_MAX))});
 }
 
-Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings, const BatchedStatement& statement) {
+Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings,
+                                                    const migration::BatchedStatement& statement) {
   const std::string table = quoted_name(statement.table);
   const auto all =
       read_all(settings, {{kTableQuery, {table, statement.deletes ? "4" : "2"}},
@@ -202,12 +203,12 @@ Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings,
 }
 
 Sql<std::vector<Definition>> PostgresBackfilling::look_up(const std::string& settings,
-                                                          const BatchedStatement& statement,
-                                                          const std::vector<ObjectName>& relations,
+                                                          const migration::BatchedStatement& statement,
+                                                          const std::vector<migration::ObjectName>& relations,
                                                           const std::vector<std::string>& functions) {
   std::vector<Query> queries;
   std::vector<std::string> names;
-  for (const ObjectName& relation : relations) {
+  for (const migration::ObjectName& relation : relations) {
     queries.push_back(
         {std::string(kWithFamily) + kRelationQuery, {quoted_name(statement.table), quoted_name(relation)}});
     names.push_back(relation.name);
@@ -236,10 +237,10 @@ Sql<std::uint64_t> PostgresBackfilling::estimate_rows(const std::string& setting
                  {"explain (format json) select from " + from}});
   if (!all) return std::unexpected(all.error());
   const std::uint64_t counted = std::strtoull((*all)[0].front()[0].c_str(), nullptr, 10);
-  const auto plan = JsonTree::read((*all)[1].front()[0], kPlanDepthMax);
+  const auto plan = migration::JsonTree::read((*all)[1].front()[0], kPlanDepthMax);
   if (counted < kCountedRowsMax || !plan || plan->root().empty()) return counted;
-  const JsonValue* top = plan->root().front().find("Plan");
-  const JsonValue* rows = top != nullptr ? top->find("Plan Rows") : nullptr;
+  const migration::JsonValue* top = plan->root().front().find("Plan");
+  const migration::JsonValue* rows = top != nullptr ? top->find("Plan Rows") : nullptr;
   return std::max(counted, static_cast<std::uint64_t>(rows != nullptr ? rows->number().value_or(0) : 0));
 }
 
@@ -282,4 +283,4 @@ Sql<void> PostgresBackfilling::copy_privileges(const std::string& from, const st
   return db_.write({as_do(fmt::format(fmt::runtime(kCopyPrivileges), quoted_literal(from), quoted_literal(to)))});
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

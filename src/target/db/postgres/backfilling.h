@@ -3,20 +3,20 @@
 
 #include "db/backfilling.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresBackfilling final : public Backfilling {
  public:
   PostgresBackfilling(Connection& db, Duration lock_timeout) : db_(db), lock_timeout_(lock_timeout) {}
 
-  [[nodiscard]] Dialect dialect() const override { return Dialect::kPostgres; }
+  [[nodiscard]] migration::Dialect dialect() const override { return migration::Dialect::kPostgres; }
   Sql<std::string> current_settings() override;
   Sql<Rows> read(const std::string& settings, const Query& query) override;
   Sql<void> apply_settings(const std::string& settings, bool by_index) override;
   Sql<void> limit_statement_time(Duration max) override;
-  Sql<TableFacts> describe_table(const std::string& settings, const BatchedStatement& statement) override;
-  Sql<std::vector<Definition>> look_up(const std::string& settings, const BatchedStatement& statement,
-                                       const std::vector<ObjectName>& relations,
+  Sql<TableFacts> describe_table(const std::string& settings, const migration::BatchedStatement& statement) override;
+  Sql<std::vector<Definition>> look_up(const std::string& settings, const migration::BatchedStatement& statement,
+                                       const std::vector<migration::ObjectName>& relations,
                                        const std::vector<std::string>& functions) override;
   Sql<std::uint64_t> estimate_rows(const std::string& settings, const std::string& from) override;
   [[nodiscard]] std::string literal_of(const std::string& column) const override;
@@ -32,4 +32,4 @@ class PostgresBackfilling final : public Backfilling {
   Duration lock_timeout_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -17,7 +17,7 @@
 #include "db/pacing.h"
 #include "db/postgres/password_command.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr Duration kConnectTurn{50};  // between two checks for a stop request
@@ -283,4 +283,4 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
   return error;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

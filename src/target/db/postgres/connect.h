@@ -17,7 +17,7 @@
 
 struct pg_conn;
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 struct ClosePostgres {
   void operator()(pg_conn* connection) const;
@@ -59,4 +59,4 @@ NotConnected read_verbose(std::string_view said);
 // Joins a multi-line libpq message, for logs and status lines.
 std::string one_line(std::string_view words);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

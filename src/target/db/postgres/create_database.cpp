@@ -10,7 +10,7 @@
 #include "db/postgres/connect.h"
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 std::unexpected<Error> not_created(std::string why) {
@@ -46,4 +46,4 @@ Result<void> create_postgres_database(const std::string& url, const TargetOption
   return not_created(why);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -5,7 +5,7 @@
 
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr std::string_view kCommentStart = "Syzygy refuses DDL with a stale token; mode ";
@@ -105,4 +105,4 @@ DdlGuard read_ddl_guard_comment(std::string_view comment, bool enabled) {
   return guard;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

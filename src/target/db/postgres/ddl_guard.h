@@ -7,7 +7,7 @@
 
 #include "db/types.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // Replaces any existing guard. A superuser must run it, in one transaction. REQUIRES: the tables in `schema` exist.
 std::string postgres_ddl_guard(const std::string& schema, const DdlGuard& guard);
@@ -15,4 +15,4 @@ std::string postgres_ddl_guard_removal(const std::string& schema);
 
 DdlGuard read_ddl_guard_comment(std::string_view comment, bool enabled);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

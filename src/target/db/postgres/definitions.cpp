@@ -1,6 +1,6 @@
 #include "db/postgres/definitions.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 // The functions that print definitions lock the tables concerned. An expression is therefore rendered from pg_depend,
@@ -93,4 +93,4 @@ where c.relkind in ('r', 'p', 'f'))sql";
 
 Query definitions_query() { return {kDefinitionsQuery}; }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -3,9 +3,9 @@
 
 #include "db/connection.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // Returns one statement per row. It locks no table, so a running migration does not delay it.
 Query definitions_query();
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -6,7 +6,7 @@
 
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 // A view depends on nothing itself, but owns a rule that does. A trigger, default, constraint, policy or index belongs
@@ -32,11 +32,11 @@ std::string object_query(const TableLock& lock) {
       "(select part from pg_catalog.unnest(pg_catalog.parse_ident({})) with ordinality p (part, n) "
       "order by n desc limit 1)::name",
       name);
-  const ObjectKind kind = lock.dependents_of;
-  if (kind == ObjectKind::kFunction) return from("pg_proc", "proname = " + last_part);
-  if (kind == ObjectKind::kSchema) return from("pg_namespace", "nspname = " + last_part);
-  if (kind == ObjectKind::kExtension) return from("pg_extension", "extname = " + last_part);
-  if (kind == ObjectKind::kType || kind == ObjectKind::kDomain) {
+  const migration::ObjectKind kind = lock.dependents_of;
+  if (kind == migration::ObjectKind::kFunction) return from("pg_proc", "proname = " + last_part);
+  if (kind == migration::ObjectKind::kSchema) return from("pg_namespace", "nspname = " + last_part);
+  if (kind == migration::ObjectKind::kExtension) return from("pg_extension", "extname = " + last_part);
+  if (kind == migration::ObjectKind::kType || kind == migration::ObjectKind::kDomain) {
     return from("pg_type", "oid = pg_catalog.to_regtype(" + name + ")");
   }
   if (lock.part.empty()) return from("pg_class", "oid = pg_catalog.to_regclass(" + name + ")");
@@ -50,4 +50,4 @@ std::string object_query(const TableLock& lock) {
 
 std::string dependents_query(const TableLock& lock) { return fmt::format(kDependents, object_query(lock)); }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -5,9 +5,9 @@
 
 #include "db/table_locks.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // A query for their OIDs. REQUIRES: lock.dependents_of is set.
 std::string dependents_query(const TableLock& lock);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -7,7 +7,7 @@
 #include "base/name.h"
 #include "db/postgres/advice.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr std::chrono::seconds kClockMax{30};
@@ -167,4 +167,4 @@ std::vector<Finding> diagnose_postgres(Driver& db, const std::string& schema, in
   return Look(db, schema).at_all(server_version, pooled);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

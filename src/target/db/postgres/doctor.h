@@ -6,9 +6,9 @@
 
 #include "db/driver.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // `schema` holds Syzygy's tables. REQUIRES: a connected driver.
 std::vector<Finding> diagnose_postgres(Driver& db, const std::string& schema, int server_version, bool pooled);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -21,7 +21,7 @@
 #include "db/postgres/visibility.h"
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr std::string_view kStandby =
@@ -232,7 +232,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         {options_.schema}};
   }
 
-  Sql<std::vector<ExistingObject>> existing_objects() override {
+  Sql<std::vector<migration::ExistingObject>> existing_objects() override {
     auto rows = query(
         "select n.nspname, o.name, n.nspname = any (pg_catalog.current_schemas(false)) from ("
         "select relnamespace as place, relname as name, oid, 'pg_catalog.pg_class'::pg_catalog.regclass as list "
@@ -246,7 +246,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')",
         {options_.schema});
     if (!rows) return std::unexpected(rows.error());
-    std::vector<ExistingObject> things;
+    std::vector<migration::ExistingObject> things;
     things.reserve(rows->size());
     for (const Row& row : *rows) things.push_back({row[0], row[1], row[2] == "t"});
     return things;
@@ -344,7 +344,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     if (error.kind == SqlError::Kind::kReadOnly && is_standby()) return std::string(kStandby);
     return advice_on_ours(*this, error, options_.schema, asks_for("statement_timeout"));
   }
-  std::string advice(const SqlError& error, const Analysis& analysis, bool atomic) override {
+  std::string advice(const SqlError& error, const migration::Analysis& analysis, bool atomic) override {
     return advice_on_statement(*this, error, analysis, atomic, asks_for("statement_timeout"));
   }
 
@@ -418,4 +418,4 @@ Result<std::unique_ptr<Driver>> postgres_driver(const std::string& url, const Ta
   return std::make_unique<PostgresDriver>(std::move(*address), options);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

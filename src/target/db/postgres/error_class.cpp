@@ -3,7 +3,7 @@
 #include <array>
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 ErrorClass classify_sqlstate(std::string_view state) {
   // A prefix of two characters is a whole class of codes.
@@ -28,4 +28,4 @@ ErrorClass classify_sqlstate(std::string_view state) {
   return ErrorClass::kOther;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -5,8 +5,8 @@
 
 #include "db/driver.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 ErrorClass classify_sqlstate(std::string_view state);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr Duration kEstimateEvery{500};
@@ -84,4 +84,4 @@ void PostgresEstimate::guess(const std::string& phase, std::int64_t done, std::i
                  std::clamp(static_cast<double>(done) / static_cast<double>(pages), 0.0, kNearlyDone)};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -15,7 +15,7 @@
 #include "db/pacing.h"
 #include "db/postgres/session.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresEstimate {
  public:
@@ -46,4 +46,4 @@ class PostgresEstimate {
   std::optional<Guess> guess_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

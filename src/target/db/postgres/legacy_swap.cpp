@@ -8,7 +8,7 @@
 #include "migration/rewrite/conversion.h"
 #include "migration/sql/generated/pattern.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 // What the live database says about a swap.
@@ -22,7 +22,7 @@ struct SwapState {
   std::string later_triggers;  // that can change a row after it was copied
 };
 
-Sql<SwapState> read_swap_state(Connection& db, const LegacySwap& swap) {
+Sql<SwapState> read_swap_state(Connection& db, const migration::LegacySwap& swap) {
   // The element type of an array, also behind a domain, decides whether a cast truncates.
   auto rows = db.query(
       R"(with col as (
@@ -46,13 +46,14 @@ where is_copy)",
                                     "column " + swap.copy + " of " + swap.table + " does not exist", "42703", 0});
   }
   const Row& row = rows->front();
-  SwapState state{.conversion = read_legacy_conversion(row[0]).value_or(swap.original + "::" + row[1]),
+  SwapState state{.conversion = migration::read_legacy_conversion(row[0]).value_or(swap.original + "::" + row[1]),
                   .type = row[1],
                   .can_truncate = row[2] == "t",
                   .array = row[3] == "t",
                   .rows_hidden = row[4] == "t",
                   .later_triggers = row[5]};
-  const Conversion conversion = analyze_conversion(Schema(), {}, state.conversion, state.type);
+  const migration::Conversion conversion =
+      migration::analyze_conversion(migration::Schema(), {}, state.conversion, state.type);
   state.varies = conversion.varies;
   for (const std::string& function : conversion.functions) {
     auto found = db.query("select 1 from pg_catalog.pg_proc where proname = $1 and provolatile = 'v'", {function});
@@ -68,34 +69,35 @@ struct Comparison {
   std::string caveat = {};
 };
 
-Comparison compare_columns(const LegacySwap& swap, const SwapState& state) {
+Comparison compare_columns(const migration::LegacySwap& swap, const SwapState& state) {
   if (!swap.converts)
-    return {swap.original, same_value(swap.copy, swap.original), rename_caveat(swap.original, swap.copy)};
+    return {swap.original, migration::same_value(swap.copy, swap.original),
+            migration::rename_caveat(swap.original, swap.copy)};
   const std::string& expression = state.conversion;
   if (state.varies) {  // only a missing value can be detected
     return {expression, fmt::format("({} IS NOT NULL OR ({}) IS NULL)", swap.copy, expression)};
   }
-  Comparison comparison{expression, same_value(swap.copy, "(" + expression + ")::" + state.type)};
+  Comparison comparison{expression, migration::same_value(swap.copy, "(" + expression + ")::" + state.type)};
   // Without USING, the generated SQL had an explicit cast, which truncates where the original statement fails.
-  const auto cast = match_sql(swap.original + ";" + expression, "{column};{column}::{type}");
-  const bool only_casts =
-      cast &&
-      analyze_statement(Dialect::kPostgres, "ALTER TABLE t ALTER c TYPE " + cast->at("type")).actions.front().kind ==
-          ActionKind::kAlterColumnType;
+  const auto cast = migration::match_sql(swap.original + ";" + expression, "{column};{column}::{type}");
+  const bool only_casts = cast && migration::analyze_statement(migration::Dialect::kPostgres,
+                                                               "ALTER TABLE t ALTER c TYPE " + cast->at("type"))
+                                          .actions.front()
+                                          .kind == migration::ActionKind::kAlterColumnType;
   if (only_casts && state.can_truncate) {
     comparison.value = swap.original;
     comparison.caveat = fmt::format("If long values are meant to be truncated, first set {} = {} in those rows. ",
                                     swap.original, expression);
-    comparison.condition += " AND " + not_truncated(swap.copy, swap.original, state.array);
+    comparison.condition += " AND " + migration::not_truncated(swap.copy, swap.original, state.array);
   }
   return comparison;
 }
 
-Validation verification_of(const LegacySwap& swap, const SwapState& state, std::size_t index) {
+migration::Validation verification_of(const migration::LegacySwap& swap, const SwapState& state, std::size_t index) {
   const auto [value, condition, caveat] = compare_columns(swap, state);
   const std::string repair =
       swap.converts ? fmt::format("UPDATE {} SET {} = {} WHERE NOT ({});", swap.table, swap.copy, value, condition)
-                    : rename_repair(swap.table, swap.original, swap.copy);
+                    : migration::rename_repair(swap.table, swap.original, swap.copy);
   std::string hint = fmt::format(
       "Column {} does not match {} in some rows, and the migration would drop one of the two. No data was lost. "
       "{}Correct any values that the new type rejects, run the following statement, then rerun the command.\n{}",
@@ -114,10 +116,10 @@ Validation verification_of(const LegacySwap& swap, const SwapState& state, std::
 
 }  // namespace
 
-Sql<Validation> swap_verification(Connection& db, const LegacySwap& swap, std::size_t index) {
+Sql<migration::Validation> swap_verification(Connection& db, const migration::LegacySwap& swap, std::size_t index) {
   const auto state = read_swap_state(db, swap);
   if (!state) return std::unexpected(state.error());
   return verification_of(swap, *state, index);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -7,9 +7,9 @@
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/validation.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // `index` is that of the swap's statement, and makes the constraint's name unique.
-Sql<Validation> swap_verification(Connection& db, const LegacySwap& swap, std::size_t index);
+Sql<migration::Validation> swap_verification(Connection& db, const migration::LegacySwap& swap, std::size_t index);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -14,32 +14,34 @@
 #include "db/quote.h"
 #include "db/shared_sql.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
-constexpr LockMode kAllModes[] = {
-    LockMode::kAccessShare, LockMode::kRowShare,          LockMode::kRowExclusive, LockMode::kShareUpdateExclusive,
-    LockMode::kShare,       LockMode::kShareRowExclusive, LockMode::kExclusive,    LockMode::kAccessExclusive,
+constexpr migration::LockMode kAllModes[] = {
+    migration::LockMode::kAccessShare,  migration::LockMode::kRowShare,
+    migration::LockMode::kRowExclusive, migration::LockMode::kShareUpdateExclusive,
+    migration::LockMode::kShare,        migration::LockMode::kShareRowExclusive,
+    migration::LockMode::kExclusive,    migration::LockMode::kAccessExclusive,
 };
 
-std::string_view name_in_pg_locks(LockMode mode) {
+std::string_view name_in_pg_locks(migration::LockMode mode) {
   switch (mode) {
-    case LockMode::kAccessShare:
+    case migration::LockMode::kAccessShare:
       return "AccessShareLock";
-    case LockMode::kRowShare:
+    case migration::LockMode::kRowShare:
       return "RowShareLock";
-    case LockMode::kRowExclusive:
+    case migration::LockMode::kRowExclusive:
       return "RowExclusiveLock";
-    case LockMode::kShareUpdateExclusive:
+    case migration::LockMode::kShareUpdateExclusive:
       return "ShareUpdateExclusiveLock";
-    case LockMode::kShare:
+    case migration::LockMode::kShare:
       return "ShareLock";
-    case LockMode::kShareRowExclusive:
+    case migration::LockMode::kShareRowExclusive:
       return "ShareRowExclusiveLock";
-    case LockMode::kExclusive:
+    case migration::LockMode::kExclusive:
       return "ExclusiveLock";
-    case LockMode::kAccessExclusive:
-    case LockMode::kNone:
+    case migration::LockMode::kAccessExclusive:
+    case migration::LockMode::kNone:
       break;
   }
   return "AccessExclusiveLock";
@@ -47,26 +49,26 @@ std::string_view name_in_pg_locks(LockMode mode) {
 
 // PostgreSQL's conflict table: each mode conflicts with all modes from a certain strength on, except that SHARE does
 // not conflict with itself.
-bool conflict(LockMode wanted, LockMode held) {
+bool conflict(migration::LockMode wanted, migration::LockMode held) {
   switch (wanted) {
-    case LockMode::kShareUpdateExclusive:
-      return held >= LockMode::kShareUpdateExclusive;
-    case LockMode::kShare:
-      return held >= LockMode::kRowExclusive && held != LockMode::kShare;
-    case LockMode::kShareRowExclusive:
-      return held >= LockMode::kRowExclusive;
-    case LockMode::kExclusive:
-      return held >= LockMode::kRowShare;
-    case LockMode::kAccessExclusive:
-      return held >= LockMode::kAccessShare;
+    case migration::LockMode::kShareUpdateExclusive:
+      return held >= migration::LockMode::kShareUpdateExclusive;
+    case migration::LockMode::kShare:
+      return held >= migration::LockMode::kRowExclusive && held != migration::LockMode::kShare;
+    case migration::LockMode::kShareRowExclusive:
+      return held >= migration::LockMode::kRowExclusive;
+    case migration::LockMode::kExclusive:
+      return held >= migration::LockMode::kRowShare;
+    case migration::LockMode::kAccessExclusive:
+      return held >= migration::LockMode::kAccessShare;
     default:
       return false;
   }
 }
 
-std::string conflicting(LockMode wanted) {
+std::string conflicting(migration::LockMode wanted) {
   std::string names;
-  for (const LockMode held : kAllModes) {
+  for (const migration::LockMode held : kAllModes) {
     if (conflict(wanted, held)) names.append(names.empty() ? "" : ",").append(name_in_pg_locks(held));
   }
   return names;
@@ -167,7 +169,7 @@ std::string wanted_row(std::size_t n, const std::string& relation, const TableLo
 
 std::string holders_in_found() {
   std::vector<std::string> modes;
-  for (const LockMode mode : kAllModes) {
+  for (const migration::LockMode mode : kAllModes) {
     modes.push_back(fmt::format("({}, '{{{}}}'::text[])", static_cast<int>(mode), conflicting(mode)));
   }
   return fmt::format(kHolders, fmt::join(modes, ", "), shared_sql("conflicting locks"));
@@ -200,8 +202,8 @@ void append_holders(const Rows& rows, std::vector<LockHolder>& holders) {
 }  // namespace
 
 bool conflict_in_pg_locks(std::string_view one, std::string_view other) {
-  LockMode modes[2] = {LockMode::kNone, LockMode::kNone};
-  for (const LockMode mode : kAllModes) {
+  migration::LockMode modes[2] = {migration::LockMode::kNone, migration::LockMode::kNone};
+  for (const migration::LockMode mode : kAllModes) {
     if (name_in_pg_locks(mode) == one) modes[0] = mode;
     if (name_in_pg_locks(mode) == other) modes[1] = mode;
   }
@@ -226,7 +228,7 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
     std::vector<std::string> selects;
     for (; n < request.wanted.size() && request.wanted[n].settings == settings; ++n) {
       const TableLock& lock = request.wanted[n].lock;
-      if (lock.dependents_of == ObjectKind::kNone) {
+      if (lock.dependents_of == migration::ObjectKind::kNone) {
         values.push_back("(" + wanted_row(n, "pg_catalog.to_regclass(" + quoted_literal(lock.table) + ")", lock) + ")");
       } else {
         selects.push_back("select " + wanted_row(n, "oid", lock) + " from (" + dependents_query(lock) + ") dependents");
@@ -234,7 +236,7 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
     }
     if (!values.empty()) selects.push_back(fmt::format("values {}", fmt::join(values, ", ")));
     const std::string found = fmt::format(kFound, fmt::join(selects, " union all "), shared_sql("partner keys"),
-                                          static_cast<int>(LockMode::kAccessExclusive));
+                                          static_cast<int>(migration::LockMode::kAccessExclusive));
     found_at.push_back(queries.size());
     queries.push_back({found + "select n, oid, mode, certain from found order by n, depth, oid"});
     queries.push_back({found + holders_in_found()});
@@ -252,7 +254,7 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
   for (const std::size_t at : found_at) {
     for (const Row& row : (*all)[at]) {
       survey.found.push_back({std::strtoull(row[0].c_str(), nullptr, 10), row[1],
-                              static_cast<LockMode>(std::atoi(row[2].c_str())), row[3] == "t"});
+                              static_cast<migration::LockMode>(std::atoi(row[2].c_str())), row[3] == "t"});
     }
     append_holders((*all)[at + 1], survey.holders);
   }
@@ -273,10 +275,10 @@ Sql<std::vector<LockHolder>> PostgresLocks::holders(const std::vector<FoundLock>
   return holders;
 }
 
-Sql<std::optional<Blocker>> PostgresLocks::holder_of(const Analysis& analysis) {
+Sql<std::optional<Blocker>> PostgresLocks::holder_of(const migration::Analysis& analysis) {
   std::string names;
-  for (const Action& action : analysis.actions) {
-    for (const ObjectName* object : {&action.object, &action.on}) {
+  for (const migration::Action& action : analysis.actions) {
+    for (const migration::ObjectName* object : {&action.object, &action.on}) {
       if (!object->name.empty()) names += (names.empty() ? "" : "\n") + quoted_name(*object);
     }
   }
@@ -323,4 +325,4 @@ Sql<void> PostgresLocks::limit_lock_wait(Duration max) {
   return db_.defer("set local lock_timeout = " + std::to_string(max.count()), {Origin::Part::kBegin});
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -6,7 +6,7 @@
 
 #include "db/capabilities.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresTransactions;
 
@@ -22,7 +22,7 @@ class PostgresLocks final : public TableLocking {
 
   Sql<LockSurvey> survey(const LockRequest& request) override;
   Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>& locks) override;
-  Sql<std::optional<Blocker>> holder_of(const Analysis& analysis) override;
+  Sql<std::optional<Blocker>> holder_of(const migration::Analysis& analysis) override;
   void end_autovacuum(int pid) override;
   Sql<void> acquire(const std::vector<FoundLock>& tables, const LockBudget& budget, const Origin& origin) override;
   Sql<void> limit_lock_wait(Duration max) override;
@@ -31,4 +31,4 @@ class PostgresLocks final : public TableLocking {
   PostgresTransactions& db_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

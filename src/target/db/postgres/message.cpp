@@ -5,7 +5,7 @@
 
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr std::size_t kSummaryBytesMax = 1'000;
@@ -76,4 +76,4 @@ PostgresMessage::Place PostgresMessage::place_of(std::size_t position) const {
           static_cast<std::size_t>(std::ranges::count(before, '\n')) + 1};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -11,7 +11,7 @@
 
 #include "db/connection.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // The query with its parameters replaced by literals. A $1 inside quotes stays as it is.
 std::string with_literals(const Query& query);
@@ -52,4 +52,4 @@ class PostgresMessage {
   std::vector<Item> items_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

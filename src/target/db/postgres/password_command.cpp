@@ -17,7 +17,7 @@
 
 #include "db/pacing.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr Duration kExitCheckEvery{5};
@@ -124,4 +124,4 @@ std::expected<std::string, std::string> run_password_command(const std::string& 
   return output;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -11,7 +11,7 @@
 #include "address/address.h"
 #include "base/time.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 inline constexpr Duration kPasswordCommandMax{30'000};
 inline constexpr std::size_t kPasswordBytesMax = 65'536;
@@ -23,4 +23,4 @@ std::expected<std::string, std::string> run_password_command(const std::string& 
                                                              const std::stop_token& quit,
                                                              Duration limit = kPasswordCommandMax);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

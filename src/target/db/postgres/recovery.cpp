@@ -5,7 +5,7 @@
 #include "db/postgres/locks.h"
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 // An index that a statement builds concurrently, and its table as SQL spells it; "": it does not say.
@@ -14,10 +14,11 @@ struct ConcurrentIndex {
   std::string table;
 };
 
-std::vector<ConcurrentIndex> concurrent_indexes(const Analysis& analysis) {
+std::vector<ConcurrentIndex> concurrent_indexes(const migration::Analysis& analysis) {
   std::vector<ConcurrentIndex> indexes;
-  for (const Action& action : analysis.actions) {
-    const bool builds = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex;
+  for (const migration::Action& action : analysis.actions) {
+    const bool builds =
+        action.kind == migration::ActionKind::kCreate && action.object.kind == migration::ObjectKind::kIndex;
     if (!builds || !action.concurrently || action.object.name.empty()) continue;
     indexes.push_back({action.object.name, action.on.name.empty() ? "" : quoted_name(action.on)});
   }
@@ -52,7 +53,7 @@ Sql<Query> PostgresRecovery::same_server() {
   return Query{started + " = $1", {rows->front()[0]}};
 }
 
-Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Analysis& analysis) {
+Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const migration::Analysis& analysis) {
   std::vector<std::string> dropped;
   const auto drop = [&](const Sql<Rows>& found) -> Sql<void> {
     if (!found) return std::unexpected(found.error());
@@ -68,8 +69,8 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Analy
                        {index.name, index.table}));
     if (!done) return std::unexpected(done.error());
   }
-  for (const Action& action : analysis.actions) {
-    if (action.kind != ActionKind::kReindex || !action.concurrently || action.object.name.empty()) continue;
+  for (const migration::Action& action : analysis.actions) {
+    if (action.kind != migration::ActionKind::kReindex || !action.concurrently || action.object.name.empty()) continue;
     // The replacement indexes, or the replaced ones. Another session that is reindexing this table would hold a lock on
     // it throughout.
     auto done = drop(db_.query(
@@ -87,10 +88,10 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Analy
   return dropped;
 }
 
-Sql<std::optional<std::string>> PostgresRecovery::rest_of(const Analysis& analysis) {
-  for (const Action& action : analysis.actions) {
-    const bool detaches = action.kind == ActionKind::kDetachPartition && action.concurrently;
-    if (!detaches || action.detail == ActionDetail::kFinalize) continue;  // servers before 14 do not know it
+Sql<std::optional<std::string>> PostgresRecovery::rest_of(const migration::Analysis& analysis) {
+  for (const migration::Action& action : analysis.actions) {
+    const bool detaches = action.kind == migration::ActionKind::kDetachPartition && action.concurrently;
+    if (!detaches || action.detail == migration::ActionDetail::kFinalize) continue;  // servers before 14 do not know it
     auto rows = db_.query(
         "select 1 from pg_catalog.pg_inherits where inhrelid = pg_catalog.to_regclass($1) "
         "and inhparent = pg_catalog.to_regclass($2) and inhdetachpending",
@@ -102,7 +103,7 @@ Sql<std::optional<std::string>> PostgresRecovery::rest_of(const Analysis& analys
   return std::nullopt;
 }
 
-Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const Analysis& analysis) {
+Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const migration::Analysis& analysis) {
   for (const ConcurrentIndex& index : concurrent_indexes(analysis)) {
     // For another role's build, the server shows only the session. But every build holds this lock on its table
     // throughout, and only one session can.
@@ -122,4 +123,4 @@ Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const Analysis& anal
   return std::nullopt;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

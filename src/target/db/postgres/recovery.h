@@ -4,20 +4,20 @@
 #include "db/capabilities.h"
 #include "db/postgres/transactions.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresRecovery final : public Recovery {
  public:
   explicit PostgresRecovery(PostgresTransactions& db) : db_(db) {}
 
   std::optional<std::uint64_t> transactions_begun() override;
-  Sql<std::optional<std::string>> rest_of(const Analysis& analysis) override;
-  Sql<std::optional<Blocker>> index_builder(const Analysis& analysis) override;
-  Sql<std::vector<std::string>> drop_invalid_indexes(const Analysis& analysis) override;
+  Sql<std::optional<std::string>> rest_of(const migration::Analysis& analysis) override;
+  Sql<std::optional<Blocker>> index_builder(const migration::Analysis& analysis) override;
+  Sql<std::vector<std::string>> drop_invalid_indexes(const migration::Analysis& analysis) override;
   Sql<Query> same_server() override;
 
  private:
   PostgresTransactions& db_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -15,7 +15,7 @@
 #include "address/secret_files.h"
 #include "db/pacing.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr Duration kTurn{50};              // between two checks for a stop request
@@ -446,4 +446,4 @@ Sql<StatementDescription> PostgresSession::describe(const char* name) {
   return description;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -22,7 +22,7 @@
 
 struct pg_result;
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 // The SQLSTATEs that Syzygy's own PL/pgSQL raises.
 inline constexpr std::string_view kStateProgress = "SY000";  // a notice, sent only to flush the server's output
@@ -128,4 +128,4 @@ class PostgresSession {
   bool gives_way_ = false;  // the running statement was cancelled for the sessions behind it
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

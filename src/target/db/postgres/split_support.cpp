@@ -7,7 +7,7 @@
 #include "migration/rewrite/bridge.h"
 #include "migration/sql/generated/pattern.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 Sql<TableLayout> PostgresSplitSupport::read_layout(const std::string& table) {
   auto rows = db_.query(
@@ -25,8 +25,8 @@ Sql<TableLayout> PostgresSplitSupport::read_layout(const std::string& table) {
   return TableLayout{std::strtoull(row[0].c_str(), nullptr, 10), row[1], row[2] == "t", row[3]};
 }
 
-Sql<SideEffects> PostgresSplitSupport::read_side_effects(const Backfill& backfill) {
-  const auto assignment = match_sql(backfill.set, "{column} = {value}");
+Sql<SideEffects> PostgresSplitSupport::read_side_effects(const migration::Backfill& backfill) {
+  const auto assignment = migration::match_sql(backfill.set, "{column} = {value}");
   const std::string column = assignment ? assignment->at("column") : backfill.set;
   auto rows = db_.query(
       R"(select pg_catalog.string_agg(distinct pg_catalog.quote_ident(tgname), ', ')
@@ -41,7 +41,7 @@ where not tgisinternal and tgrelid in
   if (!rows) return std::unexpected(rows.error());
   const Row& row = rows->front();
   SideEffects effects{row[0], row[1] == "t", {}};
-  if (!row[2].empty()) effects.bridge_removal = abandon_advice(backfill.table, column, row[2]);
+  if (!row[2].empty()) effects.bridge_removal = migration::abandon_advice(backfill.table, column, row[2]);
   return effects;
 }
 
@@ -56,11 +56,11 @@ std::string PostgresSplitSupport::in_pages(const TableLayout& layout, std::uint6
          ") AS item))";
 }
 
-std::string PostgresSplitSupport::fill_remaining(const Backfill& backfill, int limit) const {
+std::string PostgresSplitSupport::fill_remaining(const migration::Backfill& backfill, int limit) const {
   return fmt::format(
       "WITH filled AS (UPDATE {0} SET {1} WHERE ctid = ANY (ARRAY(SELECT ctid FROM {0} WHERE {2} LIMIT {3})) AND {2} "
       "RETURNING 1) SELECT pg_catalog.set_config('syzygy.filled', pg_catalog.count(*)::text, true) FROM filled",
       backfill.table, backfill.set, backfill.where, limit);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -8,18 +8,18 @@
 #include "db/postgres/legacy_swap.h"
 #include "db/split_support.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresSplitSupport final : public SplitSupport {
  public:
   explicit PostgresSplitSupport(Connection& db) : db_(db) {}
 
   Sql<TableLayout> read_layout(const std::string& table) override;
-  Sql<SideEffects> read_side_effects(const Backfill& backfill) override;
+  Sql<SideEffects> read_side_effects(const migration::Backfill& backfill) override;
   [[nodiscard]] std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) const override;
-  [[nodiscard]] std::string fill_remaining(const Backfill& backfill, int limit) const override;
+  [[nodiscard]] std::string fill_remaining(const migration::Backfill& backfill, int limit) const override;
   [[nodiscard]] std::string none_filled() const override { return "pg_catalog.current_setting('syzygy.filled') = '0'"; }
-  Sql<Validation> verification_for(const LegacySwap& swap, std::size_t index) override {
+  Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) override {
     return swap_verification(db_, swap, index);
   }
 
@@ -27,4 +27,4 @@ class PostgresSplitSupport final : public SplitSupport {
   Connection& db_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -9,7 +9,7 @@
 #include "db/pacing.h"
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr Duration kWatchAfter{250};  // most statements are over before this
@@ -480,4 +480,4 @@ Sql<void> PostgresTransactions::prepare_outside(Duration lock_timeout) {
   return script("set default_transaction_read_only = off; " + joined_statements(write_settings("set", lock_timeout)));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -17,7 +17,7 @@
 #include "db/postgres/session.h"
 #include "db/postgres/watch.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresTransactions : public Driver {
  public:
@@ -104,4 +104,4 @@ class PostgresTransactions : public Driver {
   std::optional<bool> checks_clients_;
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -4,7 +4,7 @@
 
 #include "db/quote.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr const char* kSchemaExists = "exists (select from pg_catalog.pg_namespace where nspname = $1)";
@@ -88,4 +88,4 @@ Sql<void> PostgresVisibility::warn_if_rows_hidden(const std::string& table, cons
                    {}, &options);
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

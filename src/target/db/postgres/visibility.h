@@ -4,11 +4,11 @@
 #include "db/capabilities.h"
 #include "db/postgres/transactions.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresVisibility final : public Visibility {
  public:
-  PostgresVisibility(PostgresTransactions& db, const ProjectSchemas& schemas) : db_(db), schemas_(schemas) {}
+  PostgresVisibility(PostgresTransactions& db, const migration::ProjectSchemas& schemas) : db_(db), schemas_(schemas) {}
 
   [[nodiscard]] std::string working_schema() const override;
   [[nodiscard]] std::string empty_search_path() const override;
@@ -25,8 +25,8 @@ class PostgresVisibility final : public Visibility {
   Sql<void> make_schema(const std::string& schema, const std::string& role);
 
   PostgresTransactions& db_;
-  const ProjectSchemas& schemas_;
+  const migration::ProjectSchemas& schemas_;
   bool schemas_seen_ = false;  // all of the project's schemas existed
 };
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

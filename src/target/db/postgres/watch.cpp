@@ -12,7 +12,7 @@
 #include "db/postgres/estimate.h"
 #include "db/postgres/locks.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr Duration kAnswerMax{5'000};
@@ -191,4 +191,4 @@ void PostgresWatch::work(const PostgresAddress& address, const std::stop_token& 
   }
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -15,7 +15,7 @@
 #include "db/postgres/connect.h"
 #include "db/postgres/session.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 
 class PostgresWatch {
  public:
@@ -47,4 +47,4 @@ class PostgresWatch {
 // that phase. nullopt for an unknown phase.
 std::optional<double> share_of_index(std::string_view phase, bool concurrently, double share_of_phase);
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

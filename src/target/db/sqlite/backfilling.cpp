@@ -8,7 +8,7 @@
 #include "db/quote.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 // The implicit rowid is not among them, because VACUUM may renumber it.
@@ -51,7 +51,7 @@ Sql<bool> has_real_values(Connection& db, const std::string& table, const std::v
 
 // The verb of CREATE TRIGGER is the first one in its text.
 void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
-  const TokenList tokens(Dialect::kSqlite, row[1]);
+  const migration::TokenList tokens(migration::Dialect::kSqlite, row[1]);
   std::size_t i = 0;
   while (i < tokens.size() && !tokens.is_any(i, {"INSERT", "UPDATE", "DELETE"})) ++i;
   if (tokens[i].is(deletes ? "DELETE" : "UPDATE")) facts.triggers.push_back({row[0], row[1], !tokens[i + 1].is("OF")});
@@ -65,7 +65,7 @@ Sql<Rows> SqliteBackfilling::read(const std::string&, const Query& query) { retu
 
 Sql<void> SqliteBackfilling::apply_settings(const std::string&, bool) { return {}; }
 
-Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const BatchedStatement& statement) {
+Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const migration::BatchedStatement& statement) {
   const std::string& table = statement.table.name;
   const auto all = db_.query_all(
       {{"select 1 from " + statement.table_sql + " limit 0"},  // fails if there is none
@@ -117,11 +117,12 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const Batc
   return facts;
 }
 
-Sql<std::vector<Definition>> SqliteBackfilling::look_up(const std::string&, const BatchedStatement& statement,
-                                                        const std::vector<ObjectName>& relations,
+Sql<std::vector<Definition>> SqliteBackfilling::look_up(const std::string&,
+                                                        const migration::BatchedStatement& statement,
+                                                        const std::vector<migration::ObjectName>& relations,
                                                         const std::vector<std::string>&) {
   std::vector<Definition> definitions;
-  for (const ObjectName& relation : relations) {
+  for (const migration::ObjectName& relation : relations) {
     const auto view =
         db_.query("select sql from sqlite_master where type = 'view' and name = $1 collate nocase", {relation.name});
     if (!view) return std::unexpected(view.error());
@@ -152,4 +153,4 @@ Sql<Rows> SqliteBackfilling::ask(const std::string& query) { return db_.query(qu
 
 Sql<void> SqliteBackfilling::copy_privileges(const std::string&, const std::string&) { return {}; }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -24,7 +24,7 @@
 #include "db/pacing.h"
 #include "db/sqlite/backfilling.h"
 
-namespace syzygy::migration {
+namespace syzygy::db {
 namespace {
 
 constexpr Duration kBusyPause{1};                  // between two attempts on a busy file
@@ -343,13 +343,13 @@ class SqliteDriver final : public Driver {
         {options_.schema + "_"}};
   }
 
-  Sql<std::vector<ExistingObject>> existing_objects() override {
+  Sql<std::vector<migration::ExistingObject>> existing_objects() override {
     auto rows = query(
         "select name from sqlite_master where substr(name, 1, 7) not in ('sqlite_', 'syzygy_') and "
         "substr(tbl_name, 1, 7) <> 'syzygy_'",
         {});
     if (!rows) return std::unexpected(rows.error());
-    std::vector<ExistingObject> things;
+    std::vector<migration::ExistingObject> things;
     for (const Row& row : *rows) things.push_back({"main", row[0], true});
     return things;
   }
@@ -366,7 +366,7 @@ class SqliteDriver final : public Driver {
                ? ""
                : "The file is read-only. To make it writable, run:\n  chmod u+w " + path_;
   }
-  std::string advice(const SqlError& error, const Analysis&, bool) override { return advice(error); }
+  std::string advice(const SqlError& error, const migration::Analysis&, bool) override { return advice(error); }
 
   Result<Identity> identity() override {
     std::error_code error;
@@ -603,4 +603,4 @@ Result<std::unique_ptr<Driver>> sqlite_driver(const std::string& url, const Targ
   return std::make_unique<SqliteDriver>(std::move(*address), std::move(own));
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::db

@@ -1,10 +1,10 @@
 // Atlas: a row for each version, with how many of its statements were run.
 #include "history/foreign/tool.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-Sql<void> read_atlas(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_atlas(db::Driver& db, ForeignHistory& history) {
   // As in Atlas, only the last row can be partly applied, and not after `atlas migrate set`.
   const std::string half_done =
       "applied <> total and type <> 1 and (type & 4) = 0 and version = (select max(version) from {table} where version "
@@ -26,7 +26,7 @@ Sql<void> read_atlas(Driver& db, ForeignHistory& history) {
 
 bool knows_atlas(const KnownStep& step) { return !step.checksum.empty() && !step.checksum.contains(':'); }
 
-std::vector<Query> keep_atlas(const KeptStep& kept) {
+std::vector<db::Query> keep_atlas(const KeptStep& kept) {
   const KnownStep& step = kept.step;
   const std::string count = std::to_string(step.statements);
   return replace_row(
@@ -45,4 +45,4 @@ const ForeignTool kAtlasTable{.name = "Atlas",
                               .keep = keep_atlas,
                               .knows = knows_atlas};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -5,41 +5,41 @@
 #include "history/foreign/tool.h"
 #include "history/ledger.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 // A version is any text.
-Sql<void> read_diesel(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_diesel(db::Driver& db, ForeignHistory& history) {
   auto versions = ask_list(db, history.table, "select version from {table} order by version");
   if (!versions) return std::unexpected(versions.error());
   history.versions = std::move(*versions);
   return {};
 }
-std::vector<Query> keep_diesel(const KeptStep& kept) { return replace_row(kept, "version", kept.step.id.value); }
+std::vector<db::Query> keep_diesel(const KeptStep& kept) { return replace_row(kept, "version", kept.step.id.value); }
 
 bool has_file(const KnownStep& step) { return !step.script.empty(); }
 
-Sql<void> read_files(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_files(db::Driver& db, ForeignHistory& history) {
   return read_names(db, history, "select id from {table} order by id");
 }
-std::vector<Query> keep_file(const KeptStep& kept) {
+std::vector<db::Query> keep_file(const KeptStep& kept) {
   return replace_row(kept, "id", kept.step.script,
                      {"insert into {table} (id, applied_at) values ($1, current_timestamp)", {kept.step.script}});
 }
 
-Sql<void> read_stems(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_stems(db::Driver& db, ForeignHistory& history) {
   return read_names(db, history, "select name from {table} order by run_on, id");
 }
 RowKey key_of_stem(const KnownStep& step) {
   return {step.script.substr(0, step.script.rfind('.')), key_of_name(step).loose};
 }
-std::vector<Query> keep_stem(const KeptStep& kept) {
+std::vector<db::Query> keep_stem(const KeptStep& kept) {
   const auto row_of = [&](const KnownStep& step) {
     const std::string name = key_of_stem(step).exact;
     return replace_row(kept, "name", name,
                        {"insert into {table} (name, run_on) values ($1, current_timestamp)", {name}});
   };
-  std::vector<Query> queries = row_of(kept.step);
+  std::vector<db::Query> queries = row_of(kept.step);
   if (!kept.up) return queries;
   // The tool requires rows in file order, so the steps that ran ahead of a deferred one are reinserted after it.
   std::set<std::string> applied;
@@ -47,7 +47,7 @@ std::vector<Query> keep_stem(const KeptStep& kept) {
   bool later = false;
   for (const KnownStep& step : kept.directory) {
     if (later && applied.contains(step_key(step.id))) {
-      for (Query& query : row_of(step)) queries.push_back(std::move(query));
+      for (db::Query& query : row_of(step)) queries.push_back(std::move(query));
     }
     later = later || same_id(step.id, kept.step.id);
   }
@@ -73,4 +73,4 @@ const ForeignTool kNodePgMigrateTable{.name = "node-pg-migrate",
                                       .knows = has_file,
                                       .key_of = key_of_stem};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -1,22 +1,22 @@
 // dbmate: one column, a row for each version.
 #include "history/foreign/tool.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-bool fits_dbmate(const Driver::ForeignTable& table) {
+bool fits_dbmate(const db::Driver::ForeignTable& table) {
   const std::string& type = table.types.front();
   return type.starts_with("character varying") || type.starts_with("varchar");
 }
 
-Sql<void> read_dbmate(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_dbmate(db::Driver& db, ForeignHistory& history) {
   auto versions = ask_list(db, history.table, "select version from {table} order by version");
   if (!versions) return std::unexpected(versions.error());
   history.versions = std::move(*versions);
   return {};
 }
 
-std::vector<Query> keep_dbmate(const KeptStep& kept) { return replace_row(kept, "version", kept.step.id.value); }
+std::vector<db::Query> keep_dbmate(const KeptStep& kept) { return replace_row(kept, "version", kept.step.id.value); }
 
 }  // namespace
 
@@ -27,4 +27,4 @@ const ForeignTool kDbmateTable{.name = "dbmate",
                                .read = read_dbmate,
                                .keep = keep_dbmate};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -2,39 +2,39 @@
 #include "history/foreign/tool.h"
 #include "migration/source/formats.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 // Version 1.0 adds two columns.
-bool fits_drizzle(const Driver::ForeignTable& table) {
+bool fits_drizzle(const db::Driver::ForeignTable& table) {
   return says_migration(table) && (table.columns.size() == 3 || table.name.contains("drizzle"));
 }
 
-Sql<void> read_drizzle(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_drizzle(db::Driver& db, ForeignHistory& history) {
   const auto all = ask_all(db, history.table, {"select created_at, hash from {table} order by created_at"});
   if (!all) return std::unexpected(all.error());
-  for (const Row& row : all->front()) history.rows.push_back({row[0], row[1]});
+  for (const db::Row& row : all->front()) history.rows.push_back({row[0], row[1]});
   return {};
 }
 
-bool knows_drizzle(const KnownStep& step) { return step.checksum.starts_with(kDrizzleSum); }
+bool knows_drizzle(const KnownStep& step) { return step.checksum.starts_with(migration::kDrizzleSum); }
 
 // The hash finds a migration whose time was edited in the journal, or that is read in another format.
 RowKey key_in_drizzle(const KnownStep& step) {
-  if (step.checksum.starts_with(kPrismaSum)) return {"", step.checksum.substr(kPrismaSum.size())};
+  if (step.checksum.starts_with(migration::kPrismaSum)) return {"", step.checksum.substr(migration::kPrismaSum.size())};
   if (!knows_drizzle(step)) return {"", step.content};
-  const std::string rest = step.checksum.substr(kDrizzleSum.size());
+  const std::string rest = step.checksum.substr(migration::kDrizzleSum.size());
   return {rest.substr(0, rest.find(':')), rest.substr(rest.find(':') + 1)};
 }
 
-std::vector<Query> keep_drizzle(const KeptStep& kept) {
+std::vector<db::Query> keep_drizzle(const KeptStep& kept) {
   const auto [when, hash] = key_in_drizzle(kept.step);
-  if (kept.up) return {Query{"insert into {table} (hash, created_at) values ($1, $2)", {hash, when}}};
+  if (kept.up) return {db::Query{"insert into {table} (hash, created_at) values ($1, $2)", {hash, when}}};
   // Two entries can have one time, and an applied file can have been edited.
   return {
-      Query{"delete from {table} where created_at = $1 and (hash = $2 or 1 = (select count(*) from {table} where "
-            "created_at = $1))",
-            {when, hash}}};
+      db::Query{"delete from {table} where created_at = $1 and (hash = $2 or 1 = (select count(*) from {table} where "
+                "created_at = $1))",
+                {when, hash}}};
 }
 
 }  // namespace
@@ -48,4 +48,4 @@ const ForeignTool kDrizzleTable{.name = "Drizzle",
                                 .key_of = key_in_drizzle,
                                 .reverts = false};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -3,14 +3,14 @@
 
 #include "history/foreign/tool.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 // The types of `flyway baseline` and of B files, across Flyway versions. Each covers everything up to its version.
 constexpr std::string_view kBaselines =
     "('BASELINE', 'SQL_BASELINE', 'JDBC_BASELINE', 'SQL_STATE_SCRIPT', 'JDBC_STATE_SCRIPT')";
 
-Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_flyway(db::Driver& db, ForeignHistory& history) {
   const std::string baselines(kBaselines);
   const std::string repeatables =
       "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
@@ -24,12 +24,12 @@ Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
        repeatables, "select version from {table} where not success",
        "select version from {table} where version is not null and type in ('JDBC', 'SPRING_JDBC', 'CUSTOM')"});
   if (!all) return std::unexpected(all.error());
-  const Rows& baseline = (*all)[1];
-  const Rows& failed = (*all)[3];
+  const db::Rows& baseline = (*all)[1];
+  const db::Rows& failed = (*all)[3];
   history.versions = first_column(all->front());
   history.programs = first_column((*all)[4]);
   if (!baseline.empty()) history.baseline = baseline.front()[0];
-  for (const Row& row : (*all)[2]) history.repeatables.emplace_back(row[0], row[1]);
+  for (const db::Row& row : (*all)[2]) history.repeatables.emplace_back(row[0], row[1]);
   history.dirty = !failed.empty();
   if (history.dirty) history.half_way = failed.front()[0];
   return {};
@@ -43,22 +43,22 @@ bool knows_flyway(const KnownStep& step) {
   return is_number(sum.substr(sum.starts_with('-') ? 1 : 0));
 }
 
-std::vector<Query> keep_flyway(const KeptStep& kept) {
+std::vector<db::Query> keep_flyway(const KeptStep& kept) {
   const KnownStep& step = kept.step;
   std::string version = step.id.value;
-  const bool baseline = version.ends_with(kBaselineSuffix);
-  if (baseline) version.resize(version.size() - kBaselineSuffix.size());
+  const bool baseline = version.ends_with(migration::kBaselineSuffix);
+  if (baseline) version.resize(version.size() - migration::kBaselineSuffix.size());
   if (!kept.up) return replace_row(kept, "version", version);
   std::string description = step.name;
   std::ranges::replace(description, '_', ' ');
   std::vector<std::string> params{description, step.script, sum_of(step), std::string(kept.who.substr(0, 100))};
   if (!step.repeatable) params.push_back(version);
   return {
-      Query{"insert into {table} (installed_rank, version, description, type, script, checksum, installed_by, "
-            "execution_time, success) select coalesce(max(installed_rank), 0) + 1, " +
-                std::string(step.repeatable ? "null" : "$5") + ", $1, '" + (baseline ? "SQL_BASELINE" : "SQL") +
-                "', $2, cast($3 as integer), $4, cast(" + kept.took_ms + " as integer), true from {table}",
-            params}};
+      db::Query{"insert into {table} (installed_rank, version, description, type, script, checksum, installed_by, "
+                "execution_time, success) select coalesce(max(installed_rank), 0) + 1, " +
+                    std::string(step.repeatable ? "null" : "$5") + ", $1, '" + (baseline ? "SQL_BASELINE" : "SQL") +
+                    "', $2, cast($3 as integer), $4, cast(" + kept.took_ms + " as integer), true from {table}",
+                params}};
 }
 
 }  // namespace
@@ -70,4 +70,4 @@ const ForeignTool kFlywayTable{.name = "Flyway",
                                .knows = knows_flyway,
                                .clears_mark = "`flyway repair`"};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -2,10 +2,10 @@
 #include "history/foreign.h"
 #include "history/foreign/tool.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-Sql<void> read_golang_migrate(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_golang_migrate(db::Driver& db, ForeignHistory& history) {
   history.cumulative = true;
   const auto all = ask_all(db, history.table,
                            {"select version from {table} order by version", "select version from {table} where dirty"});
@@ -15,17 +15,17 @@ Sql<void> read_golang_migrate(Driver& db, ForeignHistory& history) {
   return {};
 }
 
-std::vector<Query> keep_golang_migrate(const KeptStep& kept) {
+std::vector<db::Query> keep_golang_migrate(const KeptStep& kept) {
   const ForeignVersion version = foreign_version(kept.directory, kept.applied);
   if (!version.possible) return {};
-  std::vector<Query> queries{Query{"delete from {table}"}};
+  std::vector<db::Query> queries{db::Query{"delete from {table}"}};
   if (version.version)
     queries.push_back({"insert into {table} (version, dirty) values ($1, false)", {*version.version}});
   return queries;
 }
 
 // Harbor adds a column of its own.
-bool fits_golang_migrate(const Driver::ForeignTable& table) {
+bool fits_golang_migrate(const db::Driver::ForeignTable& table) {
   return table.columns.size() == 2 || says_migration(table);
 }
 
@@ -38,4 +38,4 @@ const ForeignTool kGolangMigrateTable{.name = "golang-migrate",
                                       .keep = keep_golang_migrate,
                                       .clears_mark = "its `force` command"};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -2,10 +2,10 @@
 #include "history/foreign/tool.h"
 #include "history/ledger.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-Sql<void> read_goose(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_goose(db::Driver& db, ForeignHistory& history) {
   auto versions = ask_list(db, history.table,
                            "select version_id from {table} g where is_applied and version_id > 0 and id = (select "
                            "max(id) from {table} h where h.version_id = g.version_id) order by version_id");
@@ -14,7 +14,7 @@ Sql<void> read_goose(Driver& db, ForeignHistory& history) {
   return {};
 }
 
-std::vector<Query> keep_goose(const KeptStep& kept) {
+std::vector<db::Query> keep_goose(const KeptStep& kept) {
   const std::string version = step_key(kept.step.id);
   if (!is_number(version)) return {};
   return replace_row(kept, "version_id", version,
@@ -26,4 +26,4 @@ std::vector<Query> keep_goose(const KeptStep& kept) {
 const ForeignTool kGooseTable{
     .name = "goose", .columns = "is_applied version_id id", .read = read_goose, .keep = keep_goose};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

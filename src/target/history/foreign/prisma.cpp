@@ -3,10 +3,10 @@
 #include "history/foreign/tool.h"
 #include "migration/source/formats.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-Sql<void> read_prisma(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_prisma(db::Driver& db, ForeignHistory& history) {
   const auto failed =
       ask_list(db, history.table,
                "select migration_name from {table} where finished_at is null and rolled_back_at is null order by "
@@ -20,7 +20,7 @@ Sql<void> read_prisma(Driver& db, ForeignHistory& history) {
       "migration_name");
 }
 
-bool knows_prisma(const KnownStep& step) { return step.checksum.starts_with(kPrismaSum); }
+bool knows_prisma(const KnownStep& step) { return step.checksum.starts_with(migration::kPrismaSum); }
 
 // Formatted as a UUID. Prisma only requires it to be unique.
 std::string row_id(const KnownStep& step) {
@@ -29,13 +29,13 @@ std::string row_id(const KnownStep& step) {
   return id;
 }
 
-std::vector<Query> keep_prisma(const KeptStep& kept) {
+std::vector<db::Query> keep_prisma(const KeptStep& kept) {
   const KnownStep& step = kept.step;
   return replace_row(
       kept, "rolled_back_at is null and migration_name", step.script,
       {"insert into {table} (id, checksum, finished_at, migration_name, started_at, applied_steps_count) values "
        "($1, $2, current_timestamp, $3, current_timestamp, 1)",
-       {row_id(step), step.checksum.substr(kPrismaSum.size()), step.script}});
+       {row_id(step), step.checksum.substr(migration::kPrismaSum.size()), step.script}});
 }
 
 }  // namespace
@@ -48,4 +48,4 @@ const ForeignTool kPrismaTable{.name = "Prisma",
                                .key_of = key_of_name,
                                .clears_mark = "`prisma migrate resolve`"};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

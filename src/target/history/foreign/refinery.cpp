@@ -7,15 +7,15 @@
 #include "history/ledger.h"
 #include "migration/source/formats.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-Sql<void> read_refinery(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_refinery(db::Driver& db, ForeignHistory& history) {
   return read_versions(db, history, "select version from {table} order by version");
 }
 
 bool knows_refinery(const KnownStep& step) {
-  return step.checksum.contains(kRefinerySum) || step.checksum.contains(kRefineryInt8Sum);
+  return step.checksum.contains(migration::kRefinerySum) || step.checksum.contains(migration::kRefineryInt8Sum);
 }
 
 // The checksum that follows `prefix`; empty if there is none.
@@ -40,14 +40,15 @@ std::string rfc3339(std::chrono::system_clock::time_point now) {
 }
 
 // The type of the column shows whether refinery was built with int8-versions.
-std::vector<Query> keep_refinery(const KeptStep& kept) {
+std::vector<db::Query> keep_refinery(const KeptStep& kept) {
   const KnownStep& step = kept.step;
   const std::string version = step_key(step.id);
-  return replace_row(kept, "version", version,
-                     {"insert into {table} (version, name, applied_on, checksum) values ($1, $2, $3, case when " +
-                          kept.db.column_type(kept.table, "version") + " in ('int8', 'bigint') then $4 else $5 end)",
-                      {version, step.name, rfc3339(std::chrono::system_clock::now()),
-                       sum_after(step.checksum, kRefineryInt8Sum), sum_after(step.checksum, kRefinerySum)}});
+  return replace_row(
+      kept, "version", version,
+      {"insert into {table} (version, name, applied_on, checksum) values ($1, $2, $3, case when " +
+           kept.db.column_type(kept.table, "version") + " in ('int8', 'bigint') then $4 else $5 end)",
+       {version, step.name, rfc3339(std::chrono::system_clock::now()),
+        sum_after(step.checksum, migration::kRefineryInt8Sum), sum_after(step.checksum, migration::kRefinerySum)}});
 }
 
 }  // namespace
@@ -60,4 +61,4 @@ const ForeignTool kRefineryTable{.name = "refinery",
                                  .knows = knows_refinery,
                                  .reverts = false};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -5,21 +5,23 @@
 #include "history/ledger.h"
 #include "migration/source/formats.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-Sql<void> read_sqlx(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_sqlx(db::Driver& db, ForeignHistory& history) {
   return read_versions(db, history, "select version from {table} where success order by version",
                        "select version from {table} where not success order by version");
 }
 
-bool knows_sqlx(const KnownStep& step) { return step.checksum.starts_with(kSqlxSum) && is_number(step_key(step.id)); }
+bool knows_sqlx(const KnownStep& step) {
+  return step.checksum.starts_with(migration::kSqlxSum) && is_number(step_key(step.id));
+}
 
-std::vector<Query> keep_sqlx(const KeptStep& kept) {
+std::vector<db::Query> keep_sqlx(const KeptStep& kept) {
   const std::string version = step_key(kept.step.id);
   std::string description = kept.step.name;
   std::ranges::replace(description, '_', ' ');
-  const std::string sum = kept.db.bytes(std::string_view(kept.step.checksum).substr(kSqlxSum.size()));
+  const std::string sum = kept.db.bytes(std::string_view(kept.step.checksum).substr(migration::kSqlxSum.size()));
   return replace_row(
       kept, "version", version,
       {"insert into {table} (version, description, installed_on, success, checksum, execution_time) values ($1, "
@@ -38,4 +40,4 @@ const ForeignTool kSqlxTable{.name = "sqlx",
                              .knows = knows_sqlx,
                              .clears_mark = "`delete from _sqlx_migrations where not success`"};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

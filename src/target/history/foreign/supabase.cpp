@@ -2,10 +2,10 @@
 #include "history/foreign/tool.h"
 #include "migration/sql/statements.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-Sql<void> read_supabase(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_supabase(db::Driver& db, ForeignHistory& history) {
   return read_versions(db, history, "select version from {table} order by version");
 }
 
@@ -23,7 +23,8 @@ std::string statements_array(std::string_view text) {
     array += '"';
   };
   std::size_t from = 0;
-  for (const Statement& one : split_statements(Dialect::kPostgres, text, "").value_or(std::vector<Statement>{})) {
+  for (const migration::Statement& one : migration::split_statements(migration::Dialect::kPostgres, text, "")
+                                             .value_or(std::vector<migration::Statement>{})) {
     add(text.substr(from, one.offset + one.text.size() - from));
     from = one.offset + one.text.size();
   }
@@ -31,7 +32,7 @@ std::string statements_array(std::string_view text) {
   return "{" + array + "}";
 }
 
-std::vector<Query> keep_supabase(const KeptStep& kept) {
+std::vector<db::Query> keep_supabase(const KeptStep& kept) {
   const KnownStep& step = kept.step;
   // With a name but no statements, `supabase migration fetch` would overwrite the file with an empty one.
   if (!step.text) return replace_row(kept, "version", step.id.value);
@@ -45,4 +46,4 @@ std::vector<Query> keep_supabase(const KeptStep& kept) {
 const ForeignTool kSupabaseTable{
     .name = "Supabase", .columns = "statements version", .read = read_supabase, .keep = keep_supabase};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -2,20 +2,20 @@
 #include "history/foreign.h"
 #include "history/foreign/tool.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
-bool fits_tern(const Driver::ForeignTable& table) { return table.types.front() == "integer"; }
+bool fits_tern(const db::Driver::ForeignTable& table) { return table.types.front() == "integer"; }
 
-Sql<void> read_tern(Driver& db, ForeignHistory& history) {
+db::Sql<void> read_tern(db::Driver& db, ForeignHistory& history) {
   history.cumulative = true;
   return read_versions(db, history, "select version from {table} where version > 0 order by version");
 }
 
-std::vector<Query> keep_tern(const KeptStep& kept) {
+std::vector<db::Query> keep_tern(const KeptStep& kept) {
   const ForeignVersion version = foreign_version(kept.directory, kept.applied);
   if (!version.possible) return {};
-  return {Query{"update {table} set version = $1", {version.version.value_or("0")}}};
+  return {db::Query{"update {table} set version = $1", {version.version.value_or("0")}}};
 }
 
 }  // namespace
@@ -23,4 +23,4 @@ std::vector<Query> keep_tern(const KeptStep& kept) {
 const ForeignTool kTernTable{
     .name = "tern", .columns = "version", .only_these = true, .fits = fits_tern, .read = read_tern, .keep = keep_tern};
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

@@ -11,11 +11,11 @@
 #include "db/driver.h"
 #include "history/records.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 
 // A step that was just applied or reverted, for the tool's own table.
 struct KeptStep {
-  const SqlSyntax& db;
+  const db::SqlSyntax& db;
   const std::string& table;  // as SQL must spell it
   bool up = true;
   KnownStep step;  // as the directory knows it
@@ -30,19 +30,19 @@ struct ForeignTool {
   std::string_view columns;  // separated by spaces, the rarest first
   bool only_these = false;   // and it has no others
   // Checks the column types or the table name, if the column names are ambiguous.
-  bool (*fits)(const Driver::ForeignTable& table) = nullptr;
+  bool (*fits)(const db::Driver::ForeignTable& table) = nullptr;
   std::string_view beside = {};  // a table that the tool always creates with it
   // Reads the table. nullptr: it can only be detected.
-  Sql<void> (*read)(Driver& db, ForeignHistory& history) = nullptr;
+  db::Sql<void> (*read)(db::Driver& db, ForeignHistory& history) = nullptr;
   // The statements that record a step that it `knows`; none if the table cannot represent it. nullptr: it is never
   // kept.
-  std::vector<Query> (*keep)(const KeptStep& kept) = nullptr;
+  std::vector<db::Query> (*keep)(const KeptStep& kept) = nullptr;
   // Whether the table can record this step. nullptr: any step.
   bool (*knows)(const KnownStep& step) = nullptr;
   // How ForeignHistory::rows name a step. nullptr: the table has versions.
   RowKey (*key_of)(const KnownStep& step) = nullptr;
   // Whether the table holds a history at all. nullptr: it always does.
-  Sql<bool> (*in_use)(Driver& db, const std::string& table) = nullptr;
+  db::Sql<bool> (*in_use)(db::Driver& db, const std::string& table) = nullptr;
   std::string_view clears_mark = "that tool";  // how to clear the dirty state
   bool runs_sql_files = true;                  // so it may have applied this directory
   bool reverts = true;                         // otherwise a missing row cannot mean that it has reverted the migration
@@ -68,7 +68,7 @@ const std::vector<const ForeignTool*>& foreign_tools();
 // nullptr: no such tool.
 const ForeignTool* foreign_tool(std::string_view name);
 // The tool whose columns the table has, or nullptr.
-Sql<const ForeignTool*> tool_of(Driver& db, const Driver::ForeignTable& table);
+db::Sql<const ForeignTool*> tool_of(db::Driver& db, const db::Driver::ForeignTable& table);
 
 std::vector<std::string> words_of(std::string_view text);
 bool is_number(std::string_view text);
@@ -77,20 +77,21 @@ std::string version_in(std::string_view name);
 // The script's name, and its number.
 RowKey key_of_name(const KnownStep& step);
 // Whether the table's name suggests a history, for columns that application tables can have too.
-bool says_migration(const Driver::ForeignTable& table);
+bool says_migration(const db::Driver::ForeignTable& table);
 
 // In each query below and from `keep`, {table} stands for the table.
 std::string with_table(std::string_view sql, std::string_view table);
 // One round trip.
-Sql<std::vector<Rows>> ask_all(Driver& db, std::string_view table, const std::vector<std::string>& sql);
-std::vector<std::string> first_column(const Rows& rows);
-Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql);
+db::Sql<std::vector<db::Rows>> ask_all(db::Driver& db, std::string_view table, const std::vector<std::string>& sql);
+std::vector<std::string> first_column(const db::Rows& rows);
+db::Sql<std::vector<std::string>> ask_list(db::Driver& db, std::string_view table, std::string_view sql);
 // Deletes the row with that value, and for an up step inserts it again: with `insert`, or else with that column alone.
-std::vector<Query> replace_row(const KeptStep& kept, const std::string& column, const std::string& value,
-                               Query insert = {});
+std::vector<db::Query> replace_row(const KeptStep& kept, const std::string& column, const std::string& value,
+                                   db::Query insert = {});
 // `names` selects the applied scripts, for key_of_name().
-Sql<void> read_names(Driver& db, ForeignHistory& history, std::string_view names);
+db::Sql<void> read_names(db::Driver& db, ForeignHistory& history, std::string_view names);
 // `applied` selects the versions. `half_way`, if given, selects the partly applied ones.
-Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way = {});
+db::Sql<void> read_versions(db::Driver& db, ForeignHistory& history, std::string_view applied,
+                            std::string_view half_way = {});
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history

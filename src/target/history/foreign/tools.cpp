@@ -5,18 +5,18 @@
 #include "history/ledger.h"
 #include "migration/source/formats.h"
 
-namespace syzygy::migration {
+namespace syzygy::history {
 namespace {
 
 // Supabase has a table with the same columns, whose version is text.
-bool fits_ecto(const Driver::ForeignTable& table) {
+bool fits_ecto(const db::Driver::ForeignTable& table) {
   const auto version = std::ranges::find(table.columns, "version") - table.columns.begin();
   return table.types[static_cast<std::size_t>(version)].contains("int");
 }
 
 // Hasura's engine has its table even if another tool runs the migrations. Those of Hasura's CLI appear in it as
 // {"migrations": {"default": {"1700000000000": false}}}, or in version 1 in a second table.
-Sql<bool> lists_hasura_migrations(Driver& db, const std::string& table) {
+db::Sql<bool> lists_hasura_migrations(db::Driver& db, const std::string& table) {
   const auto states = ask_list(db, table, "select cli_state from {table}");
   if (!states) return std::unexpected(states.error());
   for (const std::string& state : *states) {
@@ -62,7 +62,7 @@ constexpr ForeignTool kDoctrine{
     .name = "Doctrine", .columns = "executed_at version execution_time", .only_these = true, .runs_sql_files = false};
 
 // `table` as SQL spells it, with another name in the same schema.
-std::string neighbour(const Driver::ForeignTable& table, std::string_view name) {
+std::string neighbour(const db::Driver::ForeignTable& table, std::string_view name) {
   std::string spelled = table.table;
   const auto at = spelled.rfind(table.name);
   return at == std::string::npos ? std::string(name) : spelled.replace(at, table.name.size(), name);
@@ -108,7 +108,7 @@ const ForeignTool* foreign_tool(std::string_view name) {
   return found == foreign_tools().end() ? nullptr : *found;
 }
 
-Sql<const ForeignTool*> tool_of(Driver& db, const Driver::ForeignTable& table) {
+db::Sql<const ForeignTool*> tool_of(db::Driver& db, const db::Driver::ForeignTable& table) {
   for (const ForeignTool* tool : foreign_tools()) {
     const std::vector<std::string> wanted = words_of(tool->columns);
     if (tool->only_these && wanted.size() != table.columns.size()) continue;
@@ -144,7 +144,9 @@ std::string version_in(std::string_view name) {
 
 RowKey key_of_name(const KnownStep& step) { return {step.script, step_key(StepId{version_in(step.id.value)})}; }
 
-bool says_migration(const Driver::ForeignTable& table) { return lower_case(table.name).contains("migrat"); }
+bool says_migration(const db::Driver::ForeignTable& table) {
+  return migration::lower_case(table.name).contains("migrat");
+}
 
 std::string with_table(std::string_view sql, std::string_view table) {
   constexpr std::string_view kPlace = "{table}";
@@ -155,33 +157,33 @@ std::string with_table(std::string_view sql, std::string_view table) {
   return text;
 }
 
-Sql<std::vector<Rows>> ask_all(Driver& db, std::string_view table, const std::vector<std::string>& sql) {
-  std::vector<Query> queries;
+db::Sql<std::vector<db::Rows>> ask_all(db::Driver& db, std::string_view table, const std::vector<std::string>& sql) {
+  std::vector<db::Query> queries;
   for (const std::string& one : sql) queries.push_back({with_table(one, table)});
   return db.query_all(queries);
 }
 
-std::vector<std::string> first_column(const Rows& rows) {
+std::vector<std::string> first_column(const db::Rows& rows) {
   std::vector<std::string> list;
-  for (const Row& row : rows) list.push_back(row[0]);
+  for (const db::Row& row : rows) list.push_back(row[0]);
   return list;
 }
 
-Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql) {
+db::Sql<std::vector<std::string>> ask_list(db::Driver& db, std::string_view table, std::string_view sql) {
   const auto rows = db.query(with_table(sql, table));
   if (!rows) return std::unexpected(rows.error());
   return first_column(*rows);
 }
 
-std::vector<Query> replace_row(const KeptStep& kept, const std::string& column, const std::string& value,
-                               Query insert) {
-  std::vector<Query> queries{Query{"delete from {table} where " + column + " = $1", {value}}};
+std::vector<db::Query> replace_row(const KeptStep& kept, const std::string& column, const std::string& value,
+                                   db::Query insert) {
+  std::vector<db::Query> queries{db::Query{"delete from {table} where " + column + " = $1", {value}}};
   if (insert.sql.empty()) insert = {"insert into {table} (" + column + ") values ($1)", {value}};
   if (kept.up) queries.push_back(std::move(insert));
   return queries;
 }
 
-Sql<void> read_names(Driver& db, ForeignHistory& history, std::string_view names) {
+db::Sql<void> read_names(db::Driver& db, ForeignHistory& history, std::string_view names) {
   const auto list = ask_list(db, history.table, names);
   if (!list) return std::unexpected(list.error());
   for (const std::string& name : *list) {
@@ -191,15 +193,16 @@ Sql<void> read_names(Driver& db, ForeignHistory& history, std::string_view names
   return {};
 }
 
-Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way) {
+db::Sql<void> read_versions(db::Driver& db, ForeignHistory& history, std::string_view applied,
+                            std::string_view half_way) {
   std::vector<std::string> sql{std::string(applied)};
   if (!half_way.empty()) sql.emplace_back(half_way);
   const auto all = ask_all(db, history.table, sql);
   if (!all) return std::unexpected(all.error());
-  for (const Row& row : all->front()) history.versions.push_back(version_in(row[0]));
+  for (const db::Row& row : all->front()) history.versions.push_back(version_in(row[0]));
   history.dirty = !half_way.empty() && !all->back().empty();
   if (history.dirty) history.half_way = all->back().front()[0];
   return {};
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::history
