@@ -28,7 +28,7 @@ TEST(LockVectors, AllDecisionsAgree) {
       approach.refused();
     } else {
       ASSERT_GE(words.size(), 5U) << line;
-      const auto wait = approach.look(Duration{std::stoi(words[1])}, {words.begin() + 2, words.end() - 3});
+      const auto wait = approach.observe(Duration{std::stoi(words[1])}, {words.begin() + 2, words.end() - 3});
       EXPECT_EQ(wait ? "wait" : "pause", words[words.size() - 2]) << line;
       EXPECT_EQ(wait.value_or(approach.pause()).count(), std::stoi(words.back())) << line;
       ++decisions;

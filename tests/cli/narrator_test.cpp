@@ -18,7 +18,7 @@ std::string written(const std::function<void(ProgressReporter&)>& speak) {
 
 TEST(Narrator, WhatIsSaidAgainAndAgainIsWrittenOnce) {
   const std::string once = written([](ProgressReporter& reporter) {
-    for (int i = 0; i < 100; ++i) reporter.say("blocked by the old applier");
+    for (int i = 0; i < 100; ++i) reporter.info("blocked by the old applier");
   });
   EXPECT_EQ(once, "syzygy: blocked by the old applier\n");
 }
@@ -26,9 +26,9 @@ TEST(Narrator, WhatIsSaidAgainAndAgainIsWrittenOnce) {
 TEST(Narrator, WhatIsSaidAfterSomethingElseIsWritten) {
   const std::string all = written([](ProgressReporter& reporter) {
     reporter.warn("lost the daemon");
-    reporter.say("the daemon answers");
+    reporter.info("the daemon answers");
     reporter.warn("lost the daemon");
-    reporter.now("2 of 3 here");
+    reporter.set_status("2 of 3 here");
     reporter.warn("lost the daemon");
   });
   EXPECT_EQ(all,

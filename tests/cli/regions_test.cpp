@@ -52,32 +52,33 @@ v1::Target target(const std::vector<std::string>& standing, bool all) {
 
 TEST(Awaited, OnlyTheStepsOfTheStage) {
   const auto before = awaited_of(directory(), request(PlanStage::kPreDeploy));
-  EXPECT_THAT(before->lacks(target({"0001"}, true))->steps, ElementsAre("0002"));
-  EXPECT_THAT(before->lacks(target({"0001", "0002"}, true))->steps, IsEmpty());
+  EXPECT_THAT(before->outstanding(target({"0001"}, true))->steps, ElementsAre("0002"));
+  EXPECT_THAT(before->outstanding(target({"0001", "0002"}, true))->steps, IsEmpty());
   const auto after = awaited_of(directory(), request(PlanStage::kPostDeploy));
-  EXPECT_THAT(after->lacks(target({"0001", "0002"}, true))->steps, ElementsAre("0003"));
-  EXPECT_THAT(after->lacks(target({"0001", "0002", "0003"}, true))->steps, IsEmpty());
+  EXPECT_THAT(after->outstanding(target({"0001", "0002"}, true))->steps, ElementsAre("0003"));
+  EXPECT_THAT(after->outstanding(target({"0001", "0002", "0003"}, true))->steps, IsEmpty());
 }
 
 TEST(Awaited, WhatIsOlderThanAllThatTheDaemonKeepsWasAppliedBefore) {
   const auto all = awaited_of(directory(), request(PlanStage::kAll));
-  EXPECT_THAT(all->lacks(target({"0002"}, false))->steps, ElementsAre("0003"));
-  EXPECT_THAT(all->lacks(target({"0002"}, true))->steps, ElementsAre("0001", "0003"));
-  EXPECT_THAT(all->lacks(target({"2"}, false))->steps, ElementsAre("0003")) << "numbers, however they are written";
+  EXPECT_THAT(all->outstanding(target({"0002"}, false))->steps, ElementsAre("0003"));
+  EXPECT_THAT(all->outstanding(target({"0002"}, true))->steps, ElementsAre("0001", "0003"));
+  EXPECT_THAT(all->outstanding(target({"2"}, false))->steps, ElementsAre("0003"))
+      << "numbers, however they are written";
 }
 
 TEST(Awaited, ADaemonThatNobodyToldKnowsNothing) {
   const auto all = awaited_of(directory(), request(PlanStage::kAll));
-  EXPECT_TRUE(all->lacks(target({}, false))->unknown);
-  EXPECT_FALSE(all->lacks(target({}, true))->unknown) << "an empty database";
-  EXPECT_EQ(all->lacks(target({}, true))->steps.size(), 3U);
+  EXPECT_TRUE(all->outstanding(target({}, false))->unknown);
+  EXPECT_FALSE(all->outstanding(target({}, true))->unknown) << "an empty database";
+  EXPECT_EQ(all->outstanding(target({}, true))->steps.size(), 3U);
 }
 
 TEST(Awaited, AnOldImageIsToldOfANewerSchema) {
   auto old = directory();
   old.pop_back();
   const auto awaited = awaited_of(old, request(PlanStage::kPreDeploy));
-  const auto lack = awaited->lacks(target({"0001", "0002", "0003", "R__views@5d41402abc4b"}, true));
+  const auto lack = awaited->outstanding(target({"0001", "0002", "0003", "R__views@5d41402abc4b"}, true));
   ASSERT_TRUE(lack) << lack.error().message;
   EXPECT_THAT(lack->steps, IsEmpty());
   EXPECT_EQ(lack->newer, "0003");
@@ -87,7 +88,7 @@ TEST(Awaited, AStepOfNoClearStageIsWaitedForOnceItIsApplied) {
   auto files = directory();
   files.push_back(migration("0004", "DO $$ BEGIN PERFORM something(); END $$;"));
   const auto awaited = awaited_of(files, request(PlanStage::kPreDeploy));
-  const auto lack = awaited->lacks(target({"0001", "0002"}, true));
+  const auto lack = awaited->outstanding(target({"0001", "0002"}, true));
   ASSERT_TRUE(lack) << lack.error().message;
   EXPECT_THAT(lack->steps, ElementsAre("0004"));
 }
@@ -96,14 +97,14 @@ TEST(Awaited, ARunOfAnotherToolByItsHash) {
   const TargetName orders{"orders"};
   const auto run = awaited_of(orders, PlanStage::kPreDeploy, "build-7");
   v1::Target seen;
-  EXPECT_THAT(run->lacks(seen)->steps, ElementsAre("build-7"));
+  EXPECT_THAT(run->outstanding(seen)->steps, ElementsAre("build-7"));
   const Plan plan = opaque_plan(orders, PlanStage::kPreDeploy, "build-7", OnApplierLost::kRetry);
   auto& last = *seen.add_opaque_applied();
   last.set_plan_hash(plan_hash(plan).value);
   last.set_stage(v1::STAGE_POST_DEPLOY);
-  EXPECT_FALSE(run->lacks(seen)->steps.empty()) << "of another stage";
+  EXPECT_FALSE(run->outstanding(seen)->steps.empty()) << "of another stage";
   last.set_stage(v1::STAGE_PRE_DEPLOY);
-  EXPECT_TRUE(run->lacks(seen)->steps.empty());
+  EXPECT_TRUE(run->outstanding(seen)->steps.empty());
 }
 
 TEST(Awaited, AnOlderRunOfAnotherToolByTheEventsThatTellOfIt) {
@@ -139,14 +140,14 @@ TEST(Awaited, AnOlderRunOfAnotherToolByTheEventsThatTellOfIt) {
   run->learn(moved("build-6", v1::ROUND_STATE_SUCCEEDED));
   run->learn(opened("build-7"));
   run->learn(moved("build-7", v1::ROUND_STATE_APPLYING));
-  EXPECT_FALSE(run->lacks(seen)->steps.empty());
+  EXPECT_FALSE(run->outstanding(seen)->steps.empty());
   run->learn(moved("build-7", v1::ROUND_STATE_SUCCEEDED));
-  EXPECT_THAT(run->lacks(seen)->steps, IsEmpty());
-  EXPECT_EQ(run->lacks(seen)->newer, "build-8");
+  EXPECT_THAT(run->outstanding(seen)->steps, IsEmpty());
+  EXPECT_EQ(run->outstanding(seen)->newer, "build-8");
   v1::Event bound;
   bound.set_kind(v1::EVENT_KIND_BOUND);
   run->learn(bound);
-  EXPECT_FALSE(run->lacks(seen)->steps.empty()) << "in another database, perhaps";
+  EXPECT_FALSE(run->outstanding(seen)->steps.empty()) << "in another database, perhaps";
 }
 
 TEST(Steps, AsDjangoPrintsThem) {
@@ -166,10 +167,10 @@ TEST(Steps, AFirstDeploymentOfMoreThanTheDaemonKeeps) {
   for (int i = 0; i < 300; ++i) steps.push_back("app" + std::to_string(i % 7) + "." + std::to_string(1'000 + i));
   newest.assign(steps.end() - 256, steps.end());
   const auto awaited = awaited_of(steps);
-  EXPECT_EQ(awaited->lacks(target({}, true))->steps.size(), 300U);
-  EXPECT_THAT(awaited->lacks(target(newest, false))->steps, IsEmpty());
+  EXPECT_EQ(awaited->outstanding(target({}, true))->steps.size(), 300U);
+  EXPECT_THAT(awaited->outstanding(target(newest, false))->steps, IsEmpty());
   newest.pop_back();
-  EXPECT_THAT(awaited->lacks(target(newest, false))->steps, ElementsAre(steps.back()));
+  EXPECT_THAT(awaited->outstanding(target(newest, false))->steps, ElementsAre(steps.back()));
 }
 
 TEST(Bringing, TheRoundThatIsUnderWayElseTheNewestThatFailed) {
@@ -180,14 +181,14 @@ TEST(Bringing, TheRoundThatIsUnderWayElseTheNewestThatFailed) {
     round.set_state(state);
     round.mutable_plan()->add_steps()->set_id(step);
   };
-  const Lack lack{{"0002"}, {}, false};
+  const Outstanding lack{{"0002"}, {}, false};
   add("other", v1::ROUND_STATE_APPLYING, "0009");
-  EXPECT_EQ(bringing(seen, lack), nullptr);
+  EXPECT_EQ(round_applying(seen, lack), nullptr);
   add("newer", v1::ROUND_STATE_FAILED, "0002");
   add("older", v1::ROUND_STATE_FAILED, "0002");
-  EXPECT_EQ(bringing(seen, lack)->id(), "newer");
+  EXPECT_EQ(round_applying(seen, lack)->id(), "newer");
   add("gathers", v1::ROUND_STATE_GATHERING, "2");
-  EXPECT_EQ(bringing(seen, lack)->id(), "gathers");
+  EXPECT_EQ(round_applying(seen, lack)->id(), "gathers");
 }
 
 v1::Round voted(const std::vector<std::string>& here, unsigned needed) {

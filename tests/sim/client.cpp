@@ -363,16 +363,16 @@ round::Finding Client::finding(const Plan& plan, const RoundId& id, const histor
   if (std::holds_alternative<applier::OutcomeInTarget>(comparison)) {
     found.kind = Kind::kOutcome;
     found.outcome = round::TargetOutcome{snapshot.outcome->round, snapshot.outcome->token, round::State::kSucceeded};
-  } else if (std::holds_alternative<applier::NothingLeft>(comparison)) {
+  } else if (std::holds_alternative<applier::NothingPending>(comparison)) {
     found.kind = Kind::kNothing;
-  } else if (const auto* left = std::get_if<applier::SuffixLeft>(&comparison)) {
+  } else if (const auto* left = std::get_if<applier::SuffixPending>(&comparison)) {
     found.kind = left->from == 0 ? Kind::kWhole : Kind::kSuffix;
     found.from_step = left->from;
   } else if (const auto* begun = std::get_if<applier::BegunUnfinished>(&comparison)) {
     found.kind = Kind::kBegun;
     found.step = begun->step;
     found.begun_by = begun->by;
-  } else if (std::holds_alternative<applier::CannotJudge>(comparison)) {
+  } else if (std::holds_alternative<applier::OutcomeUnknown>(comparison)) {
     found.kind = Kind::kUnknown;
   } else {
     found.kind = Kind::kOther;

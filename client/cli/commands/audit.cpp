@@ -115,7 +115,7 @@ int run_command(const Context& context, const AuditArgs& args) {
                audit_entry_end(entry, answer == answers.end() ? nullptr : answer->second));
   }
   if (!wrong.empty())
-    context.reporter.say("the audit log is broken: " + wrong + "; check it with syzygy audit --verify");
+    context.reporter.info("the audit log is broken: " + wrong + "; check it with syzygy audit --verify");
   return kExitOk;
 }
 

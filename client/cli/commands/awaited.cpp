@@ -24,9 +24,9 @@ class AwaitedDirectory final : public Awaited {
     request_.allow_out_of_order = true;  // `migrate` enforces the order
   }
 
-  Result<Lack> lacks(const v1::Target& target) override {
+  Result<Outstanding> outstanding(const v1::Target& target) override {
     const std::vector<std::string> standing(target.standing().begin(), target.standing().end());
-    if (standing.empty() && !target.standing_all()) return Lack{{}, {}, true};
+    if (standing.empty() && !target.standing_all()) return Outstanding{{}, {}, true};
     if (known_ && standing == standing_ && target.standing_all() == all_) return *known_;
     const std::set<std::string, InOrder> ids(standing.begin(), standing.end());
     std::vector<migration::AppliedStep> applied;
@@ -43,20 +43,20 @@ class AwaitedDirectory final : public Awaited {
           order.precedes(migration.id, *oldest))
         applied.push_back({migration.id, "", std::nullopt});
     }
-    auto lack = plan(applied);
-    if (!lack) return lack;
+    auto outstanding = plan(applied);
+    if (!outstanding) return outstanding;
     standing_ = standing;
     all_ = target.standing_all();
-    known_ = *lack;
-    return lack;
+    known_ = *outstanding;
+    return outstanding;
   }
 
   [[nodiscard]] const std::vector<migration::Migration>* directory() const override { return &directory_; }
 
  private:
-  Result<Lack> plan(const std::vector<migration::AppliedStep>& applied) {
+  Result<Outstanding> plan(const std::vector<migration::AppliedStep>& applied) {
     auto made = migration::make_plan(directory_, applied, request_);
-    if (made) return lack_of(*made);
+    if (made) return outstanding_in(*made);
     const std::string& reason = made.error().reason;
     if (request_.stage == PlanStage::kAll || (reason != "STAGE_AMBIGUOUS" && reason != "PLAN_AMBIGUOUS"))
       return std::unexpected(made.error());
@@ -65,28 +65,28 @@ class AwaitedDirectory final : public Awaited {
     everything.stage = PlanStage::kAll;
     made = migration::make_plan(directory_, applied, everything);
     if (!made) return std::unexpected(made.error());
-    Lack lack = lack_of(*made);
+    Outstanding outstanding = outstanding_in(*made);
     const Stage other = request_.stage == PlanStage::kPreDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
-    lack.steps.clear();
+    outstanding.steps.clear();
     for (const migration::PlannedStep& step : made->steps) {
-      if (step.step.stage != other) lack.steps.push_back(step.step.id.value);
+      if (step.step.stage != other) outstanding.steps.push_back(step.step.id.value);
     }
-    return lack;
+    return outstanding;
   }
 
   std::vector<migration::Migration> directory_;
   migration::PlanRequest request_;
   std::vector<std::string> standing_;
   bool all_ = false;
-  std::optional<Lack> known_;
+  std::optional<Outstanding> known_;
 };
 
 class AwaitedSteps final : public Awaited {
  public:
   explicit AwaitedSteps(std::vector<std::string> steps) : steps_(std::move(steps)) {}
 
-  Result<Lack> lacks(const v1::Target& target) override {
-    Lack lack;
+  Result<Outstanding> outstanding(const v1::Target& target) override {
+    Outstanding outstanding;
     const std::set<std::string, InOrder> ids(target.standing().begin(), target.standing().end());
     auto from = steps_.begin();
     // If more steps were applied than the daemon keeps, assume that those before the first known one are applied.
@@ -94,9 +94,9 @@ class AwaitedSteps final : public Awaited {
       from = std::ranges::find_if(steps_, [&](const std::string& id) { return ids.contains(id); });
       if (from == steps_.end()) from = steps_.begin();
     }
-    std::copy_if(from, steps_.end(), std::back_inserter(lack.steps),
+    std::copy_if(from, steps_.end(), std::back_inserter(outstanding.steps),
                  [&](const std::string& id) { return !ids.contains(id); });
-    return lack;
+    return outstanding;
   }
 
  private:
@@ -114,15 +114,15 @@ class AwaitedRun final : public Awaited {
       hashes_.insert(plan_hash(opaque_plan(target, stage, given, lost)).value);
   }
 
-  Result<Lack> lacks(const v1::Target& target) override {
+  Result<Outstanding> outstanding(const v1::Target& target) override {
     const bool is_last = std::ranges::any_of(target.opaque_applied(), [&](const v1::OpaqueApplied& last) {
       return last.stage() == stage_ && hashes_.contains(last.plan_hash());
     });
-    if (is_last) return Lack{};
-    const bool is_applied = stood_ || std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
+    if (is_last) return Outstanding{};
+    const bool is_applied = applied_ || std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
                               return round.state() == v1::ROUND_STATE_SUCCEEDED && hashes_.contains(round.plan_hash());
                             });
-    return is_applied ? Lack{{}, newest(target), false} : Lack{{given_}, {}, false};
+    return is_applied ? Outstanding{{}, newest(target), false} : Outstanding{{given_}, {}, false};
   }
 
   [[nodiscard]] bool learns() const override { return true; }
@@ -132,10 +132,10 @@ class AwaitedRun final : public Awaited {
         if (hashes_.contains(event.plan_hash())) rounds_.insert(event.round_id());
         break;
       case v1::EVENT_KIND_ROUND_MOVED:
-        if (event.state_to() == v1::ROUND_STATE_SUCCEEDED && rounds_.contains(event.round_id())) stood_ = true;
+        if (event.state_to() == v1::ROUND_STATE_SUCCEEDED && rounds_.contains(event.round_id())) applied_ = true;
         break;
       case v1::EVENT_KIND_BOUND:  // possibly to another database
-        stood_ = false;
+        applied_ = false;
         break;
       default:
         break;
@@ -160,7 +160,7 @@ class AwaitedRun final : public Awaited {
   const std::string given_;
   std::set<std::string> hashes_;
   std::set<std::string> rounds_;  // opened for this plan hash
-  bool stood_ = false;
+  bool applied_ = false;
 };
 
 std::string_view trimmed(std::string_view text) {
@@ -181,22 +181,23 @@ std::unique_ptr<Awaited> awaited_of(const TargetName& target, PlanStage stage, c
   return std::make_unique<AwaitedRun>(target, stage, given);
 }
 
-Lack lack_of(const migration::MigrationPlan& plan) {
-  Lack lack;
-  lack.stages = stage_hints(plan);
-  for (const migration::PlannedStep& step : plan.steps) lack.steps.push_back(step.step.id.value);
-  if (plan.newer) lack.newer = plan.newer->value;
-  return lack;
+Outstanding outstanding_in(const migration::MigrationPlan& plan) {
+  Outstanding outstanding;
+  outstanding.stages = stage_hints(plan);
+  for (const migration::PlannedStep& step : plan.steps) outstanding.steps.push_back(step.step.id.value);
+  if (plan.newer) outstanding.newer = plan.newer->value;
+  return outstanding;
 }
 
-const v1::Round* bringing(const v1::Target& target, const Lack& lack) {
+const v1::Round* round_applying(const v1::Target& target, const Outstanding& outstanding) {
   const v1::Round* failed = nullptr;
   for (const v1::Round& round : target.rounds()) {
-    const bool brings = std::ranges::any_of(round.plan().steps(), [&](const v1::Step& step) {
+    const bool applies = std::ranges::any_of(round.plan().steps(), [&](const v1::Step& step) {
       return step.direction() != v1::DIRECTION_DOWN &&
-             std::ranges::any_of(lack.steps, [&](const std::string& id) { return compare_ids(id, step.id()) == 0; });
+             std::ranges::any_of(outstanding.steps,
+                                 [&](const std::string& id) { return compare_ids(id, step.id()) == 0; });
     });
-    if (!brings) continue;
+    if (!applies) continue;
     switch (round.state()) {
       case v1::ROUND_STATE_GATHERING:
       case v1::ROUND_STATE_ELECTED:

@@ -15,7 +15,7 @@
 
 namespace syzygy::cli {
 
-struct Lack {
+struct Outstanding {
   std::vector<std::string> steps;  // not yet applied, in order
   std::string newer;               // the newest applied migration that this image lacks; empty if there is none
   bool unknown = false;            // the daemon does not know what is applied; the other fields are then meaningless
@@ -26,14 +26,14 @@ class Awaited {
  public:
   virtual ~Awaited() = default;
   // Errors: those of make_plan(). They mean that the migrations can never be applied, so waiting is pointless.
-  virtual Result<Lack> lacks(const v1::Target& target) = 0;
+  virtual Result<Outstanding> outstanding(const v1::Target& target) = 0;
 
   // Whether past events can show that something was applied. If so, and steps are missing, the caller should pass the
   // target's events to learn(), oldest first.
   [[nodiscard]] virtual bool learns() const { return false; }
   virtual void learn(const v1::Event& /*event*/) {}
 
-  // The awaited directory, with the ids that the last lacks() found; nullptr if there is none.
+  // The awaited directory, with the ids that the last outstanding() found; nullptr if there is none.
   [[nodiscard]] virtual const std::vector<migration::Migration>* directory() const { return nullptr; }
 };
 
@@ -45,10 +45,10 @@ std::unique_ptr<Awaited> awaited_of(std::vector<std::string> steps);
 std::unique_ptr<Awaited> awaited_of(const TargetName& target, PlanStage stage, const std::string& given);
 
 // The steps that `plan` would apply, and the newest applied migration that its directory lacks.
-Lack lack_of(const migration::MigrationPlan& plan);
+Outstanding outstanding_in(const migration::MigrationPlan& plan);
 
 // The round that contains a missing step: the active one, else the newest failed one, else nullptr.
-const v1::Round* bringing(const v1::Target& target, const Lack& lack);
+const v1::Round* round_applying(const v1::Target& target, const Outstanding& outstanding);
 
 // Parses the pending steps from the output of `manage.py migrate --plan` or `showmigrations --plan`, or from a list
 // with one per line. Errors: kInvalidArgument STEPS_FILE, with the line number.

@@ -25,7 +25,7 @@ namespace {
 
 using Backfills = std::vector<history::BackfillRecord>;
 
-constexpr Duration kBackfillLookEvery{500};  // while there is nothing to work on, and for --watch
+constexpr Duration kBackfillRefresh{500};  // while there is nothing to work on, and for --watch
 
 bool is_left_to_do(const history::BackfillRecord& backfill) {
   return !backfill.complete && backfill.control != history::BackfillControl::kCancel;
@@ -52,7 +52,7 @@ class BackfillCommand {
       last = std::move(now);
       if (std::fflush(stdout) != 0) return kExitOk;  // main() reports that
       context_.reporter.show(progress_bar(*next));
-      if (!db::pause(kBackfillLookEvery, context_.quit)) return interrupted();
+      if (!db::pause(kBackfillRefresh, context_.quit)) return interrupted();
     }
   }
 
@@ -140,14 +140,15 @@ class BackfillCommand {
     if (free == left.end()) {
       const history::BackfillRecord& first = left.front();
       const bool paused = first.control == history::BackfillControl::kPause;
-      context_.reporter.now("waiting for backfill " + first.step.id.value + ". " +
-                            (paused ? backfill_cause(first, command_flags(s_)) : "Its worker is " + first.worker));
+      context_.reporter.set_status(
+          "waiting for backfill " + first.step.id.value + ". " +
+          (paused ? backfill_cause(first, command_flags(s_)) : "Its worker is " + first.worker));
       context_.reporter.tick();
       unreachable_.reset();
       return rest(deadline);
     }
-    context_.reporter.now("");
-    context_.reporter.say("working on backfill " + backfill_line(*free));
+    context_.reporter.set_status("");
+    context_.reporter.info("working on backfill " + backfill_line(*free));
     work_.id = free->step.id;
     work_.time_max = deadline.left();
     worked_on_.insert(work_.id);
@@ -178,12 +179,12 @@ class BackfillCommand {
   }
 
   std::optional<int> rest(const db::Deadline& deadline) const {
-    const Duration time = std::min(kBackfillLookEvery, deadline.left() + Duration{1});
+    const Duration time = std::min(kBackfillRefresh, deadline.left() + Duration{1});
     return db::pause(time, context_.quit) ? std::nullopt : std::optional(interrupted());
   }
 
   int end(const Backfills& backfills, bool time_is_up) const {
-    context_.reporter.now("");
+    context_.reporter.set_status("");
     if (!failures_.empty()) return fail(context_, kExitFailed, failures_);
     for (const auto& one : backfills) {
       if (one.state() != history::BackfillState::kCancelled || !worked_on_.contains(one.step.id)) continue;
@@ -197,8 +198,8 @@ class BackfillCommand {
                            .error());
       }
     }
-    if (time_is_up) context_.reporter.say("--for has passed; the next run continues at the cursor");
-    if (!time_is_up && worked_on_.empty()) context_.reporter.say("nothing to do: no background backfill is queued");
+    if (time_is_up) context_.reporter.info("--for has passed; the next run continues at the cursor");
+    if (!time_is_up && worked_on_.empty()) context_.reporter.info("nothing to do: no background backfill is queued");
     print(backfills);
     return kExitOk;
   }
@@ -207,7 +208,7 @@ class BackfillCommand {
 
   [[nodiscard]] int interrupted() const {
     context_.reporter.show("");
-    context_.reporter.now("");
+    context_.reporter.set_status("");
     return fail(context_, kExitSignalBase + context_.stop.signal(),
                 s_.subcommand == "run" ? "interrupted by a signal; the next run continues at the cursor"
                                        : "interrupted by a signal");
@@ -227,11 +228,11 @@ class BackfillCommand {
 
 int run_backfills(const Context& context, const BackfillArgs& args) {
   if (context.settings.dir.empty()) {
-    auto target = applier::open_target(context.settings.database, target_options(context, Reach::kPatiently));
+    auto target = applier::open_target(context.settings.database, target_options(context, Reach::kWithRetries));
     if (!target) return fail(context, kExitDatabase, target.error());
     return BackfillCommand(context, args, **target).run({});
   }
-  auto opened = Migrations::open(context, Reach::kPatiently);
+  auto opened = Migrations::open(context, Reach::kWithRetries);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
   return BackfillCommand(context, args, opened->target()).run(opened->known());
 }

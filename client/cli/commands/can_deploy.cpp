@@ -29,7 +29,7 @@ class DeployCheck {
   int by_directory() {
     std::vector<std::string> notes;
     auto directory = migration::read_directory(s_.dir, source_options(s_, &notes));
-    for (const std::string& note : notes) context_.reporter.say(note);
+    for (const std::string& note : notes) context_.reporter.info(note);
     if (!directory) return cannot_plan(directory.error());
     ReleaseReader reader(context_, std::move(*directory));
     return s_.database.empty() ? with_daemon(reader) : with_database(reader);
@@ -78,12 +78,13 @@ class DeployCheck {
 
   [[nodiscard]] int refused(const Error& error) const {
     if (error.reason == "TARGET_UNKNOWN" || error.reason == "FORMAT_TOO_OLD") {
-      return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY, error_text(s_, error));
+      return report_unknown(v1::Compatibility::KIND_UNKNOWN_HISTORY, error_text(s_, error));
     }
     if (error.code != ErrorCode::kUnimplemented) return fail(context_, error);
-    return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY,
-                       "the daemon does not support can-deploy; upgrade syzygyd, or pass --dir and --database to check "
-                       "the database directly");
+    return report_unknown(
+        v1::Compatibility::KIND_UNKNOWN_HISTORY,
+        "the daemon does not support can-deploy; upgrade syzygyd, or pass --dir and --database to check "
+        "the database directly");
   }
 
   [[nodiscard]] int cannot_plan(const Error& error) const {
@@ -91,13 +92,14 @@ class DeployCheck {
   }
 
   [[nodiscard]] int cannot_list() const {
-    return cannot_tell(v1::Compatibility::KIND_UNKNOWN_RELEASE,
-                       fmt::format("cannot compare more than {} migrations, or an ID longer than {} bytes; squash old "
-                                   "migrations, or shorten the ID",
-                                   kPlanStepsMax, kNameBytesMax));
+    return report_unknown(
+        v1::Compatibility::KIND_UNKNOWN_RELEASE,
+        fmt::format("cannot compare more than {} migrations, or an ID longer than {} bytes; squash old "
+                    "migrations, or shorten the ID",
+                    kPlanStepsMax, kNameBytesMax));
   }
 
-  [[nodiscard]] int cannot_tell(v1::Compatibility::Kind kind, const std::string& why) const {
+  [[nodiscard]] int report_unknown(v1::Compatibility::Kind kind, const std::string& why) const {
     v1::Compatibility answer;
     answer.set_kind(kind);
     return print(answer, why);

@@ -42,8 +42,8 @@ bool is_migration(std::string_view name) { return name.ends_with(".sql"); }
 bool is_repeatable(const std::string& name) { return fs::path(name).filename().string().starts_with("R__"); }
 
 // A merged migration may already be applied somewhere.
-void look_at_merged(const BranchFiles& files, const std::string& directory, const std::string& base,
-                    std::vector<CheckProblem>& problems) {
+void check_merged(const BranchFiles& files, const std::string& directory, const std::string& base,
+                  std::vector<CheckProblem>& problems) {
   const auto add = [&](const std::string& name, std::string reason, const std::string& what) {
     if (!is_migration(name) || is_repeatable(name)) return;
     const std::string path = shown((fs::path(directory) / name).string());
@@ -204,7 +204,7 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   if (!options) return fail(context, kExitUsage, options.error().message);
 
   report.base = *base;
-  look_at_merged(*files, settings.dir, *base, report.problems);
+  check_merged(*files, settings.dir, *base, report.problems);
   const auto listing = as_merged(settings, *base, *files, report.problems);
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
   const auto migrations = migration::read_listing(*listing, source);

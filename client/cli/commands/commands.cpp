@@ -63,7 +63,7 @@ int fail(const Context& context, const Error& error) {
 int fail_locally(const Context& context, const Error& error) { return fail(context, exit_code(error), error); }
 
 int fail(const Context& context, int code, const Error& error) {
-  context.reporter.say(error.message);
+  context.reporter.info(error.message);
   if (context.settings.output == "json") print_error_json(code, error);
   return code;
 }

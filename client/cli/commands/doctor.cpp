@@ -124,8 +124,8 @@ class Doctor {
           inspect + "   # then replace those instances with a compatible release");
     }
     for (const v1::Region& region : target.regions()) {
-      const auto is_its = [&](const v1::Excuse& exempt) { return exempt.party() == region.party(); };
-      if (!region.rejected() || std::ranges::any_of(target.exempt(), is_its)) continue;
+      const auto matches = [&](const v1::Excuse& exempt) { return exempt.party() == region.party(); };
+      if (!region.rejected() || std::ranges::any_of(target.exempt(), matches)) continue;
       bad("sidecars in " + legible(region.party()),
           "the daemon is rejecting their reports for target " + legible(target.name()) +
               ", so the release gate stays closed",
@@ -366,13 +366,13 @@ class Doctor {
     if (!is_bound) return;
     const auto identity = (*opened)->identity();
     if (!identity) return;
-    const v1::Binding mine = binding_of(*identity, s_.application);
+    const v1::Binding own = binding_of(*identity, s_.application);
     const v1::Binding& bound = target_->binding();
-    if (!mine.minted_id().empty() && (mine.minted_id() != bound.minted_id() || mine.system_id() != bound.system_id() ||
-                                      mine.database() != bound.database())) {
+    if (!own.minted_id().empty() && (own.minted_id() != bound.minted_id() || own.system_id() != bound.system_id() ||
+                                     own.database() != bound.database())) {
       bad("binding",
           "the target " + s_.target + " is bound to the database " + bound.database() + " (system " +
-              bound.system_id() + "), and this is " + mine.database() + " (system " + mine.system_id() + ")",
+              bound.system_id() + "), and this is " + own.database() + " (system " + own.system_id() + ")",
           rebind_command(s_, "the database was replaced") + "   # or use another --target");
     } else {
       good("binding", "the target is bound to this database");
@@ -386,7 +386,7 @@ class Doctor {
     if (s_.database.empty()) return;
     auto opened = Migrations::open(context_);
     if (!opened) return;  // already reported
-    const auto current = opened->look();
+    const auto current = opened->read_plan();
     if (!current && current.error().reason == "TARGET_NAME_DIFFERS") return;  // likewise
     const bool disagrees =
         !current && (current.error().reason == "STEP_CHANGED" || current.error().reason == "OUT_OF_ORDER");

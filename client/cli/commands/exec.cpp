@@ -55,7 +55,7 @@ class ExecRunner : public Runner {
   }
 
   std::optional<Error> joined() override { return target_ == nullptr ? std::nullopt : bind(*target_); }
-  [[nodiscard]] std::optional<Error> barred() const override { return barred_; }
+  [[nodiscard]] std::optional<Error> disqualification() const override { return disqualification_; }
 
   Claimed claim(const happening::Elected& elected) override {
     Claimed claimed;
@@ -76,7 +76,7 @@ class ExecRunner : public Runner {
     };
     auto result = target_->claim(request, say, stop.token());
     if (const Error* error = std::get_if<Error>(&result)) {
-      if (error->reason == "TARGET_NAME_DIFFERS") barred_ = *error;
+      if (error->reason == "TARGET_NAME_DIFFERS") disqualification_ = *error;
       claimed.claim = v1::ConfirmRequest::CLAIM_DECLINED;
       claimed.reason = error->message;
     } else if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
@@ -124,7 +124,7 @@ class ExecRunner : public Runner {
                         "; nothing was run",
                     code, ". Check its path and permissions");
     }
-    context_.reporter.say(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
+    context_.reporter.info(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
     applier::Progress started;
     started.text = "running " + args_.child.front();
     session_->progress(to_proto(args_.plan_hash, 0, started));
@@ -203,7 +203,7 @@ class ExecRunner : public Runner {
   // A stopped child's database session may keep running. The run counts as ended only when none of its sessions remain.
   RunEnd stopped(Child& child, const history::RunInfo& info, Session::MustStop why) {
     const std::string reason = reason_of(why);
-    context_.reporter.say(reason + ": stopping " + args_.child.front());
+    context_.reporter.info(reason + ": stopping " + args_.child.front());
     child.stop(kGrace);
     if (target_ != nullptr) {
       const auto left = target_->end_sessions_of(info, kSessionsMax);
@@ -238,11 +238,11 @@ class ExecRunner : public Runner {
   const ExecArgs& args_;
   std::unique_ptr<applier::Target> target_;
   Session* session_ = nullptr;
-  std::optional<Error> barred_;
+  std::optional<Error> disqualification_;
 };
 
 // Explains why the target's DDL guard does not satisfy --mode, or returns an empty string if it does.
-std::string guard_lacks(const ExecArgs& args, applier::Target& target) {
+std::string guard_problem(const ExecArgs& args, applier::Target& target) {
   const auto fencing = target.fencing();
   if (!fencing) return fencing.error().message;
   const auto guard = target.ddl_guard();
@@ -279,12 +279,12 @@ int run_command(const Context& context, const ExecArgs& args) {
     return fail(context, kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
   std::unique_ptr<applier::Target> target;
   if (!s.database.empty()) {
-    auto opened = applier::open_target(s.database, target_options(context, Reach::kPatiently));
+    auto opened = applier::open_target(s.database, target_options(context, Reach::kWithRetries));
     if (!opened) return fail(context, kExitDatabase, opened.error().message);
     target = std::move(*opened);
     if (auto prepared = target->prepare(); !prepared) return fail(context, kExitDatabase, prepared.error().message);
     if (args.mode != "settings") {
-      if (const std::string lacks = guard_lacks(args, *target); !lacks.empty())
+      if (const std::string lacks = guard_problem(args, *target); !lacks.empty())
         return fail(context, kExitDatabase, lacks);
     }
   } else if (args.mode != "settings") {

@@ -106,7 +106,7 @@ int of_daemon(const Context& context) {
 // If `at` is an interrupted migration, records it with its stage. Target::adopt() records none, and a post-deploy
 // migration that is still pending below it would then be refused as out of order. False: it is not such a migration.
 Result<bool> record_interrupted(const Settings& settings, Migrations& migrations, const StepId& at) {
-  const auto current = migrations.look();
+  const auto current = migrations.read_plan();
   if (!current || current->snapshot.applied.empty()) return false;
   const history::BegunStep* mark = applier::unfinished(current->snapshot, at);
   const std::vector<Step>& pending = current->plan.plan.steps;

@@ -15,7 +15,7 @@ HistoryReader::HistoryReader(const Context& context, std::vector<migration::Migr
   request_.allow_out_of_order = true;
 }
 
-Result<Lack> HistoryReader::look() {
+Result<Outstanding> HistoryReader::outstanding() {
   history_.reset();
   if (target_ == nullptr) {
     auto opened = applier::open_target(context_.settings.database, options_);
@@ -27,7 +27,7 @@ Result<Lack> HistoryReader::look() {
   if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot->target))
     return std::unexpected(*refusal);
   // An application may read the schema without having it first on its path.
-  if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->outlived_in.empty())) {
+  if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->surviving_history.empty())) {
     if (auto refusal = applier::refuses_other_schema(target_->describe(), options_, *snapshot))
       return std::unexpected(*refusal);
   }
@@ -39,16 +39,16 @@ Result<Lack> HistoryReader::look() {
   request.first_deployment = snapshot->first_deployment;
   const auto plan = migration::make_plan(directory_, *history_, request);
   if (!plan) return std::unexpected(plan.error());
-  return lack_of(*plan);
+  return outstanding_in(*plan);
 }
 
 std::vector<migration::AppliedStep> HistoryReader::history_to_compare() {
   std::vector<migration::AppliedStep> history = history_.value_or(std::vector<migration::AppliedStep>{});
-  const auto is_lacked = [&](const migration::AppliedStep& step) {
+  const auto is_missing = [&](const migration::AppliedStep& step) {
     return step.stage.value_or(Stage::kPreDeploy) != Stage::kPreDeploy &&
            migration::find_migration(directory_, step.id) == nullptr;
   };
-  if (std::ranges::none_of(history, is_lacked)) return history;
+  if (std::ranges::none_of(history, is_missing)) return history;
   for (const history::BackfillRecord& backfill :
        target_->backfills().value_or(std::vector<history::BackfillRecord>{})) {
     for (migration::AppliedStep& step : history) {

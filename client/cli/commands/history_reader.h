@@ -14,13 +14,13 @@ namespace syzygy::cli {
 
 class HistoryReader {
  public:
-  // `context` and `directory` must outlive it. look() calls match_history() on the directory.
+  // `context` and `directory` must outlive it. outstanding() calls match_history() on the directory.
   HistoryReader(const Context& context, std::vector<migration::Migration>& directory, migration::PlanRequest request);
 
   // Connects if necessary, and reads the history. Errors: those of the database and of make_plan().
-  Result<Lack> look();
+  Result<Outstanding> outstanding();
 
-  // The history from the last look(), even if planning then failed. nullopt if it could not be read.
+  // The history from the last outstanding(), even if planning then failed. nullopt if it could not be read.
   [[nodiscard]] const std::optional<std::vector<migration::AppliedStep>>& history() const { return history_; }
   // The same with each backfill as pre-deploy: it only changes rows, so a release can run without it.
   // REQUIRES: history().

@@ -71,7 +71,7 @@ class NativeRunner : public Runner {
   }
 
   Result<Pending> read_pending(ReadCause cause) override {
-    auto current = migrations_.look_before_applying();
+    auto current = migrations_.read_plan_to_apply();
     const bool ambiguous =
         !current && current.error().reason == "PLAN_AMBIGUOUS" && current.error().metadata.contains("depends_on");
     needed_first_ = ambiguous ? current.error().metadata.at("depends_on") : "";
@@ -86,9 +86,9 @@ class NativeRunner : public Runner {
     }
     first_deployment_ = is_first_deployment(current->plan);
     count_done(cause, *current);
-    if (const std::string why = why_everything(context_.settings, current->plan);
+    if (const std::string why = why_all_stages(context_.settings, current->plan);
         cause == ReadCause::kFirst && !why.empty()) {
-      context_.reporter.say(why);
+      context_.reporter.info(why);
     }
     auto identity = migrations_.target().identity(current->snapshot);
     if (!identity) return std::unexpected(identity.error());
@@ -157,14 +157,14 @@ class NativeRunner : public Runner {
     if (ended.exit_code != kExitOk) return;
     const auto replayed = migrations_.await_replicas(context_);
     if (replayed) return;
-    context_.reporter.say(ended.message);
+    context_.reporter.info(ended.message);
     ended.exit_code = context_.stop.signal() != 0 ? kExitSignalBase + context_.stop.signal() : kExitDatabase;
     ended.outcome = "replica_behind";
     ended.message = replayed.error().message;
   }
 
   std::optional<Error> joined() override { return named_ ? std::nullopt : bind(migrations_.target()); }
-  [[nodiscard]] std::optional<Error> barred() const override { return barred_; }
+  [[nodiscard]] std::optional<Error> disqualification() const override { return disqualification_; }
   bool withdraws() override { return veto_.withdraws(); }
 
   Claimed claim(const happening::Elected& elected) override {
@@ -176,7 +176,7 @@ class NativeRunner : public Runner {
     };
     // The tables may have an older layout, which is enough for reading.
     if (auto prepared = migrations_.target().prepare(); !prepared) {
-      if (prepared.error().code != ErrorCode::kUnavailable) barred_ = prepared.error();
+      if (prepared.error().code != ErrorCode::kUnavailable) disqualification_ = prepared.error();
       return decline(prepared.error().message);
     }
     const auto fencing = migrations_.target().fencing();
@@ -200,7 +200,7 @@ class NativeRunner : public Runner {
     const auto on_progress = [this](const applier::Progress& progress) { report({}, 0, progress); };
     auto result = migrations_.target().claim(request, on_progress, stop.token());
     if (const Error* error = std::get_if<Error>(&result)) {
-      if (error->reason == "TARGET_NAME_DIFFERS" || error->metadata.contains("read_only")) barred_ = *error;
+      if (error->reason == "TARGET_NAME_DIFFERS" || error->metadata.contains("read_only")) disqualification_ = *error;
       return decline(error->message);
     }
     if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
@@ -462,7 +462,7 @@ class NativeRunner : public Runner {
     const auto view = session_->view();
     if (view == nullptr || view->cause().lock().pid() != holder || holder == 0) return;
     if (std::exchange(holder_reported_, holder) != holder)
-      context_.reporter.say(cause_text(view->cause(), command_completer(context_.settings)));
+      context_.reporter.info(cause_text(view->cause(), command_completer(context_.settings)));
   }
 
   const Context& context_;
@@ -479,7 +479,7 @@ class NativeRunner : public Runner {
   bool first_deployment_ = false;
   bool admitted_ = false;  // by admit_release()
   StepId last_unknown_;    // the last step read whose stage is unknown
-  std::optional<Error> barred_;
+  std::optional<Error> disqualification_;
   std::vector<migration::PlannedStep> steps_;
   std::string needed_first_;
   std::vector<Step> first_steps_;  // the plan when this process started
@@ -588,11 +588,11 @@ int run_command(const Context& context, const MigrateArgs& args) {
   }
   if (const int code = require_settings(context, args)) return code;
   if (const std::string why = unused_for_refusal(s, args); !why.empty()) return fail(context, kExitUsage, why);
-  auto opened = Migrations::open(context, args.plan_only ? Reach::kOnce : Reach::kPatiently);
+  auto opened = Migrations::open(context, args.plan_only ? Reach::kOnce : Reach::kWithRetries);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
   if (!args.plan_only) end_on_signal(false);
   if (args.plan_only) {
-    auto current = opened->look();
+    auto current = opened->read_plan();
     if (!current) return fail(context, plan_exit_code(current.error()), current.error());
     preview_release(context, opened->directory(), current->plan);
     return show_plan(context, opened->describe(), current->plan);

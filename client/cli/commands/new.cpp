@@ -40,7 +40,7 @@ int run_command(const Context& context, const NewArgs& args) {
   if (auto written = migration::write_staged(directory, files); !written)
     return fail(context, kExitUsage, written.error());
   if (created->format == migration::kAtlas.name)
-    context.reporter.say("after you edit the file, run: atlas migrate hash");
+    context.reporter.info("after you edit the file, run: atlas migrate hash");
   print_result(s, {{"id", created->id.value}, {"format", created->format}, {"created", added}, {"updated", updated}},
                text);
   return kExitOk;

@@ -33,19 +33,19 @@ const v1::Round* indeterminate(const v1::Target& target, const std::string& id) 
 }
 
 // Checks that this is the database bound to the target. No other database can show the round's outcome.
-Result<void> is_the_targets(const Context& context, applier::Target& target, const v1::Target& seen) {
+Result<void> check_binding(const Context& context, applier::Target& target, const v1::Target& seen) {
   const auto identity = target.identity();
   if (!identity) return std::unexpected(identity.error());
-  const v1::Binding mine = binding_of(*identity, context.settings.application);
-  if (mine.minted_id().empty()) {
+  const v1::Binding own = binding_of(*identity, context.settings.application);
+  if (own.minted_id().empty()) {
     return failure(ErrorCode::kFailedPrecondition, "TARGET_NOT_BOUND",
                    target.describe() +
                        " has no Syzygy tables, so it cannot show the round's outcome. Pass the database of " +
                        context.settings.target + ", or --attest-stopped without --database if the target has none");
   }
   const v1::Binding& bound = seen.binding();
-  if (!seen.has_binding() || (mine.minted_id() == bound.minted_id() && mine.system_id() == bound.system_id() &&
-                              mine.database() == bound.database())) {
+  if (!seen.has_binding() || (own.minted_id() == bound.minted_id() && own.system_id() == bound.system_id() &&
+                              own.database() == bound.database())) {
     return {};
   }
   return failure(ErrorCode::kFailedPrecondition, "TARGET_BOUND_ELSEWHERE",
@@ -109,7 +109,7 @@ Result<void> settle_begun(const Context& context, applier::Target& target, const
   const auto settled = target.settle_begun(run_of(finish), steps, finish.reason());
   if (!settled) return std::unexpected(settled.error());
   for (const history::BegunStep& mark : *settled) {
-    context.reporter.say("step " + mark.id.value + " is not in the history, and will run again");
+    context.reporter.info("step " + mark.id.value + " is not in the history, and will run again");
   }
   return {};
 }
@@ -148,13 +148,13 @@ Result<void> record_interrupted(const Context& context, applier::Target& target,
     run.directory = std::move(*directory);
     const bool last = &step == &plan.steps.back();
     if (auto recorded = target.record_begun(run, step, last, finish.reason()); !recorded) return recorded;
-    context.reporter.say("recorded step " + step.id.value +
-                         (step.direction == Direction::kUp ? " as applied" : " as reverted"));
+    context.reporter.info("recorded step " + step.id.value +
+                          (step.direction == Direction::kUp ? " as applied" : " as reverted"));
     snapshot = target.snapshot();
   }
   if (!snapshot) return std::unexpected(snapshot.error());
   if (const auto missing = applier::first_missing(plan, *snapshot)) {
-    context.reporter.say("step " + missing->value + " of this round is still pending, so the round ends as failed");
+    context.reporter.info("step " + missing->value + " of this round is still pending, so the round ends as failed");
     finish.set_verdict(v1::ROUND_STATE_FAILED);
   }
   return {};
@@ -248,7 +248,7 @@ int run_command(const Context& context, const ResolveArgs& args) {
     auto opened = applier::open_target(s.database, target_options(context));
     if (!opened) return refused(opened.error());
     target = std::move(*opened);
-    if (auto own = is_the_targets(context, *target, seen->target()); !own) return refused(own.error());
+    if (auto own = check_binding(context, *target, seen->target()); !own) return refused(own.error());
   }
 
   v1::ResolveRequest begin;
@@ -294,7 +294,7 @@ int run_command(const Context& context, const ResolveArgs& args) {
   const auto answer = client->resolve(finish, bound(context));
   if (!answer) return fail(context, answer.error());
   if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {
-    context.reporter.say(
+    context.reporter.info(
         "each party of the round receives this failure once; its next run after that applies the pending migrations");
   }
   show(context, answer->target());

@@ -69,7 +69,7 @@ Result<std::vector<migration::AppliedStep>> applied_on(const Settings& settings,
 
 }  // namespace
 
-std::string why_everything(const Settings& settings, const migration::MigrationPlan& plan) {
+std::string why_all_stages(const Settings& settings, const migration::MigrationPlan& plan) {
   if (!settings.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
   return "--pre-deploy applies both stages: " + plan.first_deployment_reason + ", so no old code is running";
 }
@@ -96,7 +96,7 @@ int show_plan(const Context& context, const std::string& where, const migration:
     for (const StepId& id : plan.not_in_directory) unknown.emplace_back(id.value);
     fmt::print("{}\n", json::serialize(json::object{{"target", target},
                                                     {"stage", to_string(plan.plan.stage)},
-                                                    {"why_all", why_everything(context.settings, plan)},
+                                                    {"why_all", why_all_stages(context.settings, plan)},
                                                     {"plan_hash", hash},
                                                     {"steps", steps},
                                                     {"held_back", held},
@@ -105,7 +105,7 @@ int show_plan(const Context& context, const std::string& where, const migration:
     return kExitOk;
   }
   fmt::print("{}{}, stage {}\n", target.empty() ? "" : target + " on ", shown(where), to_string(plan.plan.stage));
-  if (const std::string why = why_everything(context.settings, plan); !why.empty()) fmt::print("{}\n", why);
+  if (const std::string why = why_all_stages(context.settings, plan); !why.empty()) fmt::print("{}\n", why);
   if (plan.steps.empty()) {
     fmt::print("{}\n",
                plan.held_back.empty() && plan.waiting.empty() ? "nothing is pending" : "nothing to run in this stage");
@@ -154,12 +154,12 @@ int run_command(const Context& context, const PlanArgs& args) {
   if (!settings.database.empty()) {
     auto opened = Migrations::open({settings, context.reporter, context.stop, context.quit});
     if (!opened) return refuse(context, opened.error());
-    auto current = opened->look();
+    auto current = opened->read_plan();
     if (!current) return refuse(context, current.error());
     preview_release(context, opened->directory(), current->plan);
     const int code = show_plan(context, opened->describe(), current->plan);
     if (settings.target.empty() && settings.output == "text" && !current->plan.steps.empty()) {
-      context.reporter.say("the plan hash needs --target, the name that the clusters share");
+      context.reporter.info("the plan hash needs --target, the name that the clusters share");
     }
     return code;
   }
@@ -170,7 +170,7 @@ int run_command(const Context& context, const PlanArgs& args) {
   const auto migrations = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
   const std::string format = listing ? migration::project_of(*listing, source).format : "";
   listing = migration::Listing{};  // its texts may be large
-  for (const std::string& note : notes) context.reporter.say(note);
+  for (const std::string& note : notes) context.reporter.info(note);
   if (!migrations) return refuse(context, migrations.error());
   for (const std::string& why : migration::unmatched(settings.stages, *migrations)) context.reporter.warn(why);
   std::vector<migration::AppliedStep> applied;

@@ -9,7 +9,7 @@
 namespace syzygy::cli {
 
 // Explains why --pre-deploy also applies post-deploy migrations. Empty if it does not.
-std::string why_everything(const Settings& settings, const migration::MigrationPlan& plan);
+std::string why_all_stages(const Settings& settings, const migration::MigrationPlan& plan);
 
 // `where` describes what the plan is for, such as "postgresql://db/orders". Returns the exit code.
 int show_plan(const Context& context, const std::string& where, const migration::MigrationPlan& plan);

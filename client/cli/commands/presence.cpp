@@ -82,7 +82,7 @@ int list(const Context& context) {
 }
 
 // `feature` names the request if older daemons do not support it.
-int tell_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
+int set_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.reason, "--reason", "the node was deleted")) return code;
   int code = 0;
@@ -94,7 +94,7 @@ int tell_gate(const Context& context, v1::SetGateRequest request, const std::str
   request.set_reason(s.reason);
   const auto answer = client->set_gate(request, bound_of(context));
   if (!answer) return fail(context, feature.empty() ? answer.error() : explain_old_daemon(answer.error(), feature));
-  if (!answer->notice().empty()) context.reporter.say(answer->notice());
+  if (!answer->notice().empty()) context.reporter.info(answer->notice());
   if (s.output == "json") {
     fmt::print("{}\n", to_json(answer->target()));
     return kExitOk;
@@ -126,7 +126,7 @@ int change_gate(const Context& context, const PresenceArgs& args) {
   if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
   if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
   if (args.gate_mode == "off") request.set_mode(v1::GATE_MODE_OFF);
-  return tell_gate(context, std::move(request), "this action of presence gate");
+  return set_gate(context, std::move(request), "this action of presence gate");
 }
 
 int declare_compatible(const Context& context, const PresenceArgs& args) {
@@ -138,12 +138,12 @@ int declare_compatible(const Context& context, const PresenceArgs& args) {
   v1::SetGateRequest request;
   if (args.applied) {
     request.set_compatible_with_applied(args.who);
-    return tell_gate(context, std::move(request), "presence compatible --applied");
+    return set_gate(context, std::move(request), "presence compatible --applied");
   }
   request.set_compatible(args.who);
   request.set_compatible_always(args.always);
   request.set_compatible_end(args.end);
-  return tell_gate(context, std::move(request), "presence compatible");
+  return set_gate(context, std::move(request), "presence compatible");
 }
 
 }  // namespace
@@ -160,7 +160,7 @@ int run_command(const Context& context, const PresenceArgs& args) {
     }
     request.set_confirm_gone(args.who);
     request.set_confirm_unreported(args.unreported);
-    if (args.unreported) return tell_gate(context, std::move(request), "presence confirm-gone --unreported");
+    if (args.unreported) return set_gate(context, std::move(request), "presence confirm-gone --unreported");
   } else if (s.subcommand == "forget") {
     request.set_forget(args.who);
   } else if (s.subcommand == "exempt") {
@@ -172,7 +172,7 @@ int run_command(const Context& context, const PresenceArgs& args) {
   } else {
     return list(context);
   }
-  return tell_gate(context, std::move(request));
+  return set_gate(context, std::move(request));
 }
 
 }  // namespace syzygy::cli

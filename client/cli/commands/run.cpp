@@ -19,7 +19,7 @@ Result<std::optional<std::vector<migration::Migration>>> read_release(const Cont
   if (s.dir.empty()) return std::nullopt;
   std::vector<std::string> notes;
   auto directory = migration::read_directory(s.dir, source_options(s, &notes));
-  for (const std::string& note : notes) context.reporter.say(note);
+  for (const std::string& note : notes) context.reporter.info(note);
   if (directory) return std::move(*directory);
   directory.error().message += "\nIf this instance does not ship its migrations, pass --dir \"\".";
   return std::unexpected(directory.error());
@@ -32,7 +32,7 @@ int admit_instance(const Context& context, const RunArgs& args, InstanceReporter
   StartCheck check(context, args, instance.client(), std::move(*directory));
   // This comes first, because even a brief report of an old release restarts the hold.
   if (const int code = check.await_migrations()) return code;
-  instance.begin(check.unheard_since());
+  instance.begin(check.unanswered_since());
   Waker waker;
   for (instance.step(); instance.permission().empty(); instance.step()) {
     waker.wait(instance.due(), context.stop.fd());
@@ -46,15 +46,15 @@ int run_instance(const Context& context, const RunArgs& args, InstanceReporter& 
   Supervisor application(changed);
   // From here on, signals go to the application. One that came earlier is seen only by this check.
   if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
-  context.reporter.say(instance.permission());
+  context.reporter.info(instance.permission());
   if (const int code = application.start(args.command)) {
     return fail(context, code,
                 "cannot run " + legible(args.command.front()) +
                     (code == 127 ? ": not found; check the name and PATH" : "; check that it is an executable file"));
   }
-  for (bool told = false; application.state() != Supervisor::State::kEnded; changed.wait(instance.due())) {
-    if (application.state() == Supervisor::State::kOnlyDescendants && !std::exchange(told, true)) {
-      context.reporter.say("the command has exited; waiting for the processes that it started");
+  for (bool reported = false; application.state() != Supervisor::State::kEnded; changed.wait(instance.due())) {
+    if (application.state() == Supervisor::State::kOnlyDescendants && !std::exchange(reported, true)) {
+      context.reporter.info("the command has exited; waiting for the processes that it started");
     }
     instance.step();
   }
@@ -69,7 +69,7 @@ int run_command(const Context& context, const RunArgs& args) {
   if (const auto kept = instance.prepare(); !kept) return fail_locally(context, kept.error());
   int code = admit_instance(context, args, instance);
   if (code == kExitOk) code = run_instance(context, args, instance);
-  instance.end(InstanceReporter::kLastWord);
+  instance.end(InstanceReporter::kFinalReportMax);
   return code;
 }
 

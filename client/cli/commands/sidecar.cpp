@@ -17,7 +17,7 @@
 namespace syzygy::cli {
 namespace {
 
-constexpr Duration kLook{500};  // polling interval for the application's process
+constexpr Duration kProcessPoll{500};  // polling interval for the application's process
 
 class Sidecar {
  public:
@@ -31,12 +31,12 @@ class Sidecar {
     if (const int code = prepare()) return code;
     instance_.begin();
     while (!over()) {
-      if (watches() && BootClock::now() >= look_at_ && !look()) break;
+      if (watches() && BootClock::now() >= check_at_ && !check_process()) break;
       instance_.step();
-      if (!instance_.permission().empty()) let_start();
+      if (!instance_.permission().empty()) allow_start();
       rest();
     }
-    instance_.end(InstanceReporter::kLastWord);
+    instance_.end(InstanceReporter::kFinalReportMax);
     return kExitOk;
   }
 
@@ -64,38 +64,38 @@ class Sidecar {
   // After a stop signal, keeps running until the application exits, so that the exit can be reported.
   bool over() {
     if (context_.stop.signal() == 0) return false;
-    if (!watches() || !look_now()) return true;
+    if (!watches() || !is_running()) return true;
     seen_ = true;
-    if (!std::exchange(stays_, true)) {
-      context_.reporter.say("waiting for the application to exit (send a second signal to stop immediately)");
+    if (!std::exchange(waiting_for_exit_, true)) {
+      context_.reporter.info("waiting for the application to exit (send a second signal to stop immediately)");
       for (const int signal : {SIGINT, SIGTERM, SIGHUP}) ::signal(signal, SIG_DFL);
     }
     return false;
   }
 
   void rest() {
-    const BootTime until = watches() ? std::min(instance_.due(), look_at_) : instance_.due();
+    const BootTime until = watches() ? std::min(instance_.due(), check_at_) : instance_.due();
     waker_.wait(until, context_.stop.signal() == 0 ? context_.stop.fd() : -1);
   }
 
-  bool look_now() { return args_.pid_file.empty() ? runs_by_name(args_.process) : pid_file_.is_running(); }
+  bool is_running() { return args_.pid_file.empty() ? runs_by_name(args_.process) : pid_file_.is_running(); }
 
   // Returns whether the sidecar continues. The next process in a pid file may belong to another release.
-  bool look() {
-    look_at_ = plus(BootClock::now(), kLook);
-    const bool runs = look_now();
+  bool check_process() {
+    check_at_ = plus(BootClock::now(), kProcessPoll);
+    const bool runs = is_running();
     if (runs && !std::exchange(seen_, true) && !instance_.has_instance()) instance_.begin();
     if (runs || !seen_) return true;
     seen_ = false;
-    context_.reporter.say("the application has exited");
+    context_.reporter.info("the application has exited");
     if (!args_.pid_file.empty()) return false;
     instance_.end(InstanceReporter::kAttempt);
     return true;
   }
 
-  void let_start() {
+  void allow_start() {
     if (std::exchange(ready_, true)) return;
-    context_.reporter.say(instance_.permission());
+    context_.reporter.info(instance_.permission());
     if (args_.probe_port != 0) port_.open();
     if (args_.probe_file.empty()) return;
     const int file = ::open(args_.probe_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
@@ -114,8 +114,8 @@ class Sidecar {
   PidFileWatch pid_file_;
   bool seen_ = false;   // the application's process is running
   bool ready_ = false;  // the probes are open
-  bool stays_ = false;
-  BootTime look_at_{};
+  bool waiting_for_exit_ = false;
+  BootTime check_at_{};
   Waker waker_;
   ProbePort port_;
 };

@@ -45,8 +45,8 @@ int finish(const Context& context, const SplitArgs& args) {
   }
   const auto moved = migration::finish_staged_write(args.finish);
   if (!moved) return fail(context, kExitPlan, moved.error().message);
-  if (moved->empty()) context.reporter.say("no split was interrupted in " + args.finish);
-  for (const std::string& name : *moved) context.reporter.say("moved " + name + " into place");
+  if (moved->empty()) context.reporter.info("no split was interrupted in " + args.finish);
+  for (const std::string& name : *moved) context.reporter.info("moved " + name + " into place");
   return kExitOk;
 }
 
@@ -292,15 +292,15 @@ class Splits {
   }
 
   void report(const Draft& draft, const fs::path& file, const std::string& path) const {
-    for (const std::string& note : draft.split.notes) context_.reporter.say("note: " + note);
+    for (const std::string& note : draft.split.notes) context_.reporter.info("note: " + note);
     for (const std::string& note : draft.verdict.notes) context_.reporter.warn(note);
     if (draft.split.parts.empty()) {
-      context_.reporter.say(path + ": nothing to split: " + draft.split.why_not);
+      context_.reporter.info(path + ": nothing to split: " + draft.split.why_not);
     } else if (draft.files.empty()) {
-      context_.reporter.say(path + ": nothing to split: it is already in the form that split writes");
+      context_.reporter.info(path + ": nothing to split: it is already in the form that split writes");
     } else if (args_.check) {
-      context_.reporter.say(path + ": needs to be split into " + stages_of(draft.split) +
-                            "; preview the result with syzygy split " + file.string() + " --diff");
+      context_.reporter.info(path + ": needs to be split into " + stages_of(draft.split) +
+                             "; preview the result with syzygy split " + file.string() + " --diff");
     }
   }
 
@@ -358,7 +358,7 @@ int write_split_files(const Context& context, const fs::path& directory,
   if (auto written = migration::write_staged(directory, staged); !written)
     return fail(context, kExitPlan, written.error().message);
   for (const migration::LaidFile& laid : files) {
-    context.reporter.say((laid.replaces ? "rewrote " : "wrote ") + (directory / laid.name).string());
+    context.reporter.info((laid.replaces ? "rewrote " : "wrote ") + (directory / laid.name).string());
   }
   return kExitOk;
 }
@@ -416,7 +416,8 @@ int run_command(const Context& context, const SplitArgs& args) {
                               "revision that the branch will be merged into, or one file",
                               files.size(), shown(args.since), kBranchMigrationsMax));
     }
-    if (files.empty()) context.reporter.say("no migration without a stage marker was added since " + shown(args.since));
+    if (files.empty())
+      context.reporter.info("no migration without a stage marker was added since " + shown(args.since));
   }
   // A migration that is refused stays as it is, and does not hold back the others.
   Splits splits(context, settings, args, *options, *listing);

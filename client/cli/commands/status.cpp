@@ -165,8 +165,8 @@ int watch_one(const Context& context, Client& client, Detail detail) {
       },
       Bound{BootTime::max(), &context.stop},
       [&](const Error* lost) {
-        context.reporter.say(lost == nullptr ? "connected to the daemon"
-                                             : "lost the connection to the daemon: " + lost->message);
+        context.reporter.info(lost == nullptr ? "connected to the daemon"
+                                              : "lost the connection to the daemon: " + lost->message);
       });
   if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
   return ended ? kExitOk : fail(context, ended.error());
@@ -191,7 +191,7 @@ int watch_all(const Context& context, Client& client) {
       return context.reporter.warn("could not list the targets: " + targets.error().message +
                                    " (still watching for changes)");
     for (const v1::TargetSummary& target : *targets) show(target);
-    if (shown.empty()) context.reporter.say("no target is known to the daemon yet");
+    if (shown.empty()) context.reporter.info("no target is known to the daemon yet");
     (void)std::fflush(stdout);
   };
   const auto ended = client.watch_targets(
@@ -203,7 +203,7 @@ int watch_all(const Context& context, Client& client) {
       Bound{BootTime::max(), &context.stop},
       [&](const Error* lost) {
         if (lost == nullptr) return show_present();
-        context.reporter.say("lost the connection to the daemon: " + lost->message);
+        context.reporter.info("lost the connection to the daemon: " + lost->message);
       });
   if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
   return ended ? kExitOk : fail(context, ended.error());

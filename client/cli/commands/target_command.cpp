@@ -29,7 +29,7 @@ int send(const Context& context, v1::SetTargetRequest request) {
     const bool archives = request.archive() || request.unarchive();
     return fail(context, archives ? explain_old_daemon(answer.error(), "target archive") : answer.error());
   }
-  if (!answer->notice().empty()) context.reporter.say(answer->notice());
+  if (!answer->notice().empty()) context.reporter.info(answer->notice());
   fmt::print("{}", context.settings.output == "json"
                        ? to_json(answer->target()) + "\n"
                        : target_report(answer->target(), command_completer(context.settings)));
@@ -88,7 +88,7 @@ int rebind(const Context& context) {
                     old_name.error().message + " Run the same command again.");
   }
   if (!old_name->empty() && *old_name != s.target) {
-    context.reporter.say("renamed the target in " + (*target)->describe() + " from " + *old_name + " to " + s.target);
+    context.reporter.info("renamed the target in " + (*target)->describe() + " from " + *old_name + " to " + s.target);
   }
   return kExitOk;
 }
@@ -113,7 +113,8 @@ int print_targets(const Context& context, const TargetArgs& args) {
     return kExitOk;
   }
   for (const v1::TargetSummary& target : *targets) fmt::print("{}\n", target_line(target));
-  if (targets->empty()) context.reporter.say(args.list_all ? "no targets" : "no targets; --all includes archived ones");
+  if (targets->empty())
+    context.reporter.info(args.list_all ? "no targets" : "no targets; --all includes archived ones");
   return kExitOk;
 }
 

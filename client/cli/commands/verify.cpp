@@ -72,7 +72,7 @@ Result<VerificationInput> read_verification_input(const Context& context, const 
   const auto listing = migration::list_directory(context.settings.dir, source);
   if (!listing) return std::unexpected(listing.error());
   auto directory = migration::read_listing(*listing, source);
-  for (const std::string& note : notes) context.reporter.say(note);
+  for (const std::string& note : notes) context.reporter.info(note);
   if (!directory) return std::unexpected(directory.error());
   const auto applied = applied_for_verification(args, *workload, *directory);
   if (!applied) return std::unexpected(applied.error());
@@ -85,7 +85,7 @@ Result<VerificationInput> read_verification_input(const Context& context, const 
   auto steps = verify::choose_steps(std::move(*directory), *applied, std::move(dump), plan_request(context.settings));
   if (!steps) return std::unexpected(steps.error());
   if (const std::size_t left_out = verify::leave_out_migrations(*steps, *workload); left_out > 0) {
-    context.reporter.say(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
+    context.reporter.info(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
   }
   return VerificationInput{std::move(*workload), std::move(*steps), migration::project_of(*listing, source).schemas};
 }
@@ -100,7 +100,7 @@ boost::json::object query_fields(const workload::WorkloadStatement& statement) {
 }
 
 // A health check such as SELECT 1 says nothing about the schema, however often it is called.
-long double telling_calls(const workload::WorkloadStatement& statement) {
+long double relevant_calls(const workload::WorkloadStatement& statement) {
   if (statement.calls == 0) return 0;
   const workload::Mentions mentions = workload::mentions_of(statement.text);
   const auto is_own = [](const std::string& routine) { return !migration::volatility_of(routine); };
@@ -111,9 +111,9 @@ long double telling_calls(const workload::WorkloadStatement& statement) {
 std::uint64_t call_coverage(const verify::Verification& verification, const workload::Workload& workload) {
   long double all = 0;
   long double unchecked = 0;
-  for (const verify::Unchecked& one : verification.unchecked) unchecked += telling_calls(*one.statement);
+  for (const verify::Unchecked& one : verification.unchecked) unchecked += relevant_calls(*one.statement);
   if (unchecked == 0) return 100;
-  for (const workload::WorkloadStatement& statement : workload.statements) all += telling_calls(statement);
+  for (const workload::WorkloadStatement& statement : workload.statements) all += relevant_calls(statement);
   return static_cast<std::uint64_t>(100 * (all - unchecked) / all);
 }
 
@@ -143,20 +143,20 @@ Presentation presentation_of(const verify::Verification& verification, const wor
   return presentation;
 }
 
-void say_unchecked(const Context& context, const verify::Verification& verification,
-                   const workload::Workload& workload) {
+void print_unchecked(const Context& context, const verify::Verification& verification,
+                     const workload::Workload& workload) {
   const std::size_t listed = std::min(verification.unchecked.size(), kUncheckedShownMax);
   for (const verify::Unchecked& one : std::span(verification.unchecked).first(listed)) {
-    context.reporter.say("unchecked: " + shown(one.why) + "; query: " + verify::abbreviated(one.statement->text));
+    context.reporter.info("unchecked: " + shown(one.why) + "; query: " + verify::abbreviated(one.statement->text));
     if (const std::string reset = verify::reset_commands(workload, *one.statement); !reset.empty()) {
-      context.reporter.say("if that text is outdated, remove its entry as a superuser: " + reset);
+      context.reporter.info("if that text is outdated, remove its entry as a superuser: " + reset);
     }
   }
   if (const std::size_t rest = verification.unchecked.size() - listed; rest > 0) {
-    context.reporter.say(fmt::format("unchecked: {} more, which --output json lists", rest));
+    context.reporter.info(fmt::format("unchecked: {} more, which --output json lists", rest));
   }
   if (workload.withheld > 0) {
-    context.reporter.say(fmt::format("unchecked: {} that cannot be prepared, such as DO and COPY", workload.withheld));
+    context.reporter.info(fmt::format("unchecked: {} that cannot be prepared, such as DO and COPY", workload.withheld));
   }
 }
 
@@ -191,7 +191,7 @@ int run_command(const Context& context, const VerifyArgs& args) {
 
   migration::LintReport report = verify::report_of(*verification, input->steps, input->workload, args.workload);
   const Presentation presentation = presentation_of(*verification, input->workload, report);
-  say_unchecked(context, *verification, input->workload);
+  print_unchecked(context, *verification, input->workload);
   if (verification->checked == 0) {
     return fail(context, kExitUsage,
                 "nothing was verified: " + presentation.coverage +
@@ -200,15 +200,15 @@ int run_command(const Context& context, const VerifyArgs& args) {
   }
   // The other formats have no place for these.
   if ((settings.output != "text" && settings.output != "json") || !args.write_baseline.empty()) {
-    for (const std::string& assumption : report.assumptions) context.reporter.say("assumed: " + assumption);
-    context.reporter.say(presentation.coverage);
+    for (const std::string& assumption : report.assumptions) context.reporter.info("assumed: " + assumption);
+    context.reporter.info(presentation.coverage);
   }
   const int code = report_findings(context, report, presentation,
                                    {settings.dir, args.baseline, args.write_baseline, args.warnings_as_errors});
   const std::uint64_t coverage = call_coverage(*verification, input->workload);
   if (code != kExitOk || coverage >= args.min_coverage || !args.write_baseline.empty()) return code;
   // The report is the only output, so that JSON stays one document.
-  context.reporter.say(fmt::format(
+  context.reporter.info(fmt::format(
       "error: only {}% of the calls were checked, and --min-coverage is {}. If the unchecked statements name existing "
       "tables, add the application's ?search_path= to --scratch, or pass --schema. If they are outdated, remove their "
       "entries and export again. To accept this, pass --min-coverage {}",

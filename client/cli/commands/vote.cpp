@@ -87,7 +87,7 @@ int run_command(const Context& context, const VoteArgs& args) {
   }
   const v1::Round* round = find_round(answer->target(), RoundId{answer->round_id()});
   // Older daemons send a count of the votes, which is printed below from the round itself.
-  if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.reporter.say(answer->notice());
+  if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.reporter.info(answer->notice());
   fmt::print("{}{}\n", args.withdraw ? "withdrew the vote of " + legible(s.party) : "voted",
              round == nullptr ? "" : ", " + votes_text(*round));
   return kExitOk;

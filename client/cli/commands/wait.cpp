@@ -32,9 +32,9 @@ namespace {
 constexpr Duration kAskMax{50'000};  // longest poll; jitter shortens it by up to half
 constexpr Duration kApartMin{100};   // pause between polls while the target keeps changing
 constexpr Duration kApartMax{4'000};
-constexpr Duration kLookApart{30'000};      // between database checks while the daemon is reachable
-constexpr Duration kLookApartAlone{5'000};  // the same while it is unreachable
-constexpr Duration kQuiet{10'000};          // time without progress before the cause is printed
+constexpr Duration kCheckInterval{30'000};        // between database checks while the daemon is reachable
+constexpr Duration kCheckIntervalOffline{5'000};  // the same while it is unreachable
+constexpr Duration kQuiet{10'000};                // time without progress before the cause is printed
 constexpr std::size_t kStepsBytesMax = 8 << 20;
 constexpr std::uint64_t kEventsBack = 5'000;  // searched for an older run: a few dozen releases
 
@@ -50,10 +50,10 @@ std::string steps_text(const std::vector<std::string>& steps) {
   return text;
 }
 
-std::string applied_text(const Lack& lack, bool waited) {
+std::string applied_text(const Outstanding& outstanding, bool waited) {
   std::string text = waited ? "the migrations are applied" : "nothing to wait for: the migrations are applied";
-  if (lack.newer.empty()) return text;
-  return text + "; the database is newer than this image: it has " + legible(lack.newer) +
+  if (outstanding.newer.empty()) return text;
+  return text + "; the database is newer than this image: it has " + legible(outstanding.newer) +
          ", which this image does not contain";
 }
 
@@ -70,7 +70,7 @@ class StepsWait {
         until_(plus(BootClock::now(), context.settings.timeout)) {}
 
   int run() {
-    if (const auto over = look()) return *over;
+    if (const auto over = check_database()) return *over;
     int code = 0;
     client_ = open_client(context_, code);
     if (client_ == nullptr) return code;
@@ -78,31 +78,31 @@ class StepsWait {
       if (BootClock::now() >= until_) return give_up();
       if (const auto over = ask(*client_)) return *over;
       context_.reporter.tick();
-      say_cause();
-      if (reader_ != nullptr && BootClock::now() >= look_at_) {
-        if (const auto over = look()) return *over;
+      print_cause();
+      if (reader_ != nullptr && BootClock::now() >= check_at_) {
+        if (const auto over = check_database()) return *over;
       }
     }
   }
 
  private:
   // Checks the database, if one was given. Returns an exit code when the wait is over.
-  std::optional<int> look() {
+  std::optional<int> check_database() {
     if (reader_ == nullptr) return std::nullopt;
-    auto found = reader_->look();
-    look_at_ = plus(BootClock::now(), jittered(unreachable_ ? kLookApartAlone : kLookApart));
+    auto found = reader_->outstanding();
+    check_at_ = plus(BootClock::now(), jittered(unreachable_ ? kCheckIntervalOffline : kCheckInterval));
     if (found) {
-      blind_ = false;
+      database_failed_ = false;
       if (found->steps.empty()) return done(*found);
-      if (!seen_) context_.reporter.now("waiting for " + steps_text(found->steps));
+      if (!seen_) context_.reporter.set_status("waiting for " + steps_text(found->steps));
       waited_ = true;
-      lack_ = std::move(*found);
+      outstanding_ = std::move(*found);
       return std::nullopt;
     }
     if (const int code = plan_exit_code(found.error()); code != kExitDatabase) {
       return fail(context_, code, found.error().message);
     }
-    if (!std::exchange(blind_, true))
+    if (!std::exchange(database_failed_, true))
       context_.reporter.warn("could not read the database; relying on the daemon: " + found.error().message);
     return std::nullopt;
   }
@@ -114,18 +114,18 @@ class StepsWait {
     Duration wait{0};
     if (seen_) {
       wait = std::min(jittered(cause_.text() == cause_printed_ ? kAskMax : 2 * kQuiet), until_ - now);
-      if (reader_ != nullptr) wait = std::min(wait, std::max(look_at_ - now, Duration{1}));
+      if (reader_ != nullptr) wait = std::min(wait, std::max(check_at_ - now, Duration{1}));
       request.set_after_revision(seen_->revision());
       request.set_epoch(seen_->epoch());
       request.mutable_wait()->set_seconds(wait.count() / 1'000);
       request.mutable_wait()->set_nanos(static_cast<std::int32_t>(wait.count() % 1'000 * 1'000'000));
     }
     // With a database to fall back on, do not wait long for an unresponsive daemon.
-    const Duration patience = reader_ != nullptr ? kLookApartAlone : 2 * kAskMax;
-    const auto answer = client.get_target(request, Bound{std::min(until_, plus(now, wait + patience)), &context_.stop});
+    const Duration grace = reader_ != nullptr ? kCheckIntervalOffline : 2 * kAskMax;
+    const auto answer = client.get_target(request, Bound{std::min(until_, plus(now, wait + grace)), &context_.stop});
     if (context_.stop.signal() != 0) return kExitSignalBase + context_.stop.signal();
     if (!answer) return refused(answer.error());
-    if (std::exchange(unreachable_, false)) context_.reporter.say("connected to the daemon");
+    if (std::exchange(unreachable_, false)) context_.reporter.info("connected to the daemon");
     answered_ = true;
     no_run_seen_ = false;
     const bool moved = !seen_ || seen_->revision() != answer->target().revision();
@@ -143,8 +143,8 @@ class StepsWait {
     if (error.reason == "TARGET_UNKNOWN") {
       answered_ = true;
       no_run_seen_ = waited_ = true;
-      context_.reporter.now("waiting for the first syzygy migrate of " + context_.settings.target +
-                            ": the daemon does not know that target yet");
+      context_.reporter.set_status("waiting for the first syzygy migrate of " + context_.settings.target +
+                                   ": the daemon does not know that target yet");
       rest(apart_.pause(chance_of_wait()));
       return std::nullopt;
     }
@@ -154,15 +154,15 @@ class StepsWait {
     if (!std::exchange(unreachable_, true)) {
       context_.reporter.warn("the daemon is not responding (" + error.message + ")" +
                              (reader_ != nullptr ? "; checking the database instead" : "; retrying"));
-      look_at_ = std::min(look_at_, plus(BootClock::now(), jittered(kLookApartAlone)));
+      check_at_ = std::min(check_at_, plus(BootClock::now(), jittered(kCheckIntervalOffline)));
     }
     rest(apart_.pause(chance_of_wait(), error.retry_after));
     return std::nullopt;
   }
 
   // Replays the target's recent events, once.
-  void look_back(Client& client) {
-    looked_back_ = true;
+  void read_past_events(Client& client) {
+    past_events_read_ = true;
     v1::ListEventsRequest request;
     request.set_target(context_.settings.target);
     request.set_page_size(1'000);
@@ -171,7 +171,7 @@ class StepsWait {
     while (request.after_revision() < newest) {
       const auto page = client.list_events(
           request, Bound{std::min(until_, plus(BootClock::now(), context_.settings.connect_timeout)), &context_.stop});
-      if (!page) looked_back_ = !may_heal(page.error());
+      if (!page) past_events_read_ = !may_heal(page.error());
       if (!page || page->events().empty()) return;
       if (const v1::Event& first = page->events(0); oldest_.empty() && first.revision() > 1)
         oldest_ = time_text(first.at());
@@ -182,38 +182,40 @@ class StepsWait {
 
   // Evaluates the daemon's view. Returns an exit code when the wait is over.
   std::optional<int> judge(Client& client) {
-    auto lack = awaited_.lacks(*seen_);
-    if (lack && !lack->steps.empty() && awaited_.learns() && !looked_back_ && bringing(*seen_, *lack) == nullptr) {
-      look_back(client);
-      lack = awaited_.lacks(*seen_);
+    auto outstanding = awaited_.outstanding(*seen_);
+    if (outstanding && !outstanding->steps.empty() && awaited_.learns() && !past_events_read_ &&
+        round_applying(*seen_, *outstanding) == nullptr) {
+      read_past_events(client);
+      outstanding = awaited_.outstanding(*seen_);
     }
-    if (!lack) return fail(context_, plan_exit_code(lack.error()), lack.error().message);
-    if (!lack->unknown && lack->steps.empty()) {
-      if (reader_ == nullptr || blind_) return done(*lack);
+    if (!outstanding) return fail(context_, plan_exit_code(outstanding.error()), outstanding.error().message);
+    if (!outstanding->unknown && outstanding->steps.empty()) {
+      if (reader_ == nullptr || database_failed_) return done(*outstanding);
       // The database decides, because a standby may lag behind.
-      if (const auto over = look()) return over;
-      if (blind_) return done(*lack);
-      context_.reporter.now("applied according to the daemon; waiting for " + steps_text(lack_.steps) +
-                            " in the database");
+      if (const auto over = check_database()) return over;
+      if (database_failed_) return done(*outstanding);
+      context_.reporter.set_status("applied according to the daemon; waiting for " + steps_text(outstanding_.steps) +
+                                   " in the database");
       rest(apart_.pause(chance_of_wait()));
       return std::nullopt;
     }
     waited_ = true;
-    if (!lack->unknown) lack_ = std::move(*lack);
-    const v1::Round* round = bringing(*seen_, lack_);
+    if (!outstanding->unknown) outstanding_ = std::move(*outstanding);
+    const v1::Round* round = round_applying(*seen_, outstanding_);
     if (round == nullptr) {
       cause_ = {};
-      context_.reporter.now(lack->unknown && lack_.steps.empty()
-                                ? "the daemon does not know which migrations are applied; waiting for the next syzygy "
-                                  "migrate"
-                                : "waiting for " + steps_text(lack_.steps) + "; no migration is running yet");
+      context_.reporter.set_status(
+          outstanding->unknown && outstanding_.steps.empty()
+              ? "the daemon does not know which migrations are applied; waiting for the next syzygy "
+                "migrate"
+              : "waiting for " + steps_text(outstanding_.steps) + "; no migration is running yet");
       return std::nullopt;
     }
     const bool failed = round->state() == v1::ROUND_STATE_FAILED;
     if (failed && args_.on_failure == "fail")
       return fail(context_, kExitFailed, complete_daemon_text(context_.settings, outcome_text(*round)));
-    context_.reporter.now("waiting for " + steps_text(lack_.steps) + ": " + round_line(*seen_, *round) +
-                          (failed ? "; waiting for the next attempt" : ""));
+    context_.reporter.set_status("waiting for " + steps_text(outstanding_.steps) + ": " + round_line(*seen_, *round) +
+                                 (failed ? "; waiting for the next attempt" : ""));
     if (round->cause().text() != cause_.text() || round->state() != cause_.state()) {
       cause_ = round->cause();
       cause_since_ = BootClock::now();
@@ -222,38 +224,38 @@ class StepsWait {
   }
 
   // Prints the cause once the round has made no progress for a while.
-  void say_cause() {
+  void print_cause() {
     const bool is_stalled =
         cause_.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause_.attention() == v1::ATTENTION_WAITS;
     if (!is_stalled || cause_.text().empty() || cause_.text() == cause_printed_) return;
     if (BootClock::now() - cause_since_ < kQuiet) return;
     cause_printed_ = cause_.text();
-    context_.reporter.say(cause_text(cause_, command_completer(context_.settings)));
+    context_.reporter.info(cause_text(cause_, command_completer(context_.settings)));
   }
 
-  [[nodiscard]] int check(const Lack& lack) const {
+  [[nodiscard]] int check(const Outstanding& outstanding) const {
     if (directory_ == nullptr) return kExitOk;
-    const auto manifest = manifest_of(reader_ != nullptr ? *directory_ : *awaited_.directory(), lack.stages);
+    const auto manifest = manifest_of(reader_ != nullptr ? *directory_ : *awaited_.directory(), outstanding.stages);
     if (!manifest) return skip_image_check(context_, args_, "it has too many migrations, or an ID that is too long");
     if (reader_ == nullptr || !reader_->history())
       return check_image(context_, args_, *manifest, std::nullopt, client_);
     return check_image(context_, args_, *manifest, reader_->history_to_compare(), client_);
   }
 
-  int done(const Lack& lack) const {
-    context_.reporter.now("");
-    if (const int code = check(lack)) return code;
-    context_.reporter.say(applied_text(lack, waited_));
+  int done(const Outstanding& outstanding) const {
+    context_.reporter.set_status("");
+    if (const int code = check(outstanding)) return code;
+    context_.reporter.info(applied_text(outstanding, waited_));
     return kExitOk;
   }
 
   int give_up() const {
-    context_.reporter.now("");
+    context_.reporter.set_status("");
     std::string text = "timed out after " + duration_text(context_.settings.timeout) + " (--timeout)";
     if (unreachable_)
       return fail(context_, kExitDaemon,
                   text + "; the daemon is not responding. Check that syzygyd is running, or run syzygy doctor");
-    const v1::Round* round = seen_ ? bringing(*seen_, lack_) : nullptr;
+    const v1::Round* round = seen_ ? round_applying(*seen_, outstanding_) : nullptr;
     if (round != nullptr) {
       const int code = round->state() == v1::ROUND_STATE_FAILED ? static_cast<int>(kExitFailed)
                        : round->state() == v1::ROUND_STATE_INDETERMINATE
@@ -261,18 +263,18 @@ class StepsWait {
                            : exit_code(waits_for(&*seen_, RoundId{round->id()}));
       return fail(context_, code, text + ": " + complete_daemon_text(context_.settings, round_line(*seen_, *round)));
     }
-    if (seen_ && lack_.steps.empty()) {
+    if (seen_ && outstanding_.steps.empty()) {
       return fail(context_, kExitNoQuorum,
                   text +
                       ": the daemon does not know which migrations are applied, because no run has reported them or it "
                       "is older than this client. Pass --database to check the database directly");
     }
-    if (no_run_seen_ || lack_.steps.empty())
+    if (no_run_seen_ || outstanding_.steps.empty())
       return fail(context_, kExitNoQuorum,
                   text + ": no syzygy migrate has run for " + context_.settings.target +
                       ". Check --target, or run this release's syzygy migrate");
     return fail(context_, kExitNoQuorum,
-                text + ": " + steps_text(lack_.steps) + (lack_.steps.size() == 1 ? " is" : " are") +
+                text + ": " + steps_text(outstanding_.steps) + (outstanding_.steps.size() == 1 ? " is" : " are") +
                     " pending; no migration is running" +
                     (oldest_.empty() ? "" : "; the daemon has no record of runs before " + oldest_) +
                     ". Run this release's syzygy migrate, or check why its pipeline has not started");
@@ -293,15 +295,15 @@ class StepsWait {
   const BootTime until_;
   std::shared_ptr<Client> client_;  // null until the daemon is needed
   std::optional<v1::Target> seen_;
-  Lack lack_;
-  BootTime look_at_{};
+  Outstanding outstanding_;
+  BootTime check_at_{};
   Backoff apart_{kApartMin, kApartMax};
   bool answered_ = false;
   bool unreachable_ = false;
   bool no_run_seen_ = false;
   bool waited_ = false;
-  bool blind_ = false;  // the last database check failed
-  bool looked_back_ = false;
+  bool database_failed_ = false;  // the last database check failed
+  bool past_events_read_ = false;
   std::string oldest_;  // the time of the oldest event read; empty if no event is missing
   v1::Cause cause_;
   BootTime cause_since_{};
@@ -355,7 +357,7 @@ int run_command(const Context& context, const WaitArgs& args) {
     auto steps = steps_in(*text);
     if (!steps) return fail_locally(context, steps.error());
     if (steps->empty()) {
-      context.reporter.say("nothing to wait for: no migration is pending");
+      context.reporter.info("nothing to wait for: no migration is pending");
       return kExitOk;
     }
     const auto awaited = awaited_of(std::move(*steps));
@@ -364,7 +366,7 @@ int run_command(const Context& context, const WaitArgs& args) {
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   std::vector<std::string> notes;
   auto directory = migration::read_directory(s.dir, source_options(s, &notes));
-  for (const std::string& note : notes) context.reporter.say(note);
+  for (const std::string& note : notes) context.reporter.info(note);
   if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
   for (const std::string& why : migration::unmatched(s.stages, *directory)) context.reporter.warn(why);
   const auto awaited = awaited_of(*directory, request);

@@ -31,11 +31,11 @@ int run_command(const Context& context, const WorkloadArgs&) {
   found.history_known = !found.applied.empty();
   fmt::print("{}", workload::workload_json(found));
 
-  context.reporter.say(
+  context.reporter.info(
       fmt::format("exported {} statements of the last {}; left out {} utility statements, and withheld {} that cannot "
                   "be prepared or scrubbed",
-                  found.statements.size(), applier::in_words(std::chrono::seconds(found.period_seconds)), found.utility,
-                  found.withheld));
+                  found.statements.size(), applier::readable_duration(std::chrono::seconds(found.period_seconds)),
+                  found.utility, found.withheld));
   if (found.evictions > 0) {
     context.reporter.warn(
         fmt::format("pg_stat_statements has evicted its rarest entries {} times, so statements may be missing; raise "

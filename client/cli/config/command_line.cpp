@@ -97,7 +97,7 @@ std::string read_file(const std::string& config, Commands& commands, const std::
   if (const std::string wrong = read_tables(file.table, s); !wrong.empty()) return shown(wrong) + "\n";
   const auto from_file = [&](const std::string& key) {
     auto values = configured(file.table, s.command, key);
-    if (values && values->size() == 1) values->front() = seen_from_here(root, key, values->front());
+    if (values && values->size() == 1) values->front() = relative_to_cwd(root, key, values->front());
     return values;
   };
   if (const std::string wrong = flags.fill_from_file(from_file); !wrong.empty())

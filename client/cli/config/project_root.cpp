@@ -60,7 +60,7 @@ fs::path project_above() {
   return nearest;
 }
 
-std::string seen_from_here(const fs::path& root, const std::string& key, const std::string& value) {
+std::string relative_to_cwd(const fs::path& root, const std::string& key, const std::string& value) {
   static const std::set<std::string> kPaths{"dir", "result", "baseline", "write_baseline", "workload", "schema"};
   if (root.empty() || value.empty() || value == "-") return value;
   if (key == "database" && address::kind_of(value) == address::Kind::kSqlite) return sqlite_url_from(root, value);

@@ -17,6 +17,6 @@ bool lacks_directory(const Settings& s, const Arguments& arguments);
 std::filesystem::path project_above();
 
 // The value of a key of the syzygy.toml in `root`. A relative path is changed to start at the working directory.
-std::string seen_from_here(const std::filesystem::path& root, const std::string& key, const std::string& value);
+std::string relative_to_cwd(const std::filesystem::path& root, const std::string& key, const std::string& value);
 
 }  // namespace syzygy::cli

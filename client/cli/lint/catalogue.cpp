@@ -151,7 +151,7 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
   if (!address) return std::unexpected(address.error());
   address->password_command = password_command;
   const auto connected = db::connect_postgres(*address, {});
-  if (!connected) return unreachable(connected.error().words);
+  if (!connected) return unreachable(connected.error().message);
   const db::PostgresConnection& connection = connected->connection;
   Catalogue catalogue;
   catalogue.server = PQserverVersion(connection.get()) / 10'000;

@@ -29,7 +29,7 @@ std::string culprit(const Error& error) {
 
 }  // namespace
 
-Result<LintedDirectory> read_what_can_be_read(const std::string& directory, migration::SourceOptions options) {
+Result<LintedDirectory> read_leniently(const std::string& directory, migration::SourceOptions options) {
   LintedDirectory read;
   std::set<std::string> numbers;          // duplicate numbers
   std::set<std::string> firsts, seconds;  // their files

@@ -18,6 +18,6 @@ struct LintedDirectory {
 };
 
 // Fails if the directory itself cannot be read, or contains no readable migration.
-Result<LintedDirectory> read_what_can_be_read(const std::string& directory, migration::SourceOptions options);
+Result<LintedDirectory> read_leniently(const std::string& directory, migration::SourceOptions options);
 
 }  // namespace syzygy::cli

@@ -128,8 +128,7 @@ int run_command(const Context& context, const LintArgs& args) {
   if (!chosen) return refuse(context, chosen.error().message);
   options.severities = std::move(*chosen);
 
-  const auto current =
-      std::make_shared<Result<LintedDirectory>>(read_what_can_be_read(directory, source_options(settings)));
+  const auto current = std::make_shared<Result<LintedDirectory>>(read_leniently(directory, source_options(settings)));
   cli::keep(current);  // like the report below: freeing them would take 5% of the run time
   const Result<LintedDirectory>& listing = *current;
   if (!listing) return refuse(context, listing.error().message);

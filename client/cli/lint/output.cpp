@@ -99,7 +99,7 @@ void add_block(std::string& out, std::string_view label, std::string_view text) 
 constexpr std::size_t kPiece = 64 << 10;
 
 // Flushes the buffer once it is large enough.
-void hand_on(std::string& out, const Sink& sink) {
+void flush_to(std::string& out, const Sink& sink) {
   if (out.size() < kPiece) return;
   sink(out);
   out.clear();
@@ -134,7 +134,7 @@ std::string text(const LintView& view, const Sink& sink) {
     if (first) example->second = migration::in_words_of(view.presentation.format, finding.rule->safe);
     add_block(out, finding.safe == example->second ? "instead, for example" : "instead", finding.safe);
     out.push_back('\n');
-    hand_on(out, sink);
+    flush_to(out, sink);
   });
   for (const std::string& assumption : view.report.assumptions) out += "assumed: " + assumption + "\n";
   if (view.report.inferred_post_deploy > 0) {
@@ -314,13 +314,13 @@ std::string github(const LintView& view, const Sink& sink) {
           .append(to_string(finding.severity))
           .append(": ");
       out.append(finding.message).append(" [").append(finding.rule->id).append("]\n");
-      return hand_on(out, sink);
+      return flush_to(out, sink);
     }
     out += "::" + std::string(level) + " file=" + escaped(finding.file, true) +
            ",line=" + std::to_string(finding.place.line) + ",col=" + std::to_string(finding.place.column) +
            ",endColumn=" + std::to_string(end_column(finding)) + ",title=" + escaped(finding.rule->id, true) +
            "::" + escaped(finding.message + "\nInstead: " + finding.safe, false) + "\n";
-    hand_on(out, sink);
+    flush_to(out, sink);
   });
   return out + summary(view) + "\n";
 }

@@ -54,8 +54,8 @@ int report_findings(const Context& context, migration::LintReport& report, const
     }
     const auto recorded = view.counts.errors + view.counts.warnings + view.counts.known;
     if (settings.output == "json") print_result(settings, {{"baseline_findings", recorded}}, "");
-    context.reporter.say("wrote " + std::to_string(recorded) + " findings to " + options.write_baseline +
-                         "; pass --baseline " + options.write_baseline + " from now on");
+    context.reporter.info("wrote " + std::to_string(recorded) + " findings to " + options.write_baseline +
+                          "; pass --baseline " + options.write_baseline + " from now on");
     return kExitOk;
   }
   if (settings.output != "text" && settings.output != "json") name_by_repository(report.findings, options.directory);

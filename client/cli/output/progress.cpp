@@ -74,7 +74,7 @@ void print_progress(ProgressReporter& reporter, const std::string& step, const a
   if (progress.kind == ProgressKind::kWarning) {
     reporter.warn(line);
   } else {
-    reporter.say(line);
+    reporter.info(line);
   }
 }
 
@@ -90,8 +90,8 @@ applier::RunObserver printing_observer(ProgressReporter& reporter, const Plan& p
   observer.on_applied = [&reporter](const migration::PlannedStep& step, std::optional<Duration> took) {
     const bool background = step.backfill && step.backfill->background;
     const char* done = step.step.direction == Direction::kDown ? "reverted" : background ? "recorded" : "applied";
-    reporter.say(fmt::format("{} {} ({})", done, whole_name(step),
-                             took ? duration_text(*took) : "confirmed after reconnecting"));
+    reporter.info(fmt::format("{} {} ({})", done, whole_name(step),
+                              took ? duration_text(*took) : "confirmed after reconnecting"));
   };
   return observer;
 }

@@ -19,20 +19,20 @@ ProgressReporter::ProgressReporter(bool terminal, int columns)
     : terminal_(terminal),
       columns_(columns > 20 ? static_cast<std::size_t>(columns) : 80),
       since_(BootClock::now()),
-      spoke_(since_) {}
+      printed_at_(since_) {}
 
-void ProgressReporter::say(const std::string& line) {
-  if (line == said_ && BootClock::now() - spoke_ < kSilenceMax) return;
-  said_ = line;
+void ProgressReporter::info(const std::string& line) {
+  if (line == last_line_ && BootClock::now() - printed_at_ < kSilenceMax) return;
+  last_line_ = line;
   erase();
   put("syzygy: " + shown_lines(line) + "\n");
-  spoke_ = BootClock::now();
+  printed_at_ = BootClock::now();
   draw();
 }
 
-void ProgressReporter::warn(const std::string& line) { say("warning: " + line); }
+void ProgressReporter::warn(const std::string& line) { info("warning: " + line); }
 
-void ProgressReporter::now(const std::string& line) {
+void ProgressReporter::set_status(const std::string& line) {
   std::string fit = shown(line);
   if (fit == line_) return;
   line_ = std::move(fit);
@@ -40,8 +40,8 @@ void ProgressReporter::now(const std::string& line) {
     draw();
   } else if (!line_.empty()) {
     put("syzygy: " + line_ + "\n");
-    spoke_ = BootClock::now();
-    said_.clear();
+    printed_at_ = BootClock::now();
+    last_line_.clear();
   }
 }
 
@@ -53,10 +53,10 @@ void ProgressReporter::show(const std::string& line) {
 
 void ProgressReporter::tick() {
   if (terminal_) return draw();
-  if (!line_.empty() && BootClock::now() - spoke_ >= kSilenceMax) {
+  if (!line_.empty() && BootClock::now() - printed_at_ >= kSilenceMax) {
     put("syzygy: " + line_ + "; waiting " + waited() + "\n");
-    spoke_ = BootClock::now();
-    said_.clear();
+    printed_at_ = BootClock::now();
+    last_line_.clear();
   }
 }
 

@@ -18,11 +18,11 @@ class ProgressReporter {
   explicit ProgressReporter(bool terminal, int columns);
 
   // Prints a permanent line. Consecutive identical lines, as from a polling loop, are printed once a minute.
-  void say(const std::string& line);
+  void info(const std::string& line);
   void warn(const std::string& line);
 
   // Sets the current status. An empty line clears it.
-  void now(const std::string& line);
+  void set_status(const std::string& line);
 
   // Shows a line that changes too often for a log, on a terminal only. It hides the status until it is cleared.
   void show(const std::string& line);
@@ -40,9 +40,9 @@ class ProgressReporter {
   bool drawn_ = false;
   std::string line_;
   std::string shown_;
-  std::string said_;  // the last permanent line
+  std::string last_line_;  // the last permanent line
   BootTime since_;
-  BootTime spoke_;
+  BootTime printed_at_;
 };
 
 }  // namespace syzygy::cli

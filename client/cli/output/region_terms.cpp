@@ -23,16 +23,16 @@ std::string in_region_terms(const Settings& settings, const std::string& text) {
   static const std::map<std::string_view, std::string_view> kTerms{
       {"party", "region"}, {"party's", "region's"}, {"parties", "regions"}, {"PARTY", "REGION"}, {"roster", "regions"}};
   if (settings.regions.empty()) return text;
-  std::string worded;
+  std::string reworded;
   for (std::string_view rest = text; !rest.empty();) {
     // A word, or one separator.
     std::string_view word = rest.substr(0, std::max<std::size_t>(rest.find_first_of(" \n,;:()"), 1));
     if (word.size() > 1 && word.ends_with('.')) word.remove_suffix(1);
     const auto term = kTerms.find(word);
-    worded += term == kTerms.end() || is_users_name(settings, word) ? word : term->second;
+    reworded += term == kTerms.end() || is_users_name(settings, word) ? word : term->second;
     rest.remove_prefix(word.size());
   }
-  return worded;
+  return reworded;
 }
 
 bool is_listed(const Settings& settings) {

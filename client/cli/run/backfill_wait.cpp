@@ -65,8 +65,8 @@ bool BackfillWait::await(Ended& ended, bool left_out) {
   }
   std::optional<migration::MigrationPlan> plan;
   std::pair<std::size_t, std::size_t> planned_for;  // the sizes of the history and of its incomplete backfills
-  std::optional<history::BackfillState> told;
-  BootTime tell_at{};
+  std::optional<history::BackfillState> reported;
+  BootTime report_at{};
   for (;;) {
     if (const int signal = context_.stop.signal()) {
       return stop_waiting(ended, kExitSignalBase + signal, "left", "interrupted while waiting for a backfill");
@@ -109,11 +109,11 @@ bool BackfillWait::await(Ended& ended, bool left_out) {
       return stop_waiting(ended, kExitGate, "timeout",
                           text + "\nRerun this command when the backfill is complete, or raise --timeout");
     }
-    const bool throttles = backfill.has_worker() && told == history::BackfillState::kThrottled;
-    if ((told != backfill.state() && !throttles) || BootClock::now() >= tell_at) {
-      context_.reporter.say(text);
-      told = backfill.state();
-      tell_at = BootClock::now() + applier::kTellEveryMost;
+    const bool throttles = backfill.has_worker() && reported == history::BackfillState::kThrottled;
+    if ((reported != backfill.state() && !throttles) || BootClock::now() >= report_at) {
+      context_.reporter.info(text);
+      reported = backfill.state();
+      report_at = BootClock::now() + applier::kReportIntervalMax;
     }
     context_.reporter.show(progress_bar(backfill));
     static_cast<void>(db::pause(kBackfillPollEvery, context_.quit));

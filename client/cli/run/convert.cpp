@@ -134,8 +134,8 @@ v1::Finding finding_of(const applier::Comparison& comparison, const RoundId& rou
       finding.set_kind(v1::Finding::KIND_OUTCOME);
       if (snapshot.outcome) *finding.mutable_outcome() = outcome_to_proto(*snapshot.outcome);
     }
-    void operator()(const applier::NothingLeft&) const { finding.set_kind(v1::Finding::KIND_NOTHING); }
-    void operator()(const applier::SuffixLeft& left) const {
+    void operator()(const applier::NothingPending&) const { finding.set_kind(v1::Finding::KIND_NOTHING); }
+    void operator()(const applier::SuffixPending& left) const {
       finding.set_kind(left.from == 0 ? v1::Finding::KIND_WHOLE : v1::Finding::KIND_SUFFIX);
       finding.set_from_step(static_cast<std::uint32_t>(left.from));
     }
@@ -144,8 +144,8 @@ v1::Finding finding_of(const applier::Comparison& comparison, const RoundId& rou
       finding.set_step_id(begun.step.value);
       finding.set_begun_by(begun.by.value);
     }
-    void operator()(const applier::CannotJudge&) const { finding.set_kind(v1::Finding::KIND_UNKNOWN); }
-    void operator()(const applier::OtherLeft&) const { finding.set_kind(v1::Finding::KIND_OTHER); }
+    void operator()(const applier::OutcomeUnknown&) const { finding.set_kind(v1::Finding::KIND_UNKNOWN); }
+    void operator()(const applier::CannotResume&) const { finding.set_kind(v1::Finding::KIND_OTHER); }
   };
   std::visit(Visitor{finding, snapshot}, comparison);
   return finding;

@@ -96,7 +96,7 @@ class DirectRun {
       : context_(context), s_(context.settings), migrations_(migrations), args_(args), planner_(planner) {}
 
   Ended run() {
-    if (auto over = look()) return std::move(*over);
+    if (auto over = read_plan()) return std::move(*over);
     const applier::BreakGlass request = claim_request();
     if (!s_.local) {
       context_.reporter.warn("break-glass run: applying without the daemon; other runs for this target must wait");
@@ -119,7 +119,7 @@ class DirectRun {
     if (ended.exit_code != kExitOk) return ended;
     if (!released) return direct_end(kExitIndeterminate, released.error().message);
     if (const auto replayed = migrations_.await_replicas(context_); !replayed) {
-      context_.reporter.say(ended.message);
+      context_.reporter.info(ended.message);
       ended.exit_code = kExitDatabase;
       ended.outcome = "replica_behind";
       ended.message = replayed.error().message;
@@ -130,7 +130,7 @@ class DirectRun {
  private:
   // Ends the run without a claim if there is nothing to do. The plan is discarded before the real one is computed under
   // the fence, because both may be large.
-  std::optional<Ended> look() {
+  std::optional<Ended> read_plan() {
     if (auto prepared = migrations_.target().prepare(); !prepared) {
       return direct_end(kExitDatabase, prepared.error().message);
     }
@@ -188,7 +188,7 @@ class DirectRun {
     const auto plan = planner_(started.snapshot);
     if (!plan) return direct_end(plan.error());
     if (auto refused = refusal(*plan, started.snapshot)) return std::move(*refused);
-    if (const std::string why = why_everything(s_, *plan); !why.empty()) context_.reporter.say(why);
+    if (const std::string why = why_all_stages(s_, *plan); !why.empty()) context_.reporter.info(why);
     applier::RunRequest request;
     request.run.round = claim.round;
     request.run.token = started.token;

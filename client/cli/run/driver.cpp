@@ -96,9 +96,9 @@ struct RoundLoop {
   const StopSource& stop;
   std::optional<RunReported> reported;  // this process's own report
   std::optional<Ended> ended;
-  int left_on = 0;            // the signal that interrupted this process's run
-  bool bound = false;         // the target's name is recorded in the database
-  std::string dissolved_why;  // available only from the event
+  int left_on = 0;              // the signal that interrupted this process's run
+  bool bound = false;           // the target's name is recorded in the database
+  std::string dissolve_reason;  // available only from the event
   bool resynchronises = false;
 
   v1::Cause cause;  // the last one seen for this round
@@ -107,9 +107,9 @@ struct RoundLoop {
   bool gathering = false;
   std::optional<Ended> deferred = {};  // set when this voter should leave its migrations to a later run
 
-  [[nodiscard]] std::string worded(const std::string& text) const { return in_region_terms(settings, text); }
+  [[nodiscard]] std::string in_user_terms(const std::string& text) const { return in_region_terms(settings, text); }
   [[nodiscard]] std::string explained(v1::Cause why) const {
-    if (why.state() == v1::ROUND_STATE_GATHERING) why.set_text(worded(why.text()));
+    if (why.state() == v1::ROUND_STATE_GATHERING) why.set_text(in_user_terms(why.text()));
     return cause_text(why, command_completer(settings));
   }
 
@@ -127,7 +127,7 @@ struct RoundLoop {
     // The applier announces its own election.
     const bool elected =
         round->state() == v1::ROUND_STATE_ELECTED && round->applier().incarnation() == session.incarnation().value;
-    reporter.now(elected ? std::string() : round_line(*view, *round));
+    reporter.set_status(elected ? std::string() : round_line(*view, *round));
     if (round->cause().text() == cause.text() && round->state() == cause.state()) return;
     if (cause.lock().pid() != 0 && cause.lock().pid() == round->cause().lock().pid()) return;  // same blocker
     cause = round->cause();
@@ -135,11 +135,11 @@ struct RoundLoop {
   }
 
   // Once the round has made no progress for a while, prints the cause and the suggested commands.
-  void say_cause() {
+  void print_cause() {
     if (!cause_since || BootClock::now() - *cause_since < kStalledAfter) return;
     cause_since.reset();
     const bool waits = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause.attention() == v1::ATTENTION_WAITS;
-    if (waits && !cause.text().empty()) reporter.say(explained(cause));
+    if (waits && !cause.text().empty()) reporter.info(explained(cause));
   }
 
   void leave_because(const Error& error) {
@@ -155,34 +155,34 @@ struct RoundLoop {
     for (const auto& event : changed.events) {
       if (!event.round_id().empty() && event.round_id() != changed.round.value) continue;
       if (event.kind() == v1::EVENT_KIND_ROUND_MOVED && event.state_to() == v1::ROUND_STATE_DISSOLVED)
-        dissolved_why = legible(event.text());
+        dissolve_reason = legible(event.text());
       // A successor is usually elected in the same revision, so no view shows this state.
       if (event.kind() == v1::EVENT_KIND_ROUND_MOVED && event.state_from() == v1::ROUND_STATE_APPLYING &&
           event.state_to() == v1::ROUND_STATE_RECOVERING) {
-        reporter.say("the applier was lost: " + legible(event.text()));
+        reporter.info("the applier was lost: " + legible(event.text()));
       }
       if (event.kind() == v1::EVENT_KIND_PARTY_REPLACED || event.kind() == v1::EVENT_KIND_SEVERED ||
           event.kind() == v1::EVENT_KIND_APPLIER_DECLINED || event.kind() == v1::EVENT_KIND_PARTY_VISITED) {
         const std::string line = event_line(event, *changed.view);
-        reporter.say(event.kind() == v1::EVENT_KIND_PARTY_REPLACED ? worded(line) : line);
+        reporter.info(event.kind() == v1::EVENT_KIND_PARTY_REPLACED ? in_user_terms(line) : line);
       }
     }
-    say_resync(*changed.view);
+    print_resync(*changed.view);
     show(changed.view, changed.round);
   }
   // Uses the view rather than the event, which a disconnected client would miss.
-  void say_resync(const v1::Target& target) {
+  void print_resync(const v1::Target& target) {
     if (target.has_resync() == resynchronises) return;
     resynchronises = target.has_resync();
-    reporter.say(resynchronises ? resync_line(target.resync()) : "the target has resynchronised; resuming");
+    reporter.info(resynchronises ? resync_line(target.resync()) : "the target has resynchronised; resuming");
   }
-  void on(const happening::Notice& notice) const { reporter.say(worded(notice.text)); }
+  void on(const happening::Notice& notice) const { reporter.info(in_user_terms(notice.text)); }
   void on(const happening::Diverged& diverged) {
     std::string text;
     for (const auto& d : diverged.with) {
       const auto others = joined({d.other_parties().begin(), d.other_parties().end()});
       text += (text.empty() ? "" : "; ") +
-              (others.empty() ? worded("a party that has since left had a different plan")
+              (others.empty() ? in_user_terms("a party that has since left had a different plan")
                               : others + (d.other_parties_size() == 1 ? " has" : " have") + " a different plan") +
               ": " + d.first_difference();
     }
@@ -195,16 +195,16 @@ struct RoundLoop {
     if (lost.why.reason == "STORE_UNAVAILABLE") {
       // The full message explains how to retry, which this client does itself. Older daemons send no summary.
       const auto summary = lost.why.metadata.find("summary");
-      const std::string trouble = summary != lost.why.metadata.end()
+      const std::string problem = summary != lost.why.metadata.end()
                                       ? legible(summary->second)
                                       : lost.why.message.substr(0, lost.why.message.rfind(", so it is not known"));
-      return reporter.warn("the daemon is up, but " + trouble + "; this command resumes when the store recovers");
+      return reporter.warn("the daemon is up, but " + problem + "; this command resumes when the store recovers");
     }
     reporter.warn(lost.member ? "lost the connection to the daemon (" + lost.why.message +
                                     "); retrying. This process stays in the round until its lease expires"
                               : "could not join the round yet (" + lost.why.message + "); retrying");
   }
-  void on(const happening::ContactRegained&) const { reporter.say("connected to the daemon"); }
+  void on(const happening::ContactRegained&) const { reporter.info("connected to the daemon"); }
   void on(const happening::LeaseOver&) const {
     reporter.warn(
         "the lease has expired; no further work will start under this fencing token. Waiting for the round's outcome");
@@ -215,26 +215,28 @@ struct RoundLoop {
   void on(const happening::Severed& severed) const {
     reporter.warn("the round was aborted: " + legible(severed.reason) + "; any running step is being stopped");
   }
-  void on(const happening::StopWanted&) const { reporter.say("stopping"); }
+  void on(const happening::StopWanted&) const { reporter.info("stopping"); }
   void on(const happening::RereadFailed& failed) const {
     reporter.warn("could not refresh the list of pending migrations: " + failed.why.message +
                   " (keeping the current plan, and retrying)");
   }
 
   void on(const happening::Elected& elected) {
-    reporter.say(elected.settle ? "elected to determine the outcome of the lost run" : "elected: this process applies");
+    reporter.info(elected.settle ? "elected to determine the outcome of the lost run"
+                                 : "elected: this process applies");
     SYZYGY_KILL_POINT("applier.before_claim");
     const Claimed claimed = runner.claim(elected);
     SYZYGY_KILL_POINT("applier.after_claim");
     if (claimed.claim == v1::ConfirmRequest::CLAIM_DECLINED && stop.signal() == 0) {
-      reporter.warn("this process cannot apply the plan and declined the election: " + claimed.reason +
-                    worded(" (another party may be elected; if none can apply, fix this and rerun the command)"));
+      reporter.warn(
+          "this process cannot apply the plan and declined the election: " + claimed.reason +
+          in_user_terms(" (another party may be elected; if none can apply, fix this and rerun the command)"));
     }
     const auto answer = session.confirm(claimed, session.lease_until() + kReportBound);
     if (!answer && answer.error().reason == "STOPPED") {
       // The daemon may have received the claim anyway. Nothing was run under it.
       left_on = stop.signal();
-      reporter.say("stopping: nothing was applied under this claim");
+      reporter.info("stopping: nothing was applied under this claim");
       static_cast<void>(session.leave("stopped while confirming its claim", true, claimed.finding));
       return;
     }
@@ -243,7 +245,7 @@ struct RoundLoop {
                     " (nothing was applied under it; waiting for the next election)");
       return;
     }
-    if (const auto error = runner.barred()) return leave_because(*error);
+    if (const auto error = runner.disqualification()) return leave_because(*error);
     SYZYGY_KILL_POINT("applier.after_confirm");
     if (answer->verdict() != v1::VERDICT_PROCEED) return;
     const RunEnd end = runner.run(elected.round, elected.token, answer->from_step());
@@ -293,7 +295,7 @@ struct RoundLoop {
   }
 
   void ran(const RunStopped& how, const happening::Elected&) const {
-    reporter.say(how.why + "; the remaining migrations stay pending");
+    reporter.info(how.why + "; the remaining migrations stay pending");
   }
   void ran(const RunUnasked& how, const happening::Elected& elected) {
     ended = of_error(how.why, may_heal(how.why) ? "unreachable" : "refused");
@@ -364,7 +366,7 @@ struct RoundLoop {
     }
     if (finished.ending == happening::Ending::kDissolved && finished.round) {
       out.message =
-          dissolved_why.empty() ? "aborted before the run started" : dissolved_why + "; the run had not started";
+          dissolve_reason.empty() ? "aborted before the run started" : dissolve_reason + "; the run had not started";
     }
     if (!finished.warning.empty()) reporter.warn(finished.warning);
     if (finished.by_this_process && reported && reported->exit_code) out.exit_code = *reported->exit_code;
@@ -375,10 +377,10 @@ struct RoundLoop {
   void on(const happening::Refused& refused) {
     ended = of_error(refused.error, "refused");
     ended->message = error_text(settings, refused.error);
-    const auto& said = refused.error.metadata;
-    if (refused.error.reason == "TARGET_MISMATCH" && said.contains("bound") && said.contains("presented")) {
-      ended->message = "the target " + settings.target + " is bound to the database " + legible(said.at("bound")) +
-                       ", and this is " + legible(said.at("presented")) +
+    const auto& metadata = refused.error.metadata;
+    if (refused.error.reason == "TARGET_MISMATCH" && metadata.contains("bound") && metadata.contains("presented")) {
+      ended->message = "the target " + settings.target + " is bound to the database " + legible(metadata.at("bound")) +
+                       ", and this is " + legible(metadata.at("presented")) +
                        ". Use a different --target for this database. If it replaces the other one (after a restore, "
                        "clone or move), run: " +
                        rebind_command(settings, "the database was replaced");
@@ -425,7 +427,8 @@ struct RoundLoop {
       }
     }
     if (reached.waits_for == WaitsFor::kDaemon && !reached.contact) {
-      out.message += worded(" (--timeout) before this process could join; the state of the other parties is unknown");
+      out.message +=
+          in_user_terms(" (--timeout) before this process could join; the state of the other parties is unknown");
     }
     if (reached.waits_for == WaitsFor::kOperator) {
       out.message += ": an INDETERMINATE round blocks this target. Inspect the database (see " +
@@ -454,7 +457,7 @@ struct RoundLoop {
         !stopped.told
             ? "stopped; could not notify the daemon, so this process counts as present until its lease expires"
         : settings.vote ? "left the round; the vote is kept for the next syzygy migrate of this target"
-                        : worded("left the round; the other parties continue without this process");
+                        : in_user_terms("left the round; the other parties continue without this process");
     ended = out;
   }
 };
@@ -488,15 +491,15 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
   ProgressReporter& reporter = context.reporter;
   if (const Settings& s = context.settings;
       s.hold.count() > 0 && s.hold >= s.timeout && !s.exits_when_pending && (s.regions.empty() || !s.pre_deploy)) {
-    reporter.say("--hold " + duration_text(s.hold) + " is longer than --timeout " + duration_text(s.timeout) +
-                 ": this process may time out before the hold ends, and a later run must then apply the plan");
+    reporter.info("--hold " + duration_text(s.hold) + " is longer than --timeout " + duration_text(s.timeout) +
+                  ": this process may time out before the hold ends, and a later run must then apply the plan");
   }
   RoundLoop loop{session, runner, reporter, context.settings, context.stop, std::nullopt, std::nullopt, 0, false,
                  {},      false,  {}};
   while (!loop.ended) {
     const auto happened = session.next(BootClock::now() + kTick);
     reporter.tick();
-    loop.say_cause();
+    loop.print_cause();
     if (happened) std::visit([&](const auto& h) { loop.on(h); }, *happened);
     if (!loop.ended && loop.gathering && loop.deferred) {
       loop.gathering = false;
@@ -507,14 +510,14 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
       static_cast<void>(session.leave("a migration is held by --unused-for", false, std::nullopt));
     }
   }
-  reporter.now("");
+  reporter.set_status("");
   session.close();
   return *loop.ended;
 }
 
 int finish(const Ended& ended, ProgressReporter& reporter, const Settings& settings) {
   const std::string message = ended.message + (ended.cause.empty() ? "" : "\n" + ended.cause);
-  reporter.say(message);
+  reporter.info(message);
   boost::json::object result{
       {"outcome", ended.outcome},
       {"exit_code", ended.exit_code},

@@ -59,7 +59,7 @@ class Runner {
   // Called once the daemon has accepted the target's name for this database. An error ends the process.
   virtual std::optional<Error> joined() = 0;
   // An error, found during the claim, that rules this process out as applier. It then leaves the round and exits.
-  [[nodiscard]] virtual std::optional<Error> barred() const = 0;
+  [[nodiscard]] virtual std::optional<Error> disqualification() const = 0;
   // Asked about once a second while the round is gathering. True: leave it, so that this party no longer counts.
   virtual bool withdraws() { return false; }
   virtual RunEnd run(const v1::Round& round, Token token, std::size_t from_step) = 0;

@@ -55,10 +55,10 @@ Client* InstanceReporter::client() {
   return client_.get();
 }
 
-void InstanceReporter::begin(BootTime unheard_since) {
+void InstanceReporter::begin(BootTime unanswered_since) {
   instance_ = random_incarnation().value;
   keep();
-  heard_at_ = unheard_since;
+  last_response_at_ = unanswered_since;
   attend_at_ = BootClock::now();
 }
 
@@ -87,7 +87,7 @@ void InstanceReporter::end(Duration within) {
 
 void InstanceReporter::step() {
   if (!instance_.empty() && BootClock::now() >= attend_at_) attend();
-  if (permission_.empty() && BootClock::now() - heard_at_ >= start_within_) {
+  if (permission_.empty() && BootClock::now() - last_response_at_ >= start_within_) {
     permit("the daemon has been unreachable for " + duration_text(start_within_) +
            ": the application may start anyway, and will be reported when the daemon is reachable");
   }
@@ -96,7 +96,7 @@ void InstanceReporter::step() {
 BootTime InstanceReporter::due() const {
   BootTime until = plus(BootClock::now(), kAttendDefault);
   if (!instance_.empty()) until = std::min(until, attend_at_);
-  return permission_.empty() ? std::min(until, plus(heard_at_, start_within_)) : until;
+  return permission_.empty() ? std::min(until, plus(last_response_at_, start_within_)) : until;
 }
 
 v1::AttendRequest InstanceReporter::request() const {
@@ -118,7 +118,8 @@ void InstanceReporter::attend() {
     return permit("the application may start anyway");
   }
   BootTime until = plus(now, kAttempt);
-  if (permission_.empty()) until = std::min(until, std::max(plus(heard_at_, start_within_), plus(now, kAttemptMin)));
+  if (permission_.empty())
+    until = std::min(until, std::max(plus(last_response_at_, start_within_), plus(now, kAttemptMin)));
   const bool stopping = context_.stop.signal() != 0;
   const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &context_.stop});
   if (answer) {
@@ -141,7 +142,7 @@ void InstanceReporter::refused(const Error& error) {
 
 void InstanceReporter::accepted(const v1::AttendResponse& answer) {
   const BootTime now = BootClock::now();
-  heard_at_ = now;
+  last_response_at_ = now;
   reported_ = true;
   backoff_.reset();
   warned_.clear();
@@ -154,7 +155,7 @@ void InstanceReporter::accepted(const v1::AttendResponse& answer) {
   attend_at_ = earlier_.empty() ? plus(now, apart.count() > 0 ? apart : kAttendDefault) : now;
   if (answer.notice() != notice_) {
     notice_ = answer.notice();
-    if (!notice_.empty()) context_.reporter.say(legible(notice_));
+    if (!notice_.empty()) context_.reporter.info(legible(notice_));
   }
   if (answer.hold_back() && permission_.empty()) {
     attend_at_ = std::min(attend_at_, plus(now, kAskedAgain));

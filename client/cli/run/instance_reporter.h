@@ -21,8 +21,8 @@ int require_instance(const Context& context);
 
 class InstanceReporter {
  public:
-  static constexpr Duration kAttempt{5'000};    // one report, over all endpoints
-  static constexpr Duration kLastWord{10'000};  // for the report of the end, if this process then exits
+  static constexpr Duration kAttempt{5'000};          // one report, over all endpoints
+  static constexpr Duration kFinalReportMax{10'000};  // for the report of the end, if this process then exits
 
   // `context` must outlive it. `instance_file` may be empty.
   InstanceReporter(const Context& context, std::string instance_file, Duration start_within);
@@ -33,8 +33,8 @@ class InstanceReporter {
   // Null if the connection settings are unusable, for example if a secret is not mounted yet. Each call retries.
   Client* client();
 
-  // Starts to report a new instance. The daemon has not answered since `unheard_since`.
-  void begin(BootTime unheard_since = BootClock::now());
+  // Starts to report a new instance. The daemon has not answered since `unanswered_since`.
+  void begin(BootTime unanswered_since = BootClock::now());
   // Reports the end of the instance, if there is one.
   void end(Duration within);
 
@@ -66,8 +66,8 @@ class InstanceReporter {
   std::string instance_;              // the current instance; empty after the application exits
   std::vector<std::string> earlier_;  // earlier instances whose exit is unreported, newest first
   std::string permission_;
-  bool reported_ = false;  // a daemon has accepted a report from this process
-  BootTime heard_at_{};    // the last response from a daemon
+  bool reported_ = false;        // a daemon has accepted a report from this process
+  BootTime last_response_at_{};  // the last response from a daemon
   BootTime attend_at_{};
   Backoff backoff_{Duration{500}, kAttendDefault};
   std::string notice_;

@@ -20,11 +20,11 @@ struct SplitOriginal {
 // The applied migrations that were split, and whose parts are all in the directory. Updates their checksums.
 std::vector<SplitOriginal> take_split_originals(const std::vector<migration::Migration>& directory,
                                                 std::vector<migration::AppliedStep>& applied) {
-  const auto is_there = [&](const StepId& id) { return migration::find_migration(directory, id) != nullptr; };
+  const auto exists = [&](const StepId& id) { return migration::find_migration(directory, id) != nullptr; };
   std::vector<SplitOriginal> originals;
   for (const migration::Migration& file : directory) {
     const auto lineage = migration::lineage_of(file.up.text);
-    if (!lineage || !std::ranges::all_of(lineage->parts, is_there)) continue;
+    if (!lineage || !std::ranges::all_of(lineage->parts, exists)) continue;
     const auto row =
         std::ranges::find_if(applied, [&](const migration::AppliedStep& step) { return same_id(step.id, file.id); });
     if (row == applied.end() || !row->content.starts_with(lineage->checksum)) continue;
@@ -55,7 +55,7 @@ Result<void> record_split(const Context& context, Migrations& migrations, const 
   // Last, because the old checksum is what tells the next run that this is not finished.
   const auto accepted = migrations.target().accept(original.first->id, original.first->up.content, run.who, reason);
   if (!accepted) return std::unexpected(accepted.error());
-  context.reporter.say(
+  context.reporter.info(
       shown(original.first->id.value + " was split after this database applied it; recorded " + ids + " as applied"));
   return {};
 }
@@ -72,7 +72,7 @@ Result<std::unique_ptr<applier::Target>> open_or_create(const Context& context, 
                               ". Check the name in the URL, or create the database as a role that may.";
     return std::unexpected(created.error());
   }
-  context.reporter.say("created " + place);
+  context.reporter.info("created " + place);
   return applier::open_target(url, options);
 }
 

@@ -48,7 +48,7 @@ db::TargetOptions target_options(const Context& context, Reach reach) {
   options.replicas = settings.replicas;
   options.password_command = settings.password_command;
   options.quit = context.quit;
-  if (reach == Reach::kPatiently) {
+  if (reach == Reach::kWithRetries) {
     options.reach_within = settings.connect_timeout;
     options.on_unreachable = [&context](const std::string& why) {
       context.reporter.warn(why + " Retrying for up to " + duration_text(context.settings.connect_timeout) +
@@ -125,8 +125,8 @@ migration::ProjectSchemas schemas_for(const Context& context, const migration::P
   }
   if (!in_address || schemas.first.empty()) return schemas;
   if (*in_address != schemas.first) {
-    context.reporter.say("using the search_path from --database or PGOPTIONS instead of the schema " +
-                         printable(schemas.first) + " from Flyway's settings");
+    context.reporter.info("using the search_path from --database or PGOPTIONS instead of the schema " +
+                          printable(schemas.first) + " from Flyway's settings");
   }
   schemas.first.clear();
   return schemas;
@@ -169,7 +169,7 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   const migration::SourceOptions source = source_options(settings, &notes);
   auto listing = migration::list_directory(settings.dir, source);
   auto directory = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
-  for (const std::string& note : notes) context.reporter.say(note);
+  for (const std::string& note : notes) context.reporter.info(note);
   if (!directory && directory.error().reason == "MIGRATIONS_EMPTY" && (settings.local || settings.database_from_url)) {
     directory.error().message += ", or create the first migration with syzygy new NAME";
   }
@@ -184,7 +184,7 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   migrations.options_.schemas = schemas_for(context, project);
   migrations.options_.new_table = history::new_table_for(project, migrations.directory_, dialect_of(settings.database),
                                                          schema_in_address(settings).has_value());
-  const bool may_create = settings.local && reach == Reach::kPatiently && settings.revert_to.empty();
+  const bool may_create = settings.local && reach == Reach::kWithRetries && settings.revert_to.empty();
   auto target = may_create ? open_or_create(context, migrations.options_)
                            : applier::open_target(settings.database, migrations.options_);
   if (!target) return std::unexpected(target.error());
@@ -248,13 +248,13 @@ Result<history::Snapshot> Migrations::read_history() {
   return snapshot;
 }
 
-Result<CurrentPlan> Migrations::look() {
+Result<CurrentPlan> Migrations::read_plan() {
   auto snapshot = target_->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
   return plan_for(std::move(*snapshot));
 }
 
-Result<CurrentPlan> Migrations::look_before_applying() {
+Result<CurrentPlan> Migrations::read_plan_to_apply() {
   auto snapshot = target_->snapshot();
   // Reading comes first because each call costs round trips, and most runs find the tables in place.
   if (snapshot && (!snapshot->prepared || snapshot->id.empty())) {
@@ -270,7 +270,7 @@ Result<CurrentPlan> Migrations::look_before_applying() {
 }
 
 Result<void> Migrations::await_replicas(const Context& context) {
-  return target_->await_replicas([&](const applier::Progress& progress) { context.reporter.say(progress.text); },
+  return target_->await_replicas([&](const applier::Progress& progress) { context.reporter.info(progress.text); },
                                  context.quit);
 }
 

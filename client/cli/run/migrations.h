@@ -21,7 +21,7 @@ namespace syzygy::cli {
 
 // A pipeline may start before its database, as before its daemon, and waits for --connect-timeout. A command that only
 // inspects the database reports that at once.
-enum class Reach : std::uint8_t { kOnce, kPatiently };
+enum class Reach : std::uint8_t { kOnce, kWithRetries };
 
 struct CurrentPlan {
   history::Snapshot snapshot;
@@ -37,10 +37,10 @@ class Migrations {
   // another target or schema.
   Result<history::Snapshot> read_history();
   // The same, and computes the plan.
-  Result<CurrentPlan> look();
+  Result<CurrentPlan> read_plan();
   // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
   // that would overtake a pre-deploy migration.
-  Result<CurrentPlan> look_before_applying();
+  Result<CurrentPlan> read_plan_to_apply();
   [[nodiscard]] std::optional<Error> refuses_other_schema(const history::Snapshot& snapshot) const {
     return applier::refuses_other_schema(target_->describe(), options_, snapshot);
   }

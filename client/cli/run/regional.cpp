@@ -71,7 +71,7 @@ Result<Rollout> ask_about_rollout(const Context& context, Client& client) {
 
 // The result of a run that does not vote, if it does not wait.
 Ended without_vote(Migrations& migrations, const std::string& obstacle) {
-  const auto current = migrations.look();
+  const auto current = migrations.read_plan();
   if (!current) {
     const Error& error = current.error();
     return regional_end(plan_exit_code(error), "plan_failed", error.message, error.reason);
@@ -112,7 +112,7 @@ void check_deployable(const Context& context, const MigrateArgs& args, Client& c
   }
   const auto obstacle = deployment_obstacle(context, args, client, directory);
   if (!obstacle) return;
-  if (ended.steps_done > 0) context.reporter.say(ended.message);
+  if (ended.steps_done > 0) context.reporter.info(ended.message);
   ended.exit_code = context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : obstacle->exit_code;
   ended.outcome = obstacle->outcome;
   ended.message = "do not deploy: " + obstacle->message;
@@ -170,7 +170,7 @@ std::expected<Rollout, Ended> await_rollout(const Context& context, Client& clie
       return std::unexpected(
           regional_end(kExitGate, "timeout", "timed out after " + duration_text(s.timeout) + ": " + unvoted->message));
     }
-    context.reporter.now("waiting until " + s.party + " is running " + s.release);
+    context.reporter.set_status("waiting until " + s.party + " is running " + s.release);
     context.reporter.tick();
     static_cast<void>(db::pause(kRolloutPollEvery, context.quit));
   }

@@ -23,27 +23,27 @@ ReleaseReader::ReleaseReader(const Context& context, std::vector<migration::Migr
       database_(context, directory_, request_) {}
 
 Result<ReleaseState> ReleaseReader::read_database() {
-  const auto lack = database_.look();
-  if (!database_.history()) return std::unexpected(lack.error());
+  const auto outstanding = database_.outstanding();
+  if (!database_.history()) return std::unexpected(outstanding.error());
   ReleaseState state;
-  if (lack) {
-    state.pending = lack->steps;
+  if (outstanding) {
+    state.pending = outstanding->steps;
   } else {
-    state.plan_error = lack.error();
+    state.plan_error = outstanding.error();
   }
-  state.manifest = manifest_of(directory_, lack ? lack->stages : StageHints{});
+  state.manifest = manifest_of(directory_, outstanding ? outstanding->stages : StageHints{});
   state.applied = applied_list_of(database_.history_to_compare());
   return state;
 }
 
 Result<ReleaseState> ReleaseReader::compare_with(const v1::Target& target) {
   if (awaited_ == nullptr) awaited_ = awaited_of(directory_, request_);
-  const auto lack = awaited_->lacks(target);
-  if (!lack) return std::unexpected(lack.error());
+  const auto outstanding = awaited_->outstanding(target);
+  if (!outstanding) return std::unexpected(outstanding.error());
   ReleaseState state;
-  state.pending = lack->steps;
-  state.history_known = !lack->unknown;
-  state.manifest = manifest_of(*awaited_->directory(), lack->stages);
+  state.pending = outstanding->steps;
+  state.history_known = !outstanding->unknown;
+  state.manifest = manifest_of(*awaited_->directory(), outstanding->stages);
   return state;
 }
 

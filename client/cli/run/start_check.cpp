@@ -44,27 +44,27 @@ int StartCheck::await_migrations() {
   Backoff backoff(kStartPollMin, kStartPollMax);
   std::mt19937_64 random{std::random_device{}()};
   for (;;) {
-    const Verdict seen = look();
+    const Verdict seen = check();
     if (const int signal = context_.stop.signal()) return kExitSignalBase + signal;
     // An outage does not apply the migrations that were missing before it.
     if (last_.kind != kPending || (seen.kind != kUnanswered && seen.kind != kUnmigrated)) last_ = seen;
     const BootTime now = BootClock::now();
-    const bool retries = last_.kind == kUnanswered && now < plus(unheard_since(), args_.start_within);
+    const bool retries = last_.kind == kUnanswered && now < plus(unanswered_since(), args_.start_within);
     if (!retries && last_.kind != kPending && last_.kind != kUnmigrated) {
-      context_.reporter.now("");
+      context_.reporter.set_status("");
       return last_.kind == kContested ? kExitOk : conclude(last_);
     }
     if (!retries && now >= until) {
-      context_.reporter.now("");
+      context_.reporter.set_status("");
       return fail(
           context_, kExitNoQuorum,
           "not starting the command: timed out after " + duration_text(s_.timeout) + " (--timeout); " + last_.text +
               ". Run syzygy migrate --pre-deploy for release " + legible(s_.release) +
               ", or check why it failed: " + migration::suggest(migration::suggested::kStatus, command_flags(s_)));
     }
-    context_.reporter.now("waiting to start: " + last_.text);
+    context_.reporter.set_status("waiting to start: " + last_.text);
     context_.reporter.tick();
-    const Duration left = (retries ? plus(unheard_since(), args_.start_within) : until) - now;
+    const Duration left = (retries ? plus(unanswered_since(), args_.start_within) : until) - now;
     const Duration pause = backoff.pause(std::uniform_real_distribution<double>(0, 1)(random));
     static_cast<void>(db::pause(std::min(pause, left), context_.quit));
   }
@@ -72,12 +72,12 @@ int StartCheck::await_migrations() {
 
 int StartCheck::confirm(bool daemon_answers) {
   if (!daemon_answers) return conclude(last_);  // asking again would exceed --start-within
-  unheard_since_.reset();
+  unanswered_since_.reset();
   reads_database_ = reads_database_ && !database_failed_;
-  return conclude(look());
+  return conclude(check());
 }
 
-StartCheck::Verdict StartCheck::look() {
+StartCheck::Verdict StartCheck::check() {
   if (!reads_database_) return by_daemon();
   const auto state = reader_->read_database();
   const int code = state ? kExitOk : plan_exit_code(state.error());
@@ -108,7 +108,7 @@ StartCheck::Verdict StartCheck::by_daemon() {
   request.set_target(s_.target);
   const auto seen = client_->get_target(request, daemon_bound(kStartCallMax));
   if (!seen) return unanswered(seen.error());
-  unheard_since_.reset();
+  unanswered_since_.reset();
   const auto state = reader_->compare_with(seen->target());
   if (!state) return {Verdict::Kind::kInvalid, state.error().message, plan_exit_code(state.error())};
   if (!state->history_known)
@@ -126,7 +126,7 @@ StartCheck::Verdict StartCheck::ask_daemon(const v1::Manifest* manifest) {
   if (manifest != nullptr) *request.mutable_manifest() = *manifest;
   const auto answer = client_->check_release(request, daemon_bound(kStartCallMax));
   if (!answer) return unanswered(answer.error());
-  unheard_since_.reset();
+  unanswered_since_.reset();
   return verdict_of(answer->compatibility());
 }
 
@@ -139,19 +139,19 @@ void StartCheck::record(const v1::Manifest& manifest) {
   *request.mutable_manifest() = manifest;
   request.set_record(true);
   recorded_ = client_->check_release(request, daemon_bound(kStartRecordMax)).has_value();
-  if (recorded_) unheard_since_.reset();
+  if (recorded_) unanswered_since_.reset();
 }
 
 Bound StartCheck::daemon_bound(Duration most) {
   const BootTime now = BootClock::now();
-  if (!unheard_since_) unheard_since_ = now;
-  const BootTime patience = std::max(plus(*unheard_since_, args_.start_within), plus(now, kStartCallMin));
-  return {std::min(patience, plus(now, most)), &context_.stop};
+  if (!unanswered_since_) unanswered_since_ = now;
+  const BootTime deadline = std::max(plus(*unanswered_since_, args_.start_within), plus(now, kStartCallMin));
+  return {std::min(deadline, plus(now, most)), &context_.stop};
 }
 
 StartCheck::Verdict StartCheck::unanswered(const Error& error) {
   if (may_heal(error)) return {Verdict::Kind::kUnanswered, "the daemon is not responding"};
-  unheard_since_.reset();
+  unanswered_since_.reset();
   if (error.reason != "TARGET_UNKNOWN") return {Verdict::Kind::kUnknown, error_text(s_, error)};
   return {reader_ ? Verdict::Kind::kUnmigrated : Verdict::Kind::kUnknown,
           "no syzygy migrate has run for target " + legible(s_.target)};

@@ -28,7 +28,7 @@ class StartCheck {
   int confirm(bool daemon_answers);
 
   // The start of the time in which the daemon was asked but has not answered. It counts towards --start-within.
-  [[nodiscard]] BootTime unheard_since() const { return unheard_since_.value_or(BootClock::now()); }
+  [[nodiscard]] BootTime unanswered_since() const { return unanswered_since_.value_or(BootClock::now()); }
 
  private:
   struct Verdict {
@@ -47,7 +47,7 @@ class StartCheck {
     int code = 0;  // of kInvalid
   };
 
-  Verdict look();
+  Verdict check();
   Verdict by_database(const ReleaseState& state);
   Verdict by_daemon();
   Verdict ask_daemon(const v1::Manifest* manifest);
@@ -63,9 +63,9 @@ class StartCheck {
   Client* client_;
   std::optional<ReleaseReader> reader_;
   bool reads_database_;
-  bool database_failed_ = false;  // in the last look()
+  bool database_failed_ = false;  // in the last check()
   bool recorded_ = false;
-  std::optional<BootTime> unheard_since_;
+  std::optional<BootTime> unanswered_since_;
   Verdict last_;  // what await_migrations() has found
   std::string warned_;
 };

@@ -16,7 +16,7 @@ namespace {
 constexpr Duration kGateAskedAgain{1'000};
 constexpr Duration kGateQuiet{3'000};            // a shorter outage is not mentioned
 constexpr Duration kGateAttempt{15'000};         // after that, between two looks at the stop token
-constexpr Duration kGatePatienceMax{600'000};    // for an unreachable daemon
+constexpr Duration kGateWaitMax{600'000};        // for an unreachable daemon
 constexpr std::size_t kAfterBackfillsMax = 256;  // the daemon remembers no more than the newest of a target
 
 GateAnswer stopped_by_daemon(const Session& session, const RoundId& id, const v1::BeginStepResponse& answer) {
@@ -52,16 +52,16 @@ migration::Definitions definitions_of(migration::Dialect dialect, std::span<cons
 
 GateAnswer ask_gate(const Context& context, Session& session, const RoundId& round, const StepStart& step,
                     const std::stop_token& stop) {
-  const Duration patience = std::max(context.settings.connect_timeout, std::min(time_left(session), kGatePatienceMax));
-  BootTime give_up = plus(BootClock::now(), patience);
-  std::string said;
+  const Duration wait_max = std::max(context.settings.connect_timeout, std::min(time_left(session), kGateWaitMax));
+  BootTime give_up = plus(BootClock::now(), wait_max);
+  std::string last_line;
   for (Duration attempt = kGateQuiet;; attempt = kGateAttempt) {
     if (stop.stop_requested() || context.stop.signal() != 0) return StepInterrupted{};
     const auto answer = session.begin_step(step, std::min(give_up, plus(BootClock::now(), attempt)));
     if (answer && answer->verdict() == v1::VERDICT_PROCEED) return StepAllowed{answer->revision()};
     if (answer && answer->verdict() != v1::VERDICT_WAIT) return stopped_by_daemon(session, round, *answer);
     if (answer) {
-      give_up = plus(BootClock::now(), patience);
+      give_up = plus(BootClock::now(), wait_max);
     } else if (answer.error().reason == "STOPPED") {
       return StepInterrupted{};
     } else if (!may_heal(answer.error()) || BootClock::now() >= give_up) {
@@ -69,7 +69,7 @@ GateAnswer ask_gate(const Context& context, Session& session, const RoundId& rou
     }
     const std::string line = "waiting to start the next migration: " +
                              (answer ? legible(answer->notice()) : "the daemon is not responding; retrying");
-    if (std::exchange(said, line) != line) context.reporter.say(line);
+    if (std::exchange(last_line, line) != line) context.reporter.info(line);
     static_cast<void>(db::pause(kGateAskedAgain, context.quit));
   }
 }
@@ -123,9 +123,9 @@ applier::ApplyResult GatedTarget::apply_step(const history::RunInfo& run, const 
 
     std::stop_source yield;
     const std::stop_callback forward(stop, [&] { yield.request_stop(); });
-    const auto watch = [&](const applier::Progress& said) {
-      if (progress) progress(said);
-      if (can_yield(step, said) && has_closed(run.round, *allowed)) yield.request_stop();
+    const auto watch = [&](const applier::Progress& event) {
+      if (progress) progress(event);
+      if (can_yield(step, event) && has_closed(run.round, *allowed)) yield.request_stop();
     };
     applier::ApplyResult result = target_.apply_step(run, step, options, watch, yield.get_token());
     const bool yielded = yield.stop_requested() && !stop.stop_requested();

@@ -77,13 +77,13 @@ std::optional<workload::HeldStep> UsageVeto::wait(const std::optional<StepId>& i
   for (; held; held = monitor_->held(id)) {
     activity_->hold(hold_activity(*held, window_));
     if (BootClock::now() >= deadline) break;
-    bool news = false;
+    bool changed = false;
     for (const workload::Obstacle& obstacle : held->verdict.obstacles) {
       if (explained.size() == kVetoExplainedMax) break;
-      news |= explained.emplace(obstacle.kind, obstacle.server, obstacle.use.statement).second;
+      changed |= explained.emplace(obstacle.kind, obstacle.server, obstacle.use.statement).second;
     }
-    context_.reporter.now(hold_line(*held, window_));
-    if (news) context_.reporter.say(hold_details(*held));
+    context_.reporter.set_status(hold_line(*held, window_));
+    if (changed) context_.reporter.info(hold_details(*held));
     context_.reporter.tick();
     if (!db::pause(kVetoTurn, stop)) break;
     if (reread && BootClock::now() >= reread_at) {
@@ -91,7 +91,7 @@ std::optional<workload::HeldStep> UsageVeto::wait(const std::optional<StepId>& i
       reread_at = BootClock::now() + kVetoRereadEvery;
     }
   }
-  context_.reporter.now("");
+  context_.reporter.set_status("");
   if (!held) activity_->release_hold();
   return held;
 }
@@ -119,7 +119,7 @@ std::optional<Ended> UsageVeto::await(BootTime deadline, const std::function<voi
 
 bool UsageVeto::withdraws() {
   if (monitor_ == nullptr || withdrew_ || !monitor_->held()) return false;
-  context_.reporter.say("leaving the round until --unused-for allows the plan again");
+  context_.reporter.info("leaving the round until --unused-for allows the plan again");
   withdrew_ = true;
   return true;
 }

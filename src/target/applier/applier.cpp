@@ -36,8 +36,8 @@ class StepLoop {
  private:
   // Completed: this step is in the history.
   RunEnding apply(const migration::PlannedStep& step) {
-    const OnProgress progress = [this](const Progress& said) {
-      if (observer_.on_progress) observer_.on_progress(index_, said);
+    const OnProgress progress = [this](const Progress& event) {
+      if (observer_.on_progress) observer_.on_progress(index_, event);
     };
     db::Backoff delays(request_.retry_delay_min, request_.retry_delay_max);
     for (int losses = 1;; ++losses) {

@@ -50,12 +50,12 @@ Comparison compare(const Plan& plan, const RoundId& round, const history::Snapsh
 
   const bool ran_before = last_run.round == round;
   if (plan.opaque) {
-    if (!ran_before) return SuffixLeft{0};
+    if (!ran_before) return SuffixPending{0};
     if (plan.on_applier_lost != OnApplierLost::kRetry) {
-      return CannotJudge{"the result of a wrapped command cannot be read from the database"};
+      return OutcomeUnknown{"the result of a wrapped command cannot be read from the database"};
     }
-    if (!last_run.ended) return CannotJudge{"the previous run may still have database sessions"};
-    return SuffixLeft{0};
+    if (!last_run.ended) return OutcomeUnknown{"the previous run may still have database sessions"};
+    return SuffixPending{0};
   }
 
   std::vector<StepId> done;
@@ -81,23 +81,23 @@ Comparison compare(const Plan& plan, const RoundId& round, const history::Snapsh
     done.push_back(step.id);
     if (row != nullptr && row->round == round) by_this_round.push_back(step.id);
     if (row != nullptr && !row->step.content.empty() && row->step.content != step.content) {
-      return OtherLeft{by_this_round,
-                       "step " + step.id.value + " is applied, but its checksum differs from this round's plan ( " +
-                           row->step.content.substr(0, 12) + ", not " + step.content.substr(0, 12) + ")"};
+      return CannotResume{by_this_round,
+                          "step " + step.id.value + " is applied, but its checksum differs from this round's plan ( " +
+                              row->step.content.substr(0, 12) + ", not " + step.content.substr(0, 12) + ")"};
     }
   }
   // A reverted step leaves no row that names the round, so every reverted step is attributed to this one.
   if (!plan.steps.empty() && plan.steps.front().direction == Direction::kDown) by_this_round = done;
 
-  if (!first_left) return NothingLeft{};
+  if (!first_left) return NothingPending{};
   if (!suffix) {
-    return OtherLeft{by_this_round, "this round's plan cannot be resumed (done: " + listed(done) +
-                                        "; not done: " + listed(left) + ")"};
+    return CannotResume{by_this_round, "this round's plan cannot be resumed (done: " + listed(done) +
+                                           "; not done: " + listed(left) + ")"};
   }
   if (ran_before && !last_run.fenced && !last_run.ended) {
-    return CannotJudge{"the previous run was unfenced and may still be running"};
+    return OutcomeUnknown{"the previous run was unfenced and may still be running"};
   }
-  return SuffixLeft{*first_left};
+  return SuffixPending{*first_left};
 }
 
 }  // namespace syzygy::applier

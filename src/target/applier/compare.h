@@ -20,13 +20,13 @@ struct OutcomeInTarget {
   friend bool operator==(const OutcomeInTarget&, const OutcomeInTarget&) = default;
 };
 // Nothing of the round is pending: SUCCEEDED.
-struct NothingLeft {
-  friend bool operator==(const NothingLeft&, const NothingLeft&) = default;
+struct NothingPending {
+  friend bool operator==(const NothingPending&, const NothingPending&) = default;
 };
 // steps[from..] are pending and may be applied.
-struct SuffixLeft {
+struct SuffixPending {
   std::size_t from = 0;
-  friend bool operator==(const SuffixLeft&, const SuffixLeft&) = default;
+  friend bool operator==(const SuffixPending&, const SuffixPending&) = default;
 };
 // INDETERMINATE: this round or a lost one started the step outside a transaction, and its outcome is unknown.
 struct BegunUnfinished {
@@ -35,18 +35,19 @@ struct BegunUnfinished {
   friend bool operator==(const BegunUnfinished&, const BegunUnfinished&) = default;
 };
 // INDETERMINATE: the previous run was unfenced and may still be running, or the plan is opaque.
-struct CannotJudge {
+struct OutcomeUnknown {
   std::string why;
-  friend bool operator==(const CannotJudge&, const CannotJudge&) = default;
+  friend bool operator==(const OutcomeUnknown&, const OutcomeUnknown&) = default;
 };
 // FAILED if the round has reached APPLYING, otherwise SUPERSEDED. `why` says what was committed.
-struct OtherLeft {
+struct CannotResume {
   std::vector<StepId> committed;  // by this round
   std::string why;
-  friend bool operator==(const OtherLeft&, const OtherLeft&) = default;
+  friend bool operator==(const CannotResume&, const CannotResume&) = default;
 };
 
-using Comparison = std::variant<OutcomeInTarget, NothingLeft, SuffixLeft, BegunUnfinished, CannotJudge, OtherLeft>;
+using Comparison =
+    std::variant<OutcomeInTarget, NothingPending, SuffixPending, BegunUnfinished, OutcomeUnknown, CannotResume>;
 
 // The step's mark, if it was started outside a transaction and its outcome is unknown; otherwise null.
 const history::BegunStep* unfinished(const history::Snapshot& snapshot, const StepId& id);

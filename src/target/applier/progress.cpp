@@ -9,15 +9,15 @@ constexpr std::size_t kShownBytesMax = 160;  // of a statement, in messages
 
 }  // namespace
 
-void tell(const OnProgress& progress, const Progress& said) {
-  if (progress) progress(said);
+void report(const OnProgress& progress, const Progress& event) {
+  if (progress) progress(event);
 }
 
 void report(const OnProgress& progress, Progress::Kind kind, std::string text) {
-  tell(progress, {.kind = kind, .text = std::move(text), .blocker = std::nullopt});
+  report(progress, {.kind = kind, .text = std::move(text), .blocker = std::nullopt});
 }
 
-std::string one_shown_line(std::string_view statement) {
+std::string statement_excerpt(std::string_view statement) {
   std::string line;
   for (const char c : statement) {
     const bool space = c == ' ' || c == '\n' || c == '\t' || c == '\r' || c == '\f' || c == '\v';
@@ -30,7 +30,7 @@ std::string one_shown_line(std::string_view statement) {
   return line.substr(0, cut) + "…";
 }
 
-std::string in_words(Duration time) {
+std::string readable_duration(Duration time) {
   const auto seconds = (time.count() + 500) / 1'000;
   if (time.count() < 1'000) return std::to_string(time.count()) + " ms";
   if (seconds < 60) return std::to_string(seconds) + " s";

@@ -8,13 +8,13 @@
 
 namespace syzygy::applier {
 
-inline constexpr Duration kTellEveryMost{60'000};  // some CI systems end a job that is silent for longer
+inline constexpr Duration kReportIntervalMax{60'000};  // some CI systems end a job that is silent for longer
 
-void tell(const OnProgress& progress, const Progress& said);
+void report(const OnProgress& progress, const Progress& event);
 // For progress that has only a kind and a text.
 void report(const OnProgress& progress, Progress::Kind kind, std::string text);
 
-std::string one_shown_line(std::string_view statement);  // shortened for a message
-std::string in_words(Duration time);                     // "450 ms", "4 min 50 s"
+std::string statement_excerpt(std::string_view statement);  // shortened for a message
+std::string readable_duration(Duration time);               // "450 ms", "4 min 50 s"
 
 }  // namespace syzygy::applier

@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kStatements = "statements ";
 constexpr std::size_t kFingerprint = 32;  // digits
 
-std::string in_small_letters(std::string_view text) {
+std::string lower_case(std::string_view text) {
   std::string small(text);
   std::ranges::transform(small, small.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   return small;
@@ -85,9 +85,9 @@ Commits commits_itself(const migration::PlannedStep& step, std::size_t index) {
         step, index, [](const migration::Action& one) { return one.kind == migration::ActionKind::kUnknown; });
     return unread ? Commits::kPerhaps : Commits::kNever;
   }
-  const std::string small = in_small_letters(text);
-  const bool says = small.contains("commit") || small.contains("rollback") || small.contains("call");
-  return says ? Commits::kLikely : Commits::kPerhaps;
+  const std::string small = lower_case(text);
+  const bool mentioned = small.contains("commit") || small.contains("rollback") || small.contains("call");
+  return mentioned ? Commits::kLikely : Commits::kPerhaps;
 }
 
 bool leaves_unnamed_index(const migration::PlannedStep& step, std::size_t index) {

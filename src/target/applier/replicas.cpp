@@ -31,7 +31,7 @@ Result<void> check_follows(db::Driver& replica, db::Driver& primary) {
 std::string why_behind(db::Driver& replica, db::Driver& primary, std::uint64_t position) {
   if (auto follows = check_follows(replica, primary); !follows) return follows.error().message;
   const auto replayed = replica.replication()->log_position();
-  if (!replayed) return replayed.error().words;
+  if (!replayed) return replayed.error().message;
   return *replayed >= position ? "" : "it is " + std::to_string(position - *replayed) + " bytes behind";
 }
 
@@ -72,14 +72,14 @@ std::vector<db::LockHolder> Replicas::holders(const std::vector<db::FoundLock>& 
       replica.skipped = true;
       report(progress, Progress::Kind::kWarning,
              "cannot check the locks of replica " + name +
-                 "; continuing without: " + (connected ? holders.error().words : connected.error().message));
+                 "; continuing without: " + (connected ? holders.error().message : connected.error().message));
       continue;
     }
     for (db::LockHolder& holder : *holders) {
       holder.transaction += " " + name;
       holder.blocker.session += " on replica " + name;
       holder.blocker.pid = 0;  // on the primary, that pid is another session
-      holder.gives_way = false;
+      holder.cancellable = false;
       all.push_back(std::move(holder));
     }
   }
@@ -93,20 +93,21 @@ Result<void> Replicas::await(db::Driver& primary, const db::TargetOptions& optio
   const auto position = primary.replication()->log_position();
   if (!position) return std::unexpected(db::to_error(position.error(), primary, "read the position of the log"));
   const auto began = db::Steady::now();
-  Duration tell_at{1'000};
+  Duration report_at{1'000};
   for (Replica& replica : all_) {
     for (std::string why; !(why = why_behind(*replica.db, primary, *position)).empty();) {
       const Duration waited = db::since(began);
       const std::string name = replica.db->describe();
-      if (waited >= tell_at) {
-        tell_at = waited + std::clamp(waited, options.tell_after, std::max(options.tell_after, kTellEveryMost));
+      if (waited >= report_at) {
+        report_at =
+            waited + std::clamp(waited, options.report_after, std::max(options.report_after, kReportIntervalMax));
         report(progress, Progress::Kind::kWaiting, "waiting for replica " + name + ": " + why);
       }
       const bool over = options.lock_patience.count() > 0 && waited >= options.lock_patience;
       if (!over && db::pause(replica.db->connected() ? kReplayPoll : options.poll_interval, stop)) continue;
       return failure(ErrorCode::kUnavailable, "REPLICA_BEHIND",
-                     "The primary is up to date, but replica " + name + " has not caught up after " + in_words(waited) +
-                         " (" + why +
+                     "The primary is up to date, but replica " + name + " has not caught up after " +
+                         readable_duration(waited) + " (" + why +
                          "). Check its replication, then rerun the command; --lock-patience sets how long to wait.");
     }
   }

@@ -114,7 +114,7 @@ db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
   // After a lock timeout, or if another process has just created the object, check again.
   if (prepared.error().kind == db::SqlError::Kind::kLockTimeout) return false;
   // A read-only role can still vote. Its snapshots treat the database as a copy.
-  if (copied && (prepared.error().kind == db::SqlError::Kind::kRights ||
+  if (copied && (prepared.error().kind == db::SqlError::Kind::kPermissionDenied ||
                  prepared.error().kind == db::SqlError::Kind::kReadOnly)) {
     return true;
   }

@@ -156,7 +156,7 @@ std::optional<Error> refuses_other_schema(const std::string& place, const db::Ta
   if (!snapshot.other_schema || snapshot.other_schema->recorded.empty()) return std::nullopt;
   const std::string recorded = legible(snapshot.other_schema->recorded);
   const std::string current = legible(snapshot.other_schema->current);
-  if (const std::string& ours = snapshot.other_schema->outlived_in; !ours.empty()) {
+  if (const std::string& ours = snapshot.other_schema->surviving_history; !ours.empty()) {
     // A kept table in a schema of its own has survived too, and would be offered for adoption.
     const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);
     return Error{ErrorCode::kFailedPrecondition,
@@ -203,9 +203,9 @@ std::string kept_table_stays(const history::Snapshot& snapshot) {
   }
   for (const history::ForeignHistory& kept : snapshot.foreign) {
     if (!kept.kept || !kept.cumulative || last == nullptr) continue;
-    const std::string says = kept.versions.empty() ? "none" : kept.versions.back();
-    if (same_id(StepId{says}, last->step.id)) continue;
-    return kept.tool + "'s " + kept.table + " stays at " + says + " until the migrations before " +
+    const std::string recorded = kept.versions.empty() ? "none" : kept.versions.back();
+    if (same_id(StepId{recorded}, last->step.id)) continue;
+    return kept.tool + "'s " + kept.table + " stays at " + recorded + " until the migrations before " +
            last->step.id.value + " are applied too, because its single row cannot record a gap";
   }
   return "";

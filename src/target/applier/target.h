@@ -118,7 +118,7 @@ struct StepFailed {
   std::string file;
   std::size_t line = 0;
   std::string statement;
-  std::string words;      // the database's message
+  std::string cause;      // the database's message
   std::string sql_state;  // "" for SQLite
   bool nothing_left = true;
   bool unfinished = false;  // a statement committed an unknown part of its work; the step's mark remains

@@ -29,7 +29,8 @@ Result<db::SessionsLeft> ToolSessions::end_sessions_of(const history::RunInfo& r
     for (const int pid : left->pids) {
       auto signalled = db_.sessions()->terminate(pid);
       // A session that has ended meanwhile is fine; a missing privilege is not.
-      if (!signalled && signalled.error().kind == db::SqlError::Kind::kRights) refused = signalled.error().words;
+      if (!signalled && signalled.error().kind == db::SqlError::Kind::kPermissionDenied)
+        refused = signalled.error().message;
     }
     if (deadline.over()) {
       left->why = refused.empty() ? "they were terminated, but have not exited yet" : refused;

@@ -29,7 +29,7 @@ struct LockHolder {
   std::string transaction;  // differs between two transactions of one session
   std::string table;
   Blocker blocker;
-  bool gives_way = false;  // an autovacuum that the server itself would cancel for us
+  bool cancellable = false;  // an autovacuum that the server itself would cancel for us
 };
 
 struct LockSurvey {

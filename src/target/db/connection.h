@@ -35,17 +35,17 @@ struct Origin {
 
 struct SqlError {
   enum class Kind : std::uint8_t {
-    kRefused,      // the database rejected the statement
-    kRights,       // ... for lack of a privilege
-    kReadOnly,     // ... because it is a standby or a read-only file
-    kLockTimeout,  // a lock timeout, deadlock or serialization failure: the transaction can be retried
-    kYielded,      // cancelled in favour of the sessions that it blocked: likewise
-    kCancelled,    // cancelled on request
-    kLost,         // the connection is gone, and the outcome of the statement is unknown
-    kUnmet,        // the condition of require() was false
+    kRefused,           // the database rejected the statement
+    kPermissionDenied,  // ... for lack of a privilege
+    kReadOnly,          // ... because it is a standby or a read-only file
+    kLockTimeout,       // a lock timeout, deadlock or serialization failure: the transaction can be retried
+    kYielded,           // cancelled in favour of the sessions that it blocked: likewise
+    kCancelled,         // cancelled on request
+    kLost,              // the connection is gone, and the outcome of the statement is unknown
+    kUnmet,             // the condition of require() was false
   };
   Kind kind = Kind::kRefused;
-  std::string words;                            // the database's message, without a trailing newline
+  std::string message;                          // the database's message, without a trailing newline
   std::string state;                            // SQLSTATE; "" for SQLite
   std::size_t line = 0;                         // within the statement, from 1; 0 if the database does not say
   std::optional<Origin> origin = std::nullopt;  // set if the statement was not the one of the call that failed
@@ -92,8 +92,8 @@ struct RunOptions {
   // Called at growing intervals. `answers`: the server accepts new connections.
   std::function<void(Duration waited, bool answers)> on_waiting;
   // Returns true to cancel the statement in favour of the sessions behind it.
-  std::function<bool(const StatementStatus& seen)> on_seen;
-  Duration look_within{0};  // on_seen must notice a session that has waited this long; 0: no requirement
+  std::function<bool(const StatementStatus& seen)> on_status;
+  Duration observe_within{0};  // on_status must notice a session that has waited this long; 0: no requirement
 };
 
 // One statement of a migration.

@@ -48,7 +48,7 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
       reason = "DATABASE_BUSY";
       otherwise = "Another session holds a lock. Wait for it or end it, then rerun this command.";
       break;
-    case SqlError::Kind::kRights:
+    case SqlError::Kind::kPermissionDenied:
       code = ErrorCode::kPermissionDenied;
       otherwise = "Run `syzygy doctor` to see the missing privilege and the command that grants it.";
       break;
@@ -63,7 +63,7 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
     case SqlError::Kind::kRefused:
       break;
   }
-  std::string message = driver.describe() + ": could not " + std::string(doing) + ": " + error.words;
+  std::string message = driver.describe() + ": could not " + std::string(doing) + ": " + error.message;
   std::string next = driver.advice(error);
   if (next.empty()) next = std::move(otherwise);
   if (!next.empty()) message += (std::string_view(".?!").contains(message.back()) ? " " : ". ") + next;

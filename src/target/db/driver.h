@@ -46,11 +46,11 @@ class Catalog {
   struct Found {
     bool schema = false;      // Syzygy's tables exist
     bool has_target = false;  // the fence has the column that layout 2 added
-    bool readable = true;     // if false, `words` says why
-    std::string words;
+    bool readable = true;     // if false, `message` says why
+    std::string message;
   };
   // May repeat what this session has found before, unless `again`.
-  virtual Sql<Found> find_ours(bool again) = 0;
+  virtual Sql<Found> find_own_tables(bool again) = 0;
   // Keeps other processes from creating Syzygy's tables until the transaction ends. False: another one is doing so.
   virtual Sql<bool> lock_for_prepare() = 0;
   // Creates whatever must exist before those tables.

@@ -55,9 +55,9 @@ struct TargetOptions {
   // The connection counts as lost if a reply that is due at once takes this long, plus lock_timeout. The statements of
   // a migration have no limit.
   Duration answer_timeout{30'000};
-  Duration stop_timeout{5'000};  // for the reply to a cancel request
-  Duration tell_after{10'000};   // a statement that runs longer is reported periodically (kWaiting)
-  std::stop_token quit;          // the process is ending, so every wait for a reply gives up soon
+  Duration stop_timeout{5'000};   // for the reply to a cancel request
+  Duration report_after{10'000};  // a statement that runs longer is reported periodically (kWaiting)
+  std::stop_token quit;           // the process is ending, so every wait for a reply gives up soon
   // How soon the server notices that this client has died (PostgreSQL 14 and newer). 0: the server's own setting.
   Duration client_check_interval{2'000};
   // How long the server keeps the locks of a client that is frozen or cut off.

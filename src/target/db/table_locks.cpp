@@ -157,11 +157,11 @@ std::vector<TableLock> table_locks(const migration::Analysis& analysis) {
   return std::move(locks.found);
 }
 
-bool holds_others_up(const LockRequest& request) {
-  return std::ranges::any_of(request.wanted, [](const auto& wanted) { return holds_others_up(wanted.lock.mode); });
+bool blocks_others(const LockRequest& request) {
+  return std::ranges::any_of(request.wanted, [](const auto& wanted) { return blocks_others(wanted.lock.mode); });
 }
 
-std::optional<Duration> Approach::look(Duration now, const std::vector<std::string>& holders) {
+std::optional<Duration> Approach::observe(Duration now, const std::vector<std::string>& holders) {
   std::map<std::string, Duration> still;
   Duration longest{0};
   for (const std::string& holder : holders) {
@@ -171,9 +171,9 @@ std::optional<Duration> Approach::look(Duration now, const std::vector<std::stri
     longest = std::max(longest, now - since);
   }
   since_ = std::move(still);
-  const bool first = !std::exchange(looked_, true);
-  long_one_ = longest >= lock_timeout_;
-  if (long_one_) {  // waiting in the queue would time out
+  const bool first = !std::exchange(observed_, true);
+  long_holder_ = longest >= lock_timeout_;
+  if (long_holder_) {  // waiting in the queue would time out
     refusals_ = 0;
     busy_since_.reset();
     return std::nullopt;
@@ -193,6 +193,6 @@ Duration Approach::wait() const {
   return std::min(lock_timeout_, kShortWait * (1 << std::min(refusals_ - kShortWaits + 1, 10)));
 }
 
-Duration Approach::pause() const { return long_one_ ? kSteadyPause : kQuickPause; }
+Duration Approach::pause() const { return long_holder_ ? kSteadyPause : kQuickPause; }
 
 }  // namespace syzygy::db

@@ -60,8 +60,8 @@ struct LockRequest {
 std::vector<TableLock> table_locks(const migration::Analysis& analysis);
 
 // True if waiting for this lock blocks other sessions' writes, and perhaps their reads.
-inline bool holds_others_up(migration::LockMode mode) { return mode >= migration::LockMode::kShare; }
-bool holds_others_up(const LockRequest& request);
+inline bool blocks_others(migration::LockMode mode) { return mode >= migration::LockMode::kShare; }
+bool blocks_others(const LockRequest& request);
 
 // Decides when to request a lock. `now` is monotonic, from any origin.
 class Approach {
@@ -71,12 +71,12 @@ class Approach {
 
   // Call after each check, with the conflicting transactions. Returns the lock timeout to use, or nullopt to check
   // again after pause().
-  std::optional<Duration> look(Duration now, const std::vector<std::string>& holders);
+  std::optional<Duration> observe(Duration now, const std::vector<std::string>& holders);
   // Call after a lock timeout.
   void refused() { ++refusals_; }
   [[nodiscard]] Duration pause() const;
   // A transaction has held its lock for longer than the lock timeout.
-  [[nodiscard]] bool in_vain() const { return long_one_; }
+  [[nodiscard]] bool has_long_holder() const { return long_holder_; }
 
  private:
   [[nodiscard]] Duration wait() const;
@@ -84,8 +84,8 @@ class Approach {
   Duration lock_timeout_;
   std::map<std::string, Duration> since_;  // by transaction: when it was seen first
   std::optional<Duration> busy_since_;     // continuously locked, but only by short transactions
-  bool looked_ = false;
-  bool long_one_ = false;
+  bool observed_ = false;
+  bool long_holder_ = false;
   int refusals_ = 0;  // consecutive timeouts without a long holder
 };
 

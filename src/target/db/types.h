@@ -25,8 +25,8 @@ struct Identity {
   // The database's location as 16 hexadecimal digits; empty if the server hides it. A place holds one database at a
   // time. A generated id ends with the place where it was generated: "...@PLACE".
   std::string place;
-  bool place_is_its_own = false;  // the place never changes, and no copy of this database shares it
-  bool standby = false;           // the server is a standby, and may lag
+  bool place_is_unique = false;  // the place never changes, and no copy of this database shares it
+  bool standby = false;          // the server is a standby, and may lag
 };
 
 // The event trigger that checks the token of every DDL statement, as a second defence for wrapped tools. PostgreSQL

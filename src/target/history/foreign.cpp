@@ -107,7 +107,7 @@ bool is_at(std::string table, const migration::ProjectSchemas& schemas) {
 
 db::Query foreign_candidates(const db::Driver& db) {
   std::set<std::string> marks;  // a column of each tool's table that few others have
-  for (const ForeignTool* tool : foreign_tools()) marks.insert(words_of(tool->columns).front());
+  for (const ForeignTool* tool : foreign_tools()) marks.insert(split_words(tool->columns).front());
   return db.tables_with({marks.begin(), marks.end()});
 }
 
@@ -155,8 +155,8 @@ bool may_be_of_sql_files(const ForeignHistory& theirs) {
   return tool == nullptr || tool->runs_sql_files;
 }
 
-const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, const std::vector<KnownStep>& directory,
-                                const std::vector<StepId>& adopted) {
+const ForeignHistory* matching_history(const std::vector<ForeignHistory>& foreign,
+                                       const std::vector<KnownStep>& directory, const std::vector<StepId>& adopted) {
   std::set<std::string> ours;
   for (const StepId& id : adopted) ours.insert(step_key(id));
   const auto found = std::ranges::find_if(foreign, [&](const ForeignHistory& theirs) {
@@ -172,9 +172,9 @@ const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, cons
 }
 
 std::string dirty_history_message(const ForeignHistory& theirs) {
-  const std::string version = !theirs.half_way.empty()  ? theirs.half_way
-                              : theirs.versions.empty() ? "(none)"
-                                                        : theirs.versions.back();
+  const std::string version = !theirs.dirty_version.empty() ? theirs.dirty_version
+                              : theirs.versions.empty()     ? "(none)"
+                                                            : theirs.versions.back();
   const ForeignTool* tool = foreign_tool(theirs.tool);
   return theirs.tool + " left migration " + version + " partly applied, according to " + theirs.table +
          ". Repair the database, clear the dirty state with " +
@@ -243,15 +243,15 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
   Drift drift;
   bool stays_in_a_gap = false;
   if (kept.cumulative) {
-    const ForeignVersion can_say = foreign_version(directory, applied);
-    stays_in_a_gap = !can_say.possible;
-    const std::optional<std::string> says =
+    const ForeignVersion expected_version = foreign_version(directory, applied);
+    stays_in_a_gap = !expected_version.possible;
+    const std::optional<std::string> recorded =
         kept.versions.empty() ? std::nullopt : std::optional(step_key(StepId{kept.versions.back()}));
-    if (can_say.possible && says == can_say.version) return drift;
-    const bool ours_too = says && ours.contains(*says);
-    if (says && !ours_too && find(directory, StepId{*says}) == nullptr) return drift;  // a newer image's
+    if (expected_version.possible && recorded == expected_version.version) return drift;
+    const bool in_own_history = recorded && ours.contains(*recorded);
+    if (recorded && !in_own_history && find(directory, StepId{*recorded}) == nullptr) return drift;  // a newer image's
     // The table was not updated while the applied steps had a gap.
-    if (!can_say.possible && (ours_too || !says)) return drift;
+    if (!expected_version.possible && (in_own_history || !recorded)) return drift;
   }
   const RecordedVersions recorded(kept, directory);
   const ForeignTool* tool = foreign_tool(kept.tool);

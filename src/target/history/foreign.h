@@ -29,8 +29,8 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
                                              const migration::CommandFlags& flags = {});
 
 // The table that records exactly the adopted steps and can be kept. nullptr if there is none.
-const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, const std::vector<KnownStep>& directory,
-                                const std::vector<StepId>& adopted);
+const ForeignHistory* matching_history(const std::vector<ForeignHistory>& foreign,
+                                       const std::vector<KnownStep>& directory, const std::vector<StepId>& adopted);
 
 // Whether the table was read and lists no migration, as in a schema-only copy.
 bool records_nothing(const ForeignHistory& theirs);

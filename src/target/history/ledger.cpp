@@ -152,7 +152,7 @@ bool is_of_keyed_backfill(const BegunStep& mark) { return mark.reached.starts_wi
 
 bool is_copied(const std::string& id, const db::Identity& here) {
   const auto at = id.find('@');
-  return here.place_is_its_own && at != std::string::npos && id.substr(at + 1) != here.place;
+  return here.place_is_unique && at != std::string::npos && id.substr(at + 1) != here.place;
 }
 
 db::Sql<void> Ledger::write(std::string_view sql, const std::vector<std::string>& params) {
@@ -160,9 +160,10 @@ db::Sql<void> Ledger::write(std::string_view sql, const std::vector<std::string>
 }
 
 db::Sql<bool> Ledger::find_tables() {
-  const auto found = db_.find_ours(std::exchange(failed_, false));
+  const auto found = db_.find_own_tables(std::exchange(failed_, false));
   if (!found) return std::unexpected(found.error());
-  if (!found->readable) return std::unexpected(db::SqlError{db::SqlError::Kind::kRights, found->words, "", 0});
+  if (!found->readable)
+    return std::unexpected(db::SqlError{db::SqlError::Kind::kPermissionDenied, found->message, "", 0});
   has_target_ = found->has_target;
   return found->schema;
 }
@@ -246,8 +247,8 @@ db::Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const db::Rows& rows
   OtherSchema other{row[0], row[2], row[3].empty() && !on_path};
   // An unfinished step may have dropped the last table itself.
   if (truth(row[6]) && !step_begun) {
-    other.outlived_in = t("");
-    other.outlived_in.pop_back();  // the dot
+    other.surviving_history = t("");
+    other.surviving_history.pop_back();  // the dot
     return other;
   }
   if (other.recorded == other.current || (same_default && (on_path || occupied))) return std::nullopt;
@@ -335,9 +336,9 @@ db::Sql<bool> Ledger::prepare(const db::Identity& here) {
   const std::string minted = db::random_hex(32) + (here.place.empty() ? "" : "@" + here.place);
   const auto attempt = [&]() -> db::Sql<bool> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    auto mine = db_.lock_for_prepare();
-    if (!mine) return std::unexpected(mine.error());
-    if (!*mine) return false;
+    auto own = db_.lock_for_prepare();
+    if (!own) return std::unexpected(own.error());
+    if (!*own) return false;
     auto found_version = version();
     if (found_version && *found_version == 0) found_version = begin_layout();
     if (!found_version) return std::unexpected(found_version.error());
@@ -497,8 +498,8 @@ db::Sql<void> Ledger::forget_begun(const StepId& id) {
   return write(ledger_sql(db_, "forget begun"), {application_, step_key(id)});
 }
 
-db::Sql<void> Ledger::write_begun_ended(const StepId& id, std::string_view words) {
-  return write(ledger_sql(db_, "begun ended"), {application_, step_key(id), std::string(words)});
+db::Sql<void> Ledger::write_begun_ended(const StepId& id, std::string_view reason) {
+  return write(ledger_sql(db_, "begun ended"), {application_, step_key(id), std::string(reason)});
 }
 
 db::Sql<void> Ledger::write_backfill_begun(const RunInfo& run, const Step& step) {

@@ -103,7 +103,7 @@ class Ledger {
   db::Sql<void> forget_claims();
   db::Sql<void> write_begun(const RunInfo& run, const Step& step);
   db::Sql<void> forget_begun(const StepId& id);
-  db::Sql<void> write_begun_ended(const StepId& id, std::string_view words);
+  db::Sql<void> write_begun_ended(const StepId& id, std::string_view reason);
   // The mark of a backfill. It names no round and has ended, because the next run resumes without an operator.
   db::Sql<void> write_backfill_begun(const RunInfo& run, const Step& step);
   // Then, for -- syzygy:backfill. A `queued` step counts as done.

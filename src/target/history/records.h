@@ -118,8 +118,8 @@ struct ForeignHistory {
   bool refuses = true;                     // it blocks `migrate` until adopted (refuses_unadopted)
   std::string baseline = {};               // everything up to this version counts as applied; empty: none
   std::vector<std::pair<std::string, std::string>> repeatables = {};  // Flyway's R__: script and checksum
-  std::string half_way = {};      // the partly applied version, if it is not in `versions`
-  std::vector<RowKey> rows = {};  // the applied migrations, if the tool has such keys; they override `versions`
+  std::string dirty_version = {};  // the partly applied version, if it is not in `versions`
+  std::vector<RowKey> rows = {};   // the applied migrations, if the tool has such keys; they override `versions`
   std::vector<std::string> programs = {};  // those of `versions` that are code, which may be kept outside the directory
 };
 
@@ -129,7 +129,7 @@ struct OtherSchema {
   std::string current;    // "" if no schema on the search path exists
   bool excluded = false;  // the connection chose a search path that does not contain `recorded`
   // Set if `recorded` had tables after the last step, and neither schema has any now: the quoted schema of the history.
-  std::string outlived_in = {};
+  std::string surviving_history = {};
 };
 
 inline constexpr std::size_t kRecentMax = 256;

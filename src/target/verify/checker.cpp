@@ -296,7 +296,7 @@ db::Rows Checker::query(std::string_view sql, const std::vector<std::string>& pa
 
 Refusal Checker::refusal_of(const db::SqlError& error, const db::Replies& replies) {
   if (error.kind == db::SqlError::Kind::kLost && !failure_) failure_ = error;
-  return {error.state, replies.primary.empty() ? error.words : replies.primary};
+  return {error.state, replies.primary.empty() ? error.message : replies.primary};
 }
 
 }  // namespace syzygy::verify

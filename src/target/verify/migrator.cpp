@@ -152,7 +152,7 @@ Result<void> Migrator::run_step(const migration::PlannedStep& step, const std::s
       return scratch_failure("run " + where, error);
     }
     return failure(ErrorCode::kFailedPrecondition, "MIGRATION_FAILED",
-                   where + " failed in the temporary database: " + error.words);
+                   where + " failed in the temporary database: " + error.message);
   };
   auto done = run_script(session, database_.reset_settings + "; discard temp; deallocate all" + begin, stop_);
   if (done && step.step.atomic) done = run_script(session, "begin");

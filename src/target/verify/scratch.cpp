@@ -40,7 +40,7 @@ std::unexpected<Error> scratch_failure(std::string_view doing, const db::SqlErro
   if (error.kind == db::SqlError::Kind::kCancelled) return stopped();
   return failure(ErrorCode::kUnavailable, "SCRATCH_FAILED",
                  fmt::format("could not {} on the scratch server: {}. Check the server's log, then rerun this command",
-                             doing, error.words));
+                             doing, error.message));
 }
 
 db::Sql<db::Rows> run_script(db::PostgresSession& session, const std::string& sql, const std::stop_token& stop) {
@@ -135,7 +135,7 @@ Result<void> Scratch::drop_everything() {
       db::quoted_literal(kOwnRoleComment);
   auto roles = drops(own_roles);
   if (!roles) roles = drops(own_roles);  // the grantor of a membership can go only after the member
-  if (!roles) options_.warn("could not remove a temporary role from the scratch server: " + roles.error().words);
+  if (!roles) options_.warn("could not remove a temporary role from the scratch server: " + roles.error().message);
   return {};
 }
 

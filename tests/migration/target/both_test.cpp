@@ -192,7 +192,7 @@ TEST_P(EveryTarget, SqlThatFailsHalfWayLeavesNothingAndNamesThePlace) {
   const std::string line = GetParam().dialect == migration::Dialect::kPostgres ? "6" : "5";
   EXPECT_EQ(std::to_string(failed->line), line);
   EXPECT_EQ(failed->statement, "insert into\n  nowhere values (2)");
-  EXPECT_TRUE(failed->words.contains("nowhere")) << failed->words;
+  EXPECT_TRUE(failed->cause.contains("nowhere")) << failed->cause;
   EXPECT_TRUE(failed->nothing_left);
   EXPECT_TRUE(failed->message.contains("migrations/0001.sql:" + line + ": ")) << failed->message;
   EXPECT_TRUE(failed->message.contains("The migration was rolled back")) << failed->message;
@@ -214,7 +214,7 @@ TEST_P(EveryTarget, TransactionControlInsideAnAtomicStepIsRefused) {
     const auto* failed = std::get_if<StepFailed>(&result);
     ASSERT_NE(failed, nullptr) << control << ": " << text(result);
     EXPECT_EQ(failed->line, 3u);
-    EXPECT_TRUE(failed->words.contains("transaction control")) << failed->words;
+    EXPECT_TRUE(failed->cause.contains("transaction control")) << failed->cause;
   }
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
   // Going back to a savepoint ends nothing.
@@ -411,7 +411,7 @@ TEST_P(EveryTarget, AStepOutsideATransactionThatFailsSaysWhatStays) {
   EXPECT_EQ(snap.begun[0].id, StepId{"0001"});
   EXPECT_EQ(snap.begun[0].round, run.round);
   EXPECT_TRUE(snap.begun[0].ended.contains("nowhere"));
-  EXPECT_TRUE(std::holds_alternative<OtherLeft>(
+  EXPECT_TRUE(std::holds_alternative<CannotResume>(
       compare(Plan{TargetName{"t"}, PlanStage::kAll, false, OnApplierLost::kStop, {bad.step}}, run.round, snap, {})));
   // The next round begins it anew.
   const history::RunInfo next = run_info(2, "b", "round-2");

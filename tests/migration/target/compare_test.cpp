@@ -39,11 +39,11 @@ std::string say(const Comparison& comparison) {
     std::string operator()(const OutcomeInTarget& c) const {
       return c.outcome == history::Outcome::kSucceeded ? "outcome succeeded" : "outcome failed";
     }
-    std::string operator()(const NothingLeft&) const { return "nothing left"; }
-    std::string operator()(const SuffixLeft& c) const { return "left from " + std::to_string(c.from); }
+    std::string operator()(const NothingPending&) const { return "nothing left"; }
+    std::string operator()(const SuffixPending& c) const { return "left from " + std::to_string(c.from); }
     std::string operator()(const BegunUnfinished& c) const { return "begun " + c.step.value + " by " + c.by.value; }
-    std::string operator()(const CannotJudge&) const { return "cannot judge"; }
-    std::string operator()(const OtherLeft& c) const {
+    std::string operator()(const OutcomeUnknown&) const { return "cannot judge"; }
+    std::string operator()(const CannotResume& c) const {
       std::string text = "other";
       for (const StepId& id : c.committed) text += " " + id.value;
       return text;
@@ -164,7 +164,7 @@ TEST(Compare, IsTheTableOfTheProtocol) {
 
 TEST(Compare, SaysWhatStays) {
   const auto other =
-      std::get<OtherLeft>(compare(a_plan({a_step("1"), a_step("2"), a_step("3")}), kRound, holding({"1", "3"}), {}));
+      std::get<CannotResume>(compare(a_plan({a_step("1"), a_step("2"), a_step("3")}), kRound, holding({"1", "3"}), {}));
   EXPECT_TRUE(other.why.contains("(done: 1, 3;")) << other.why;
   EXPECT_TRUE(other.why.contains("not done: 2)")) << other.why;
 }

@@ -132,7 +132,7 @@ TEST(Foreign, AKeptTableIsSpelledWithItsTool) {
 TEST(Foreign, OnlyATableThatSaysExactlyWhatIsAdoptedIsKept) {
   const auto four = directory({"1", "2", "3", "4"});
   const auto says = [&](const history::ForeignHistory& theirs, const std::vector<std::string>& adopted) {
-    return history::that_says({theirs}, four, steps(adopted)) != nullptr;
+    return history::matching_history({theirs}, four, steps(adopted)) != nullptr;
   };
   EXPECT_TRUE(says({"golang-migrate", "t", {"3"}, true}, {"1", "2", "3"}));
   EXPECT_FALSE(says({"golang-migrate", "t", {"40"}, true}, {"1", "2", "3"}));  // another service's

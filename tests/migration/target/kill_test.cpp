@@ -43,8 +43,8 @@ class Killed : public testing::TestWithParam<Kind> {
     const std::string before = "token " + std::to_string(claim->previous.token.value) + ", ";
     if (std::holds_alternative<OutcomeInTarget>(comparison)) return before + "succeeded";
     if (std::holds_alternative<BegunUnfinished>(comparison)) return before + "begun";
-    if (std::holds_alternative<OtherLeft>(comparison)) return before + "failed";
-    if (!std::holds_alternative<SuffixLeft>(comparison)) return before + "something else";
+    if (std::holds_alternative<CannotResume>(comparison)) return before + "failed";
+    if (!std::holds_alternative<SuffixPending>(comparison)) return before + "something else";
     return before + "left, " + text(apply(successor, run, one, true));
   }
   [[nodiscard]] int tables() const {
@@ -161,7 +161,7 @@ TEST_P(Killed, WhatALostRoundLeftHalfWayIsNotBegunAgainBeforeAnOperatorHasLooked
   ASSERT_EQ(target->audit()->size(), 1u);
   EXPECT_EQ(target->audit()->at(0).what, "settle");
   EXPECT_EQ(target->audit()->at(0).reason, "looked");
-  EXPECT_EQ(compare(plan, next.round, *target->snapshot(), {}), Comparison{SuffixLeft{0}});
+  EXPECT_EQ(compare(plan, next.round, *target->snapshot(), {}), Comparison{SuffixPending{0}});
   value("drop table a");
   EXPECT_EQ(text(apply(*target, next, same)), "applied");
   EXPECT_TRUE(target->snapshot()->begun.empty());

@@ -140,7 +140,7 @@ class LockOracle : public testing::Test {
 
   void note(LocksByName& locks, const std::string& oid, migration::LockMode mode) const {
     const auto name = names_.find(oid);
-    if (name != names_.end() && db::holds_others_up(mode)) locks[name->second] = std::max(locks[name->second], mode);
+    if (name != names_.end() && db::blocks_others(mode)) locks[name->second] = std::max(locks[name->second], mode);
   }
 
   // Nullopt if the server rejects the statement.
@@ -171,7 +171,7 @@ class LockOracle : public testing::Test {
       request.wanted.push_back({std::move(lock), 0, 0});
     }
     const auto survey = db_->table_locking()->survey(request);
-    EXPECT_TRUE(survey) << sql << ": " << survey.error().words;
+    EXPECT_TRUE(survey) << sql << ": " << survey.error().message;
     LocksByName expected;
     LocksByName certain;
     for (const db::FoundLock& lock : survey.value_or(db::LockSurvey{}).found) {

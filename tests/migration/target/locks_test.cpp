@@ -361,22 +361,22 @@ TEST(IndexShare, GrowsFromPhaseToPhase) {
 
 TEST(WhenToAsk, AtOnceWhereNobodyIsInTheWay) {
   db::Approach approach(Duration{500});
-  EXPECT_EQ(approach.look(Duration{0}, {}), Duration{5});
+  EXPECT_EQ(approach.observe(Duration{0}, {}), Duration{5});
 }
 
 TEST(WhenToAsk, NeverBesideSomebodyWhoStays) {
   db::Approach approach(Duration{500});
   for (Duration now{0}; now < Duration{600'000}; now += approach.pause()) {
-    ASSERT_EQ(approach.look(now, {"report"}), std::nullopt) << now.count();
+    ASSERT_EQ(approach.observe(now, {"report"}), std::nullopt) << now.count();
   }
-  EXPECT_TRUE(approach.in_vain());
-  EXPECT_EQ(approach.look(Duration{600'000}, {}), Duration{5});
+  EXPECT_TRUE(approach.has_long_holder());
+  EXPECT_EQ(approach.observe(Duration{600'000}, {}), Duration{5});
 }
 
 TEST(WhenToAsk, AtTheSecondLookWhereThoseOfTheFirstHaveGone) {
   db::Approach approach(Duration{500});
-  EXPECT_EQ(approach.look(Duration{0}, {"1", "2"}), std::nullopt);
-  EXPECT_EQ(approach.look(Duration{10}, {"3", "4"}), Duration{5});
+  EXPECT_EQ(approach.observe(Duration{0}, {"1", "2"}), std::nullopt);
+  EXPECT_EQ(approach.observe(Duration{10}, {"3", "4"}), Duration{5});
 }
 
 TEST(WhenToAsk, LongerWhereATableIsNeverFreeThoughNobodyStays) {
@@ -384,7 +384,7 @@ TEST(WhenToAsk, LongerWhereATableIsNeverFreeThoughNobodyStays) {
   Duration longest{0};
   int asked = 0;
   for (int now = 0; now < 60'000; now += 10) {  // somebody every 50 ms, for 100 ms
-    const auto wait = approach.look(Duration{now}, {std::to_string(now / 50), std::to_string(now / 50 + 1)});
+    const auto wait = approach.observe(Duration{now}, {std::to_string(now / 50), std::to_string(now / 50 + 1)});
     if (!wait) continue;
     EXPECT_GE(now, 2'000);
     ++asked;
@@ -398,7 +398,7 @@ TEST(WhenToAsk, LongerWhereATableIsNeverFreeThoughNobodyStays) {
 TEST(WhenToAsk, NeverForLongerThanALockTimeout) {
   db::Approach approach(Duration{3});
   for (int i = 0; i < 50; ++i) {
-    EXPECT_EQ(approach.look(Duration{i}, {}), Duration{3});
+    EXPECT_EQ(approach.observe(Duration{i}, {}), Duration{3});
     approach.refused();
   }
 }

@@ -296,7 +296,7 @@ TEST_F(Backfills, GoOnWhereAKilledApplierStood) {
   const history::RunInfo next = run_info(2, "next");
   const Claimed claim = claimed(*target, next);
   const Plan plan{TargetName{"t"}, PlanStage::kAll, false, OnApplierLost::kStop, {step.step}};
-  EXPECT_EQ(compare(plan, next.round, claim.snapshot, claim.previous), (Comparison{SuffixLeft{0}}));
+  EXPECT_EQ(compare(plan, next.round, claim.snapshot, claim.previous), (Comparison{SuffixPending{0}}));
   EXPECT_EQ(text(target->apply_step(next, step, {true}, heard_.listener(), {})), "applied, outcome written");
   EXPECT_TRUE(heard_.has(Said::kNotice, "resuming at page ")) << heard_.last(Said::kNotice);
   EXPECT_EQ(empty(), "0");
@@ -320,7 +320,7 @@ TEST_F(Backfills, BeginAnewWhereTheTableWasWrittenAnew) {
 }
 
 TEST_F(Backfills, TellHowFarTheyAre) {
-  options_.tell_after = Duration{1};
+  options_.report_after = Duration{1};
   EXPECT_EQ(runs(fills(migration::Filled::kByTrigger, 1)), "applied");
   const std::string said = heard_.last(Said::kWaiting);
   EXPECT_TRUE(said.contains(": filling public.wide: token = gen_random_uuid(); ")) << said;

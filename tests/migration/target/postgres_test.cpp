@@ -228,7 +228,7 @@ TEST(PostgresWords, AServerIsUnderstoodInAnyLanguage) {
       "connection to server at \"db\", port 5432 failed: ВАЖНО:  28P01: пользователь \"a\" не прошёл проверку\n"
       "LOCATION:  auth_failed, auth.c:326\n");
   EXPECT_EQ(refused.state, "28P01");
-  EXPECT_EQ(refused.words,
+  EXPECT_EQ(refused.message,
             "connection to server at \"db\", port 5432 failed: ВАЖНО: пользователь \"a\" не прошёл проверку");
   EXPECT_EQ(db::read_verbose("could not connect: Connection refused\n\tIs the server running?\n").state, "");
   const Error starting = db::to_error(db::PostgresAddress{}, {"FATAL: das Datenbanksystem startet", "57P03"});
@@ -579,8 +579,8 @@ TEST_F(Postgres, ALockThatIsNeverGivenIsAnErrorInTheEnd) {
   const auto* failed = std::get_if<StepFailed>(&result);
   ASSERT_NE(failed, nullptr) << text(result);
   EXPECT_EQ(failed->sql_state, "55P03");
-  EXPECT_TRUE(failed->words.contains("--lock-patience")) << failed->words;
-  EXPECT_TRUE(failed->words.contains("session " + std::to_string(pid))) << failed->words;
+  EXPECT_TRUE(failed->cause.contains("--lock-patience")) << failed->cause;
+  EXPECT_TRUE(failed->cause.contains("session " + std::to_string(pid))) << failed->cause;
   EXPECT_EQ(heard.count(Progress::Kind::kLockTimeout), 0) << "it never asked";
   EXPECT_TRUE(heard.has(Progress::Kind::kBlocked, "session " + std::to_string(pid)));
   EXPECT_TRUE(heard.has(Progress::Kind::kBlocked, "; giving up in "));
@@ -966,14 +966,14 @@ db::TargetOptions impatient() {
   options.connect_timeout = Duration{2'000};
   options.answer_timeout = Duration{1'000} * test::slowness();
   options.stop_timeout = Duration{300};
-  options.tell_after = Duration{200};
+  options.report_after = Duration{200};
   return options;
 }
 
 TEST_F(Postgres, ALongStatementCausesNoLoginWithAPasswordThatHasExpired) {
   PostgresServer own;
   db::TargetOptions options = quick();
-  options.tell_after = Duration{200};
+  options.report_after = Duration{200};
   const std::filesystem::path token = own.directory() / "token";
   std::ofstream(token) << "hidden words";
   options.password_command = "cat " + token.string();
@@ -999,7 +999,7 @@ TEST_F(Postgres, ALongStatementCausesNoLoginWithAPasswordThatHasExpired) {
 
 TEST_F(Postgres, AStatementThatRunsForLongIsToldOf) {
   db::TargetOptions options = quick();
-  options.tell_after = Duration{200};
+  options.report_after = Duration{200};
   auto target = prepared(url_, options);
   const history::RunInfo run = run_info(1);
   claimed(*target, run);

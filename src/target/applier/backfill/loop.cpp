@@ -40,7 +40,7 @@ BackfillLoop::BackfillLoop(StepRunner& runner, history::BackfillRecord& record, 
       callbacks_(runner.reporter().run_options(context_, setup_.what, YieldPolicy::kNever)),
       signals_(db_, runner.session().ledger(), options_.backfill, in_background()),
       size_(cursor.limits(), options_.backfill.batch_time),
-      report_at_(options_.tell_after) {}
+      report_at_(options_.report_after) {}
 
 BackfillLoop::Ending BackfillLoop::run() {
   if (record_.done > 0) {
@@ -199,30 +199,30 @@ void BackfillLoop::announce() {
                                : std::string(history::throttle_name(record_.throttle.by));
   if (!reason.empty() && (kind != reason_reported_ || reason_fresh_->over())) {
     reason_reported_ = kind;
-    reason_fresh_.emplace(kTellEveryMost);
+    reason_fresh_.emplace(kReportIntervalMax);
     line = "waiting: " + shown(reason);
   }
   if (!line.empty() || !shown_ || shown_->over()) {
     shown_.emplace(kShowEvery);
-    tell(context_.progress,
-         {.kind = Progress::Kind::kBackfill, .text = std::move(line), .blocker = std::nullopt, .backfill = &record_});
+    report(context_.progress,
+           {.kind = Progress::Kind::kBackfill, .text = std::move(line), .blocker = std::nullopt, .backfill = &record_});
   }
   if (!reason.empty()) return;
   db::StatementStatus seen;
   seen.done = record_.percent() / 100;
   seen.phase =
       std::string(record_.unit()) + " " + std::to_string(record_.done) + " of " + std::to_string(record_.total);
-  callbacks_.on_seen(seen);
+  callbacks_.on_status(seen);
   const Duration worked = db::since(began_);
   if (worked < report_at_) return;
-  report_at_ = worked + std::min(worked, kTellEveryMost);
+  report_at_ = worked + std::min(worked, kReportIntervalMax);
   callbacks_.on_waiting(worked, true);
 }
 
 // Best effort: otherwise the row is free after one lease.
 void BackfillLoop::release(const Ending& ending) {
   const auto* result = std::get_if<ApplyResult>(&ending);
-  if (const auto* failed = result != nullptr ? std::get_if<StepFailed>(result) : nullptr) record_.error = failed->words;
+  if (const auto* failed = result != nullptr ? std::get_if<StepFailed>(result) : nullptr) record_.error = failed->cause;
   if (setup_.recorded && db_.connected()) {
     auto done = db_.begin_write();
     if (done) done = backfills_.write_released(record_);
@@ -231,8 +231,8 @@ void BackfillLoop::release(const Ending& ending) {
   }
   if (result != nullptr && std::holds_alternative<Cancelled>(*result)) db_.disconnect();
   record_.incarnation = {};
-  tell(context_.progress,
-       {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record_});
+  report(context_.progress,
+         {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record_});
 }
 
 }  // namespace syzygy::applier

@@ -76,14 +76,15 @@ db::Sql<void> LoadSignals::read_round(history::BackfillThrottle& throttle) {
 db::Sql<void> LoadSignals::read_lag(history::BackfillThrottle& throttle) {
   auto lag = db_.backfilling().replica_lag();
   if (!lag && lag.error().kind == db::SqlError::Kind::kLost) return std::unexpected(lag.error());
-  if (!lag) lag = db::ReplicaLag{Duration{0}, lag.error().words};
+  if (!lag) lag = db::ReplicaLag{Duration{0}, lag.error().message};
   if (!lag->unreadable.empty()) {
     note_unreadable(throttle, Throttle::kReplicaLag, "replica lag cannot be read for --max-lag: " + lag->unreadable);
   }
   if (lag->longest > options_.max_lag) {
     using Seconds = std::chrono::duration<double>;
     hold_for(throttle, Throttle::kReplicaLag,
-             "replica lag is " + in_words(lag->longest) + ", above --max-lag " + in_words(options_.max_lag),
+             "replica lag is " + readable_duration(lag->longest) + ", above --max-lag " +
+                 readable_duration(options_.max_lag),
              Seconds(lag->longest).count(), Seconds(options_.max_lag).count());
   }
   return {};
@@ -98,7 +99,7 @@ db::Sql<void> LoadSignals::read_wal_rate(history::BackfillThrottle& throttle) {
   if (!position) {
     if (position.error().kind == db::SqlError::Kind::kLost) return std::unexpected(position.error());
     note_unreadable(throttle, Throttle::kWalRate,
-                    "the WAL rate cannot be read for --max-wal-rate: " + position.error().words);
+                    "the WAL rate cannot be read for --max-wal-rate: " + position.error().message);
     return {};
   }
   const auto now = db::Steady::now();
@@ -122,7 +123,7 @@ db::Sql<void> LoadSignals::read_query(history::BackfillThrottle& throttle) {
                                           "\n) as pause_when limit 1");
   if (!rows) {
     if (rows.error().kind == db::SqlError::Kind::kLost) return std::unexpected(rows.error());
-    note_unreadable(throttle, Throttle::kQuery, "the query of --pause-when failed: " + rows.error().words);
+    note_unreadable(throttle, Throttle::kQuery, "the query of --pause-when failed: " + rows.error().message);
     hold_for(throttle, Throttle::kQuery, "the query of --pause-when fails");
   } else if (!rows->empty() && !rows->front().empty() && asks_to_pause(rows->front().front())) {
     hold_for(throttle, Throttle::kQuery, "the query of --pause-when is true");

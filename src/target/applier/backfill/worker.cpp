@@ -45,7 +45,7 @@ Result<BackfillEnd> BackfillWorker::run() {
   const auto table = inspect_backfill(backfilling, queued.settings, *statement, queued.key);
   if (!table && table.error().kind == db::SqlError::Kind::kLockTimeout) return BackfillEnd::kUnavailable;
   if (!table && table.error().kind != db::SqlError::Kind::kLost)
-    return refuse(queued, table.error().words + ". Fix that");
+    return refuse(queued, table.error().message + ". Fix that");
   if (table && !*table) return refuse(queued, table->error());
   auto claimed = table ? claim(queued) : std::unexpected(table.error());
   if (!claimed) return std::unexpected(db::to_error(claimed.error(), db_, "claim backfill " + work_.id.value));
@@ -62,8 +62,8 @@ Result<std::optional<history::BackfillRecord>> BackfillWorker::find_queued() {
     return same_id(one.step.id, work_.id) && one.background && one.control == history::BackfillControl::kRun;
   });
   if (queued == seen->backfills.end()) return std::nullopt;
-  const auto is_it = [&](const history::KnownStep& step) { return same_id(step.id, work_.id); };
-  if (const auto kept = services_.tool_history.table(); kept && std::ranges::none_of(work_.directory, is_it)) {
+  const auto matches = [&](const history::KnownStep& step) { return same_id(step.id, work_.id); };
+  if (const auto kept = services_.tool_history.table(); kept && std::ranges::none_of(work_.directory, matches)) {
     return failure(ErrorCode::kFailedPrecondition, "BACKFILL_NEEDS_DIRECTORY",
                    "backfill " + work_.id.value + " must also be recorded in " + kept->tool + "'s " + kept->table +
                        ", which needs its file. Pass --dir with a directory that contains it");
@@ -136,7 +136,7 @@ Result<BackfillEnd> BackfillWorker::run_batches(history::BackfillRecord& record,
   if (std::get<BackfillEnd>(ending) != BackfillEnd::kComplete) return std::get<BackfillEnd>(ending);
   const ApplyResult result = complete(runner, record, record.age + db::since(began));
   record.complete = std::holds_alternative<Applied>(result);
-  tell(progress_, {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record});
+  report(progress_, {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record});
   return end_of_work(result);
 }
 

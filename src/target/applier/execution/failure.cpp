@@ -49,8 +49,8 @@ std::string how_to_make_history_table(const db::SqlError& error) {
       Table{"tern", "schema_version", "AS SELECT 0 AS version"}};
   std::string advice;
   for (const auto& [tool, name, rest] : kTables) {
-    const std::size_t at = error.words.find(name);
-    if (at == std::string::npos || (at > 0 && error.words[at - 1] == '_')) continue;
+    const std::size_t at = error.message.find(name);
+    if (at == std::string::npos || (at > 0 && error.message[at - 1] == '_')) continue;
     advice.append(advice.empty() ? "" : "\n").append(tool);
     advice.append(" creates this table before the first migration. Create it, then rerun the command: CREATE TABLE ");
     advice.append(name).append(" ").append(rest).append(";");
@@ -97,7 +97,7 @@ Rejection rejection_of(db::SqlError error, std::optional<std::size_t> statement,
     case db::Origin::Part::kStepEnd:
       refused.what = "the final check";
       if (refused.error.kind != db::SqlError::Kind::kRefused) break;
-      refused.error.words = "the migration ended its own transaction, or ran CLOSE ALL";
+      refused.error.message = "the migration ended its own transaction, or ran CLOSE ALL";
       refused.committed = true;
       break;
   }
@@ -118,7 +118,7 @@ ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left)
   }
   StepFailed failed;
   failed.file = step_.file;
-  failed.words = error.words;
+  failed.cause = error.message;
   failed.sql_state = error.state;
   failed.nothing_left = nothing_left;
   failed.unfinished = left == Leftover::kUnknownPart;
@@ -136,8 +136,9 @@ std::string FailureExplainer::explain_statement(const db::SqlError& error, std::
   const migration::Statement& statement = step_.statements[index];
   failed.line = statement.place.line + (error.line == 0 ? 0 : error.line - 1);
   failed.statement = statement.text;
-  failed.message += ":" + std::to_string(failed.line) + ": " + error.words + "\n" + db_.describe() +
-                    " rejected this statement of step " + step_.step.id.value + ": " + one_shown_line(failed.statement);
+  failed.message += ":" + std::to_string(failed.line) + ": " + error.message + "\n" + db_.describe() +
+                    " rejected this statement of step " + step_.step.id.value + ": " +
+                    statement_excerpt(failed.statement);
   std::string advice;
   if (index < step_.analyses.size()) {
     const migration::Analysis& analysis = step_.analyses[index];
@@ -159,7 +160,7 @@ std::string FailureExplainer::explain_statement(const db::SqlError& error, std::
 std::string FailureExplainer::explain_own_query(const Rejection& refused, StepFailed& failed) {
   const db::SqlError& error = refused.error;
   failed.message +=
-      ": " + error.words + "\n" + db_.describe() + " rejected " + refused.what + " of step " + step_.step.id.value;
+      ": " + error.message + "\n" + db_.describe() + " rejected " + refused.what + " of step " + step_.step.id.value;
   std::string advice = db_.advice(error);
   const auto kept = tool_history_.table();
   if (kept && error.origin && error.origin->part == db::Origin::Part::kOtherHistory &&

@@ -10,8 +10,8 @@
 namespace syzygy::applier {
 namespace {
 
-constexpr Duration kAskAgainMin{10};  // after a brief attempt
-constexpr Duration kAskAgainMax{250};
+constexpr Duration kBriefRetryMin{10};  // after a brief attempt
+constexpr Duration kBriefRetryMax{250};
 
 constexpr Duration kBriefMax{1'000};  // shorter waits are not reported
 
@@ -34,7 +34,7 @@ LockWaiter::LockWaiter(TargetSession& session, StepReporter& reporter, const Ste
       budget_(options_.lock_timeout),
       limit_(options_.lock_timeout),
       queued_backoff_(options_.retry_delay_min, options_.retry_delay_max),
-      brief_backoff_(kAskAgainMin, kAskAgainMax) {
+      brief_backoff_(kBriefRetryMin, kBriefRetryMax) {
   if (options_.lock_timeout.count() == 0) request_ = {};  // without a timeout, wait in the queue
 }
 
@@ -56,7 +56,7 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
       return {};
     }
     found_ = std::move(seen->found);
-    const auto wait = approach_.look(db::since(began_), transactions_of(seen->holders));
+    const auto wait = approach_.observe(db::since(began_), transactions_of(seen->holders));
     waited_ = waited_before + db::since(began);
     if (wait) {
       budget_ = costly_ ? options_.lock_timeout : *wait;
@@ -64,12 +64,12 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
     }
     const db::LockHolder& first = seen->holders.front();
     if (is_exhausted()) {
-      return refused(db_.lock_timeout_error("timed out after " + in_words(waited_) +
+      return refused(db_.lock_timeout_error("timed out after " + readable_duration(waited_) +
                                             " (--lock-patience) waiting for a lock on " + first.table + ", held by " +
                                             first.blocker.session));
     }
-    if (approach_.in_vain()) {
-      if (first.gives_way && std::exchange(ended_autovacuum, first.blocker.pid) != first.blocker.pid) {
+    if (approach_.has_long_holder()) {
+      if (first.cancellable && std::exchange(ended_autovacuum, first.blocker.pid) != first.blocker.pid) {
         locking->end_autovacuum(ended_autovacuum);
       }
       report_holders(seen->holders);
@@ -94,7 +94,7 @@ void LockWaiter::continue_without_survey(const db::SqlError& error) {
   reporter_.warn_once(
       context_.progress,
       "cannot check who holds locks, so queries may wait for up to --lock-timeout behind this migration: " +
-          error.words);
+          error.message);
   request_ = {};
   found_.clear();
   budget_ = options_.lock_timeout;
@@ -106,12 +106,12 @@ void LockWaiter::report_holders(const std::vector<db::LockHolder>& holders) {
   last_reported_ = first.transaction;
   report_at_ = waited_ + report_interval();
   const std::size_t others = holders.size() - 1;
-  tell(context_.progress, {.kind = Progress::Kind::kBlocked,
-                           .text = "waiting for a lock on " + first.table + ", held by " + first.blocker.session +
-                                   (others == 0 ? "" : " and " + std::to_string(others) + " more") +
-                                   "; no queries are blocked" + time_left(),
-                           .blocker = first.blocker,
-                           .waited = waited_});
+  report(context_.progress, {.kind = Progress::Kind::kBlocked,
+                             .text = "waiting for a lock on " + first.table + ", held by " + first.blocker.session +
+                                     (others == 0 ? "" : " and " + std::to_string(others) + " more") +
+                                     "; no queries are blocked" + time_left(),
+                             .blocker = first.blocker,
+                             .waited = waited_});
 }
 
 db::Sql<void> LockWaiter::take_locks(std::size_t index) {
@@ -192,35 +192,35 @@ void LockWaiter::report_retry(const Rejection& refused, Duration delay) {
   report_at_ = waited_ + report_interval();
   const std::optional<db::Blocker> by = context_.progress && !yielded ? holder(refused) : std::nullopt;
   const std::string what =
-      refused.statement ? one_shown_line(context_.step.statements[*refused.statement].text) : refused.what;
+      refused.statement ? statement_excerpt(context_.step.statements[*refused.statement].text) : refused.what;
   std::string why = "timed out after " + std::to_string(limit_.count()) + " ms waiting for a lock";
   const db::ErrorClass cause = db_.classify(refused.error.state);
   if (cause == db::ErrorClass::kDeadlock) why = "rolled back after a deadlock";
   if (cause == db::ErrorClass::kSerializationFailure) why = "the transaction conflicted with a concurrent one";
   if (yielded) why = "yielded to the sessions that it blocked";
-  tell(context_.progress,
-       {.kind = yielded ? Progress::Kind::kYielded : Progress::Kind::kLockTimeout,
-        .text = why + (by ? ", held by " + by->session : "") + ": " + what + "; attempt " +
-                std::to_string(attempts_ + 1) + " in " + std::to_string(delay.count()) + " ms" + time_left(),
-        .attempt = attempts_,
-        .blocker = by,
-        .retry_in = delay,
-        .waited = waited_});
+  report(context_.progress,
+         {.kind = yielded ? Progress::Kind::kYielded : Progress::Kind::kLockTimeout,
+          .text = why + (by ? ", held by " + by->session : "") + ": " + what + "; attempt " +
+                  std::to_string(attempts_ + 1) + " in " + std::to_string(delay.count()) + " ms" + time_left(),
+          .attempt = attempts_,
+          .blocker = by,
+          .retry_in = delay,
+          .waited = waited_});
 }
 
 void LockWaiter::explain_lock_timeout(Rejection& refused) {
   const std::string tried = std::to_string(attempts_) + (attempts_ == 1 ? " attempt in " : " attempts in ") +
-                            in_words(waited_) + ", the limit set by --lock-patience";
+                            readable_duration(waited_) + ", the limit set by --lock-patience";
   if (refused.error.kind == db::SqlError::Kind::kYielded) {
-    refused.error.words =
+    refused.error.message =
         "every attempt was cancelled because it blocked other sessions for longer than --yield-after " +
-        in_words(options_.yield_after) + " (" + tried +
+        readable_duration(options_.yield_after) + " (" + tried +
         "). Run it when the database is less busy, or raise --yield-after";
     return;
   }
   if (attempts_ == 0) return;  // the lock was never requested, and the error says why
   const std::optional<db::Blocker> by = holder(refused);
-  refused.error.words += " (" + tried + "; the lock is held by " + (by ? by->session : "another session") + ")";
+  refused.error.message += " (" + tried + "; the lock is held by " + (by ? by->session : "another session") + ")";
 }
 
 // Best effort: by now the holder may be another one, or none.
@@ -242,18 +242,19 @@ std::vector<std::size_t> LockWaiter::strong_locks_of(std::size_t statement) cons
   for (const auto& one :
        std::ranges::equal_range(request_.wanted, statement, {}, &db::LockRequest::Wanted::statement)) {
     const auto wanted = static_cast<std::size_t>(&one - request_.wanted.data());
-    if (db::holds_others_up(one.lock.mode) && !found_for(wanted).empty()) strong.push_back(wanted);
+    if (db::blocks_others(one.lock.mode) && !found_for(wanted).empty()) strong.push_back(wanted);
   }
   return strong;
 }
 
 Duration LockWaiter::report_interval() const {
-  return std::min(std::max(waited_, options_.tell_after), kTellEveryMost);
+  return std::min(std::max(waited_, options_.report_after), kReportIntervalMax);
 }
 
 std::string LockWaiter::time_left() const {
   if (options_.lock_patience.count() == 0) return "";
-  return "; giving up in " + in_words(std::max(Duration{0}, options_.lock_patience - waited_)) + " (--lock-patience)";
+  return "; giving up in " + readable_duration(std::max(Duration{0}, options_.lock_patience - waited_)) +
+         " (--lock-patience)";
 }
 
 bool LockWaiter::is_exhausted() const {

@@ -35,7 +35,7 @@ class LockWaiter {
   bool pause_before_retry(const Rejection& refused);
 
   // What the last survey has found.
-  [[nodiscard]] bool blocks_others() const { return db::holds_others_up(request_); }
+  [[nodiscard]] bool blocks_others() const { return db::blocks_others(request_); }
   [[nodiscard]] std::size_t locks_found() const { return found_.size(); }
   // How long this attempt may wait for locks that would block other sessions.
   [[nodiscard]] Duration budget() const { return budget_; }

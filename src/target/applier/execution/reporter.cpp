@@ -30,7 +30,7 @@ class ObservedStatus {
     if (seen_.ahead) add("blocked by " + seen_.ahead->session);
     if (seen_.first_behind) {
       add((seen_.behind == 1 ? "blocking 1 session" : "blocking " + std::to_string(seen_.behind) + " sessions") +
-          " for " + in_words(seen_.behind_for) + ": " + seen_.first_behind->session +
+          " for " + readable_duration(seen_.behind_for) + ": " + seen_.first_behind->session +
           (seen_.behind == 1 ? "" : " and others"));
     }
     return text;
@@ -43,7 +43,7 @@ class ObservedStatus {
     constexpr double kEnough = 0.01;
     if (!from_ || *seen_.done - from_->second < kEnough || *seen_.done >= 1) return "";
     const double pace = static_cast<double>(db::since(from_->first).count()) / (*seen_.done - from_->second);
-    return ", about " + in_words(Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))}) + " left";
+    return ", about " + readable_duration(Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))}) + " left";
   }
 
   db::StatementStatus seen_;
@@ -57,13 +57,13 @@ class StatementMonitor {
       : db_(session.db()), options_(session.options()), progress_(progress), yield_(yield), current_{std::move(what)} {}
 
   void start(const migration::PlannedStep& step, std::size_t index, int attempt) {
-    current_ = {one_shown_line(step.statements[index].text)};
-    tell(progress_, {.kind = Progress::Kind::kStatement,
-                     .text = current_.what,
-                     .index = static_cast<int>(index) + 1,
-                     .total = static_cast<int>(step.statements.size()),
-                     .attempt = attempt,
-                     .blocker = std::nullopt});
+    current_ = {statement_excerpt(step.statements[index].text)};
+    report(progress_, {.kind = Progress::Kind::kStatement,
+                       .text = current_.what,
+                       .index = static_cast<int>(index) + 1,
+                       .total = static_cast<int>(step.statements.size()),
+                       .attempt = attempt,
+                       .blocker = std::nullopt});
   }
 
   void update(const db::StatementStatus& status) {
@@ -71,13 +71,14 @@ class StatementMonitor {
     const std::string text = current_.status.description();
     if (status.behind_for >= kBehindMax && !std::exchange(current_.blocking_reported, true)) {
       const bool could_yield = yield_ == YieldPolicy::kToBlockedSessions && !yields_after_time();
-      tell(progress_,
-           {.kind = Progress::Kind::kWaiting,
-            .text = text + ": " + current_.what + (could_yield ? " (--yield-after would cancel and retry it)" : ""),
-            .blocker = status.ahead});
+      report(progress_,
+             {.kind = Progress::Kind::kWaiting,
+              .text = text + ": " + current_.what + (could_yield ? " (--yield-after would cancel and retry it)" : ""),
+              .blocker = status.ahead});
     } else if (!text.empty() && db::since(current_.reported_at) >= kWorkingEvery) {
       current_.reported_at = db::Steady::now();
-      tell(progress_, {.kind = Progress::Kind::kWorking, .text = text + ": " + current_.what, .blocker = status.ahead});
+      report(progress_,
+             {.kind = Progress::Kind::kWorking, .text = text + ": " + current_.what, .blocker = status.ahead});
     }
   }
 
@@ -90,15 +91,15 @@ class StatementMonitor {
     if (!answers) {
       return report(
           progress_, Progress::Kind::kWaiting,
-          db_.describe() + " has not answered for " + in_words(waited) +
+          db_.describe() + " has not answered for " + readable_duration(waited) +
               " and accepts no new connections (it may be frozen, overloaded or unreachable); still waiting for: " +
               current_.what);
     }
     const std::string text = current_.status.description();
-    tell(progress_,
-         {.kind = Progress::Kind::kWaiting,
-          .text = "still running after " + in_words(waited) + ": " + current_.what + (text.empty() ? "" : "; " + text),
-          .blocker = current_.status.last().ahead});
+    report(progress_, {.kind = Progress::Kind::kWaiting,
+                       .text = "still running after " + readable_duration(waited) + ": " + current_.what +
+                               (text.empty() ? "" : "; " + text),
+                       .blocker = current_.status.last().ahead});
   }
 
  private:
@@ -127,8 +128,8 @@ db::RunOptions StepReporter::run_options(const StepContext& context, std::string
   const auto monitor = std::make_shared<StatementMonitor>(session_, progress, std::move(what), yield);
   db::RunOptions waits;
   waits.stop = context.stop;
-  if (yield == YieldPolicy::kWhileWaiting) waits.look_within = session_.options().lock_timeout;
-  if (yield == YieldPolicy::kToBlockedSessions) waits.look_within = session_.options().yield_after;
+  if (yield == YieldPolicy::kWhileWaiting) waits.observe_within = session_.options().lock_timeout;
+  if (yield == YieldPolicy::kToBlockedSessions) waits.observe_within = session_.options().yield_after;
   if (attempt > 0) {
     waits.on_statement = [monitor, &step = context.step, attempt](std::size_t index) {
       monitor->start(step, index, attempt);
@@ -136,7 +137,7 @@ db::RunOptions StepReporter::run_options(const StepContext& context, std::string
   }
   waits.on_notice = [&progress](const std::string& text) { report(progress, Progress::Kind::kNotice, text); };
   waits.on_warning = [this, &progress](const std::string& text) { warn_once(progress, text); };
-  waits.on_seen = [this, monitor, &progress](const db::StatementStatus& status) {
+  waits.on_status = [this, monitor, &progress](const db::StatementStatus& status) {
     if (!status.unavailable.empty()) {
       warn_unobserved(progress, status.unavailable);
       return false;

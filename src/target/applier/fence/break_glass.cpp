@@ -111,8 +111,8 @@ class Takeover {
   std::expected<Token, BreakGlassResult> commit_token(const history::Ledger::Fence& fence) {
     // A lost store may have granted tokens that were never claimed. Skip past them.
     const Token token{fence.claim.token.value + kBreakGlassLeap};
-    const history::ClaimRow mine{token, request_.incarnation, request_.round, true, true};
-    auto written = write_claim(session_, mine, fence);
+    const history::ClaimRow own{token, request_.incarnation, request_.round, true, true};
+    auto written = write_claim(session_, own, fence);
     if (written && !request_.local) {
       written = ledger_.write_audit({"break-glass", StepId{},
                                      "round " + request_.round.value + ", above token " +

@@ -109,8 +109,8 @@ db::Sql<std::variant<history::ClaimRow, Claimer::Poll>> Claimer::commit_token(co
     return fence.previous;
   }
   // A fenced run need not record its end: the next claim locks it out.
-  const history::ClaimRow mine{request.token, request.incarnation, request.round, request.fenced, request.fenced};
-  if (auto written = write_claim(session_, mine, fence); !written) {
+  const history::ClaimRow own{request.token, request.incarnation, request.round, request.fenced, request.fenced};
+  if (auto written = write_claim(session_, own, fence); !written) {
     db_.rollback();
     return std::unexpected(written.error());
   }

@@ -38,11 +38,11 @@ Result<void> DdlGuardInstaller::change_ddl_guard(const std::string& script, cons
   auto done = session_.with_retries<bool>("change the DDL guard", [&]() -> db::Sql<bool> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
     if (auto run = db_.ddl_guarding()->run_script(script); !run) {
-      if (run.error().kind != db::SqlError::Kind::kRights) return std::unexpected(run.error());
+      if (run.error().kind != db::SqlError::Kind::kPermissionDenied) return std::unexpected(run.error());
       refused =
           Error{ErrorCode::kPermissionDenied,
                 "GUARD_NEEDS_SUPERUSER",
-                db_.describe() + ": only a superuser can create or drop an event trigger (" + run.error().words +
+                db_.describe() + ": only a superuser can create or drop an event trigger (" + run.error().message +
                     "). Set --database to a superuser's URL, or have a superuser run the output of: " +
                     migration::suggest(migration::suggested::kGuardInstall, options_.command_flags, {"--print"}) + ".",
                 {},

@@ -47,16 +47,16 @@ db::Sql<std::optional<LockBusy>> check_step_lock(db::Driver& db, db::StepLock mo
 void BlockerHandler::handle(const db::Blocker& blocker) {
   std::string by = blocker.break_glass ? "a break-glass run" : "the old applier";
   if (local_) by = "another run";
-  tell(progress_,
-       {.kind = Progress::Kind::kBlocked, .text = "blocked by " + by + ": " + blocker.session, .blocker = blocker});
+  report(progress_,
+         {.kind = Progress::Kind::kBlocked, .text = "blocked by " + by + ": " + blocker.session, .blocker = blocker});
   // An operator started the break-glass run deliberately, so only an operator may end it.
   if (policy_ != BlockedPolicy::kTerminate || blocker.pid == 0 || blocker.break_glass) return;
   const auto ended = db_.sessions()->terminate(blocker.pid);
   std::string text = ended ? (*ended ? "terminated: " : "already ended: ") + blocker.session
-                           : "could not terminate the session: " + ended.error().words;
+                           : "could not terminate the session: " + ended.error().message;
   if (text == last_reported_) return;
   last_reported_ = text;
-  tell(progress_, {.kind = Progress::Kind::kTerminated, .text = std::move(text), .blocker = blocker});
+  report(progress_, {.kind = Progress::Kind::kTerminated, .text = std::move(text), .blocker = blocker});
 }
 
 }  // namespace syzygy::applier

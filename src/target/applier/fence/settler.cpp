@@ -48,8 +48,9 @@ SettleResult Settler::settle(const history::RunInfo& run, const Step& step, Dura
     } else {
       const auto& blocker = std::get<LockBusy>(*seen).blocker;
       const std::string by = blocker ? blocker->session : "an unidentified session";
-      tell(progress,
-           {.kind = Progress::Kind::kBlocked, .text = "waiting for the old session to end: " + by, .blocker = blocker});
+      report(
+          progress,
+          {.kind = Progress::Kind::kBlocked, .text = "waiting for the old session to end: " + by, .blocker = blocker});
       if (deadline.over()) return old_session_runs(db_.describe(), by);
     }
     if (error) report(progress, Progress::Kind::kReconnecting, error->message);

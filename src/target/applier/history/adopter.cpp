@@ -82,9 +82,9 @@ Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& di
       }
     }
     if (!snap->applied.empty()) {
-      const auto is_it = [&](const auto& one) { return at && same_id(one.id, *at); };
-      const auto mark = std::ranges::find_if(snap->begun, is_it);
-      const auto step = std::ranges::find_if(directory, is_it);
+      const auto matches = [&](const auto& one) { return at && same_id(one.id, *at); };
+      const auto mark = std::ranges::find_if(snap->begun, matches);
+      const auto step = std::ranges::find_if(directory, matches);
       if (mark == snap->begun.end() || step == directory.end()) return adopt_more(*snap, directory, at, who);
       return adopt_begun(*snap, *step, mark->direction, who);
     }
@@ -115,7 +115,7 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
   }
   // A table that disagrees with --at is wrong or belongs to another directory, so it is not updated.
   const history::ForeignHistory* source =
-      steps->empty() && at ? nullptr : history::that_says(snap.foreign, directory, adoption.adopted);
+      steps->empty() && at ? nullptr : history::matching_history(snap.foreign, directory, adoption.adopted);
   adoption.from = at ? "--at " + at->value : source_name(source, snap.foreign);
   adoption.kept = source != nullptr;
   auto written =

@@ -7,7 +7,7 @@
 namespace syzygy::applier {
 namespace {
 
-constexpr Duration kYoung{60'000};  // PostgreSQL flushes its WAL within a second; allows for clock skew
+constexpr Duration kUnflushedAgeMax{60'000};  // PostgreSQL flushes its WAL within a second; allows for clock skew
 
 }  // namespace
 
@@ -24,8 +24,8 @@ Result<history::Snapshot> HistoryReader::snapshot(const RoundId& round) {
     // The caller may report success from this snapshot, and the server can still lose a recent commit.
     using Clock = std::chrono::system_clock;
     const Instant now{std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()).count()};
-    const auto young = [now](const history::AppliedRow& row) { return row.at + kYoung > now; };
-    const bool durable = !session_.identity().standby && std::ranges::any_of(snap->applied, young);
+    const auto maybe_unflushed = [now](const history::AppliedRow& row) { return row.at + kUnflushedAgeMax > now; };
+    const bool durable = !session_.identity().standby && std::ranges::any_of(snap->applied, maybe_unflushed);
     if (auto done = db_.end_read(durable); !done) return std::unexpected(done.error());
     return snap;
   });

@@ -49,7 +49,7 @@ EarlyResult BackfillRun::create_table() {
   if (auto* failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
       failed != nullptr && db_.classify(failed->sql_state) == db::ErrorClass::kInsufficientPrivilege) {
     const std::string table = db_.table("backfill");
-    failed->message = step_.file + ": " + failed->words + "\nThe first backfill creates the table " + table +
+    failed->message = step_.file + ": " + failed->cause + "\nThe first backfill creates the table " + table +
                       ". Run it as a role that may, or let an administrator grant this role CREATE on the schema " +
                       table.substr(0, table.rfind('.')) + ".";
   }
@@ -116,8 +116,8 @@ EarlyResult BackfillRun::read_with_retries(const Work& read) {
 }
 
 void BackfillRun::report_state(std::string line) const {
-  tell(context_.progress,
-       {.kind = Progress::Kind::kBackfill, .text = std::move(line), .blocker = std::nullopt, .backfill = &record_});
+  report(context_.progress,
+         {.kind = Progress::Kind::kBackfill, .text = std::move(line), .blocker = std::nullopt, .backfill = &record_});
 }
 
 void BackfillRun::warn(const std::string& text) const {
@@ -133,7 +133,7 @@ StepFailed BackfillRun::fail(const std::string& message) const {
   failed.file = step_.file;
   failed.line = step_.statements[index_].place.line;
   failed.statement = record_.statement;
-  failed.words = message;
+  failed.cause = message;
   failed.nothing_left = !earlier_ && record_.position.empty();
   failed.message = step_.file + ":" + std::to_string(failed.line) + ": " + message;
   return failed;

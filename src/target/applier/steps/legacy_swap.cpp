@@ -25,11 +25,11 @@ ApplyResult LegacySwapOperation::apply() {
 }
 
 EarlyResult LegacySwapOperation::verify(std::size_t index, const migration::LegacySwap& swap) {
-  tell(context_.progress,
-       {.kind = Progress::Kind::kNotice,
-        .text = "warning: " + step_.file + " belongs to a column swap that does not compare the columns; verifying " +
-                one_shown_line(swap.table + "." + swap.copy) + " first",
-        .blocker = std::nullopt});
+  report(context_.progress,
+         {.kind = Progress::Kind::kNotice,
+          .text = "warning: " + step_.file + " belongs to a column swap that does not compare the columns; verifying " +
+                  statement_excerpt(swap.table + "." + swap.copy) + " first",
+          .blocker = std::nullopt});
   migration::Validation validation;
   const TransactionBody read = [&](const db::RunOptions& waits) -> db::Sql<void> {
     auto done = runner_.require_pending();

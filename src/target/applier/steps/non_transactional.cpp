@@ -117,7 +117,7 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
   db_.rollback();  // a transaction that the file itself began
   // The mark stays as it is, which says that the outcome is unknown.
   if (refused.unfinished) return runner_.result_of(refused, Leftover::kUnknownPart);
-  const bool untouched = finished == 0 && error.kind == db::SqlError::Kind::kCancelled && error.words == kStopped;
+  const bool untouched = finished == 0 && error.kind == db::SqlError::Kind::kCancelled && error.message == kStopped;
   // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
   const bool resumable = error.kind == db::SqlError::Kind::kCancelled && !leaves_unnamed_index(step_, finished);
   const std::string reached = finished == 0 && !resumable ? "" : reached_statements(step_, finished);
@@ -126,7 +126,7 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
     if (done && untouched) return ledger_.forget_begun(step_.step.id);
     if (done)
       done = ledger_.write_begun_ended(step_.step.id,
-                                       resumable && !reached.empty() ? kResumable : std::string_view(error.words));
+                                       resumable && !reached.empty() ? kResumable : std::string_view(error.message));
     return done ? ledger_.write_reached(context_.run, step_.step.id, reached) : done;
   };
   // If this fails, the mark also stays, and the next applier reports an unknown outcome.

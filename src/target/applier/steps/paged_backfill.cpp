@@ -15,7 +15,7 @@ ApplyResult PagedBackfillOperation::apply() {
   if (const auto* failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
       failed != nullptr && db_.classify(failed->sql_state) == db::ErrorClass::kInsufficientPrivilege) {
     runner_.reporter().warn_once(context_.progress,
-                                 "syzygy backfill cannot show or pause this backfill: " + failed->words);
+                                 "syzygy backfill cannot show or pause this backfill: " + failed->cause);
     run_.skip_record();
   } else if (ended) {
     return std::move(*ended);
@@ -36,7 +36,7 @@ ApplyResult PagedBackfillOperation::apply() {
   run_.warn_of_triggers(effects.triggers);
   if (effects.rows_hidden) run_.warn("skips the rows that row-level security hides from this role");
 
-  ApplyResult result = run_.run(cursor, "filling " + one_shown_line(backfill_.table + ": " + backfill_.set));
+  ApplyResult result = run_.run(cursor, "filling " + statement_excerpt(backfill_.table + ": " + backfill_.set));
   if (auto* failed = std::get_if<StepFailed>(&result); failed != nullptr && !effects.bridge_removal.empty()) {
     failed->message += "\nA helper column and its trigger remain on " + backfill_.table + ". " + effects.bridge_removal;
   }

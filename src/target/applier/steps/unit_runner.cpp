@@ -39,7 +39,7 @@ std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t en
     waiter.note_server_timeout(wraps ? options_.lock_timeout : waiter.limit());
     const auto began = db::Steady::now();
     const db::RunOptions waits =
-        runner_.reporter().run_options(context_, one_shown_line(step_.statements[index].text), yield, attempt);
+        runner_.reporter().run_options(context_, statement_excerpt(step_.statements[index].text), yield, attempt);
     auto done = wraps || end > index + 1 ? run_together(index, end, waiter, waits) : run_alone(index, waits);
     if (done) return {};
 
@@ -136,14 +136,14 @@ db::Sql<void> UnitRunner::without_invalid_indexes(db::Recovery& recovery, const 
     if (options_.lock_patience.count() > 0 && db::since(began) >= options_.lock_patience) {
       return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused,
                                           (*builder)->session + " is still building this index after " +
-                                              in_words(db::since(began)) + " (--lock-patience)",
+                                              readable_duration(db::since(began)) + " (--lock-patience)",
                                           "", 0});
     }
-    tell(context_.progress,
-         {.kind = Progress::Kind::kBlocked,
-          .text = "waiting for another session to finish building this index: " + (*builder)->session,
-          .blocker = *builder,
-          .waited = db::since(began)});
+    report(context_.progress,
+           {.kind = Progress::Kind::kBlocked,
+            .text = "waiting for another session to finish building this index: " + (*builder)->session,
+            .blocker = *builder,
+            .waited = db::since(began)});
     if (!db::pause(options_.poll_interval, context_.stop)) {
       return std::unexpected(stopped_error());
     }

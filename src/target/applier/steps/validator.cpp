@@ -18,12 +18,13 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Va
       validation.drop() + ";";
   // Dropping it needs a lock, which an applier that was told to stop must not wait for.
   if (ended && std::holds_alternative<Cancelled>(*ended)) {
-    tell(context_.progress, {.kind = Progress::Kind::kNotice, .text = "warning: " + remains, .blocker = std::nullopt});
+    report(context_.progress,
+           {.kind = Progress::Kind::kNotice, .text = "warning: " + remains, .blocker = std::nullopt});
   }
   if (failed == nullptr) return ended;
 
   failed->nothing_left = !run_on_behalf(index, {validation.drop()}, Leftover::kResumes);
-  failed->message = failed->file + ":" + std::to_string(failed->line) + ": " + failed->words;
+  failed->message = failed->file + ":" + std::to_string(failed->line) + ": " + failed->cause;
   const bool about_rows = db_.classify(failed->sql_state) == db::ErrorClass::kInvalidData;
   failed->message += "\ndetail: migration " + step_.step.id.value + " was not applied, because the rows of " +
                      validation.table + (about_rows ? " failed verification." : " could not be verified.");
@@ -59,7 +60,7 @@ EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vec
                                  .left = left,
                                  .waiter = &waiter,
                                  .statement = index,
-                                 .what = one_shown_line(statements.back())},
+                                 .what = statement_excerpt(statements.back())},
                                 body);
 }
 

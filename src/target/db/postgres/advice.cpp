@@ -172,9 +172,9 @@ Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& sche
   return grants;
 }
 
-std::string advice_on_ours(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for) {
+std::string advice_on_own_query(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for) {
   if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
-  if (error.kind != SqlError::Kind::kRights) return "";
+  if (error.kind != SqlError::Kind::kPermissionDenied) return "";
   auto missing = missing_grants(db, schema);
   if (!missing) return "";
   if (!missing->empty()) return run_by_administrator(*missing);
@@ -210,7 +210,7 @@ std::string advice_on_statement(Driver& db, const SqlError& error, const migrati
            "it, replace this statement with:\n  ALTER TABLE " +
            migration::sql_name(action.object) + " DROP CONSTRAINT " + migration::sql_name(action.part) + ";";
   }
-  if (error.kind != SqlError::Kind::kRights) return "";
+  if (error.kind != SqlError::Kind::kPermissionDenied) return "";
   return run_by_administrator(MissingPrivileges(db).lacking(analysis.actions));
 }
 

@@ -15,7 +15,7 @@ namespace syzygy::db {
 Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& schema);
 
 // For an error in Syzygy's own SQL. `limit_asked_for`: the URL sets statement_timeout.
-std::string advice_on_ours(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for);
+std::string advice_on_own_query(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for);
 
 // For a statement of a migration. `atomic`: it ran in the step's transaction.
 std::string advice_on_statement(Driver& db, const SqlError& error, const migration::Analysis& analysis, bool atomic,

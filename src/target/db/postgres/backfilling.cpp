@@ -280,7 +280,7 @@ Sql<Rows> PostgresBackfilling::ask(const std::string& query) {
 }
 
 Sql<void> PostgresBackfilling::copy_privileges(const std::string& from, const std::string& to) {
-  return db_.write({as_do(fmt::format(fmt::runtime(kCopyPrivileges), quoted_literal(from), quoted_literal(to)))});
+  return db_.write({as_do_block(fmt::format(fmt::runtime(kCopyPrivileges), quoted_literal(from), quoted_literal(to)))});
 }
 
 }  // namespace syzygy::db

@@ -21,7 +21,7 @@ namespace syzygy::db {
 namespace {
 
 constexpr Duration kConnectTurn{50};  // between two checks for a stop request
-constexpr Duration kLookAgain{200};
+constexpr Duration kConnectRetryAfter{200};
 
 using address::Pairs;
 
@@ -41,7 +41,7 @@ std::vector<std::string> listed(std::string_view text) {
 }
 
 // The numeric addresses of a name, or why it has none.
-std::expected<std::vector<std::string>, std::string> looked_up(const std::string& host) {
+std::expected<std::vector<std::string>, std::string> resolve_host(const std::string& host) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
@@ -132,36 +132,36 @@ bool names_source(std::string_view line) {
 }
 
 // As a sentence that another can follow.
-std::string sentence(std::string words) {
-  if (!words.empty() && !std::string_view(".?!").contains(words.back())) words += '.';
-  return words;
+std::string sentence(std::string message) {
+  if (!message.empty() && !std::string_view(".?!").contains(message.back())) message += '.';
+  return message;
 }
 
 }  // namespace
 
 void ClosePostgres::operator()(pg_conn* connection) const { PQfinish(connection); }
 
-std::string one_line(std::string_view words) {
+std::string one_line(std::string_view message) {
   std::string line;
-  while (!words.empty()) {
-    const std::string_view part = words.substr(0, words.find('\n'));
-    words.remove_prefix(std::min(words.size(), part.size() + 1));
+  while (!message.empty()) {
+    const std::string_view part = message.substr(0, message.find('\n'));
+    message.remove_prefix(std::min(message.size(), part.size() + 1));
     const std::size_t from = part.find_first_not_of(" \t\r");
     if (from == std::string_view::npos) continue;
     const std::string_view text = part.substr(from, part.find_last_not_of(" \t\r") + 1 - from);
-    const bool goes_on = text.front() >= 'a' && text.front() <= 'z';
-    if (!line.empty()) line += goes_on || std::string_view(".?!:;,").contains(line.back()) ? " " : ". ";
+    const bool continues = text.front() >= 'a' && text.front() <= 'z';
+    if (!line.empty()) line += continues || std::string_view(".?!:;,").contains(line.back()) ? " " : ". ";
     line += text;
   }
   return line;
 }
 
-NotConnected read_verbose(std::string_view said) {
+NotConnected read_verbose(std::string_view verbose) {
   NotConnected read;
-  std::string words;
-  while (!said.empty()) {
-    std::string line(said.substr(0, said.find('\n')));
-    said.remove_prefix(std::min(said.size(), line.size() + 1));
+  std::string message;
+  while (!verbose.empty()) {
+    std::string line(verbose.substr(0, verbose.find('\n')));
+    verbose.remove_prefix(std::min(verbose.size(), line.size() + 1));
     if (names_source(line)) continue;
     // The server sends a severity, two spaces and the SQLSTATE. libpq's own messages have one space.
     const std::size_t gap = line.find(":  ");
@@ -170,9 +170,9 @@ NotConnected read_verbose(std::string_view said) {
       read.state = line.substr(gap + 3, 5);
       line.replace(gap, 10, ": ");
     }
-    words += line + "\n";
+    message += line + "\n";
   }
-  read.words = one_line(words);
+  read.message = one_line(message);
   return read;
 }
 
@@ -231,7 +231,7 @@ std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAd
     const bool by_name = name != nullptr && !name->empty() && !name->starts_with('/') && !name->starts_with('@') &&
                          find(one, "hostaddr") == nullptr;
     if (by_name) {
-      auto found = looked_up(*name);
+      auto found = resolve_host(*name);
       if (!found && !first) first = NotConnected{found.error(), ""};
       numeric = found ? std::move(*found) : std::vector<std::string>{};
     }
@@ -244,7 +244,7 @@ std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAd
         return PostgresConnected{std::move(*connection), std::move(one)};
       }
       NotConnected why = std::move(connection.error());
-      why.words = address::without(files.with_original_names(std::move(why.words)), address.secrets);
+      why.message = address::without(files.with_original_names(std::move(why.message)), address.secrets);
       if (!first || (first->state.empty() && !why.state.empty())) first = std::move(why);
       if (quit.stop_requested()) return std::unexpected(std::move(*first));
     }
@@ -262,7 +262,7 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
                   (why.state.empty() ? " cannot be reached: "
                    : soon            ? " is not ready: "
                                      : " rejected the connection: ") +
-                  sentence(why.words);
+                  sentence(why.message);
   if (why.no_password) {
     error.message += " Run that command in a shell: it must print only the password, and exit 0.";
   } else if (why.state.starts_with("28") && !address.password_command.empty()) {
@@ -279,7 +279,7 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
   if (why.state == "3D000") error.metadata["missing"] = "true";
   // In a pipeline, a token service may recover. At a terminal, the user most likely has to log in to it.
   const bool needs_user = why.no_password && ::isatty(STDERR_FILENO) != 0;
-  if (soon && !needs_user) error.retry_after = kLookAgain;
+  if (soon && !needs_user) error.retry_after = kConnectRetryAfter;
   return error;
 }
 

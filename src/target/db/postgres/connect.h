@@ -38,7 +38,7 @@ Result<PostgresAddress> read_postgres_url(const std::string& url, Duration conne
                                           std::string_view flag = "--database");
 
 struct NotConnected {
-  std::string words;         // libpq's or the server's, on one line, without secrets
+  std::string message;       // libpq's or the server's, on one line, without secrets
   std::string state;         // the server's SQLSTATE; "" if it sent none
   bool no_password = false;  // the password command failed, so the server was not contacted
 };
@@ -54,9 +54,9 @@ std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAd
 Error to_error(const PostgresAddress& address, const NotConnected& why);
 
 // Parses libpq's verbose form, "FATAL:  28P01: ...", into the message and the last SQLSTATE. Drops source locations.
-NotConnected read_verbose(std::string_view said);
+NotConnected read_verbose(std::string_view verbose);
 
 // Joins a multi-line libpq message, for logs and status lines.
-std::string one_line(std::string_view words);
+std::string one_line(std::string_view message);
 
 }  // namespace syzygy::db

@@ -41,7 +41,7 @@ Result<void> create_postgres_database(const std::string& url, const TargetOption
     database->second = maintenance;
     const auto connected = connect_postgres(*address, options.quit);
     if (connected) return run_create_database(connected->connection.get(), name);
-    if (why.empty()) why = connected.error().words;
+    if (why.empty()) why = connected.error().message;
   }
   return not_created(why);
 }

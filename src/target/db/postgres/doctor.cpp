@@ -12,11 +12,11 @@ namespace {
 
 constexpr std::chrono::seconds kClockMax{30};
 
-class Look {
+class Diagnostics {
  public:
-  Look(Driver& db, const std::string& schema) : db_(db), schema_(schema) {}
+  Diagnostics(Driver& db, const std::string& schema) : db_(db), schema_(schema) {}
 
-  std::vector<Finding> at_all(int server_version, bool pooled) {
+  std::vector<Finding> check_all(int server_version, bool pooled) {
     const int major = server_version / 10000;
     found("server version", major >= 12,
           "PostgreSQL " + std::to_string(major) + (major >= 12 ? "" : ": Syzygy is tested with 12 and newer"));
@@ -28,12 +28,12 @@ class Look {
     } else {
       found("pooler", true, "none: this is a direct connection");
     }
-    at_standby();
-    at_replication();
-    at_ours();
-    at_schemas();
-    at_role();
-    at_clock();
+    check_standby();
+    check_replication();
+    check_own_tables();
+    check_schemas();
+    check_role();
+    check_clock();
     return std::move(findings_);
   }
 
@@ -42,7 +42,7 @@ class Look {
     findings_.push_back({std::move(name), ok, std::move(cause), std::move(next)});
   }
 
-  void at_standby() {
+  void check_standby() {
     auto rows = db_.query("select pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only')");
     if (!rows) return;
     if ((*rows)[0][0] == "t") {
@@ -57,7 +57,7 @@ class Look {
     }
   }
 
-  void at_replication() {
+  void check_replication() {
     const auto standbys = db_.query(
         "select coalesce(nullif(application_name, ''), 'unnamed') || coalesce(' (' || sync_state || ')', '') "
         "from pg_catalog.pg_stat_replication r where not exists (select from pg_catalog.pg_replication_slots "
@@ -86,12 +86,12 @@ class Look {
     return list;
   }
 
-  void at_ours() {
+  void check_own_tables() {
     auto rows = db_.query("select current_user, pg_catalog.current_database()");
-    auto ours = db_.find_ours(true);
+    auto ours = db_.find_own_tables(true);
     auto missing = missing_grants(db_, schema_);
     if (!rows || !ours || !missing) {
-      return found("rights on the fence", false, !rows ? rows.error().words : "the privileges could not be read");
+      return found("rights on the fence", false, !rows ? rows.error().message : "the privileges could not be read");
     }
     const std::string role = "role " + (*rows)[0][0];
     if (ours->schema) {
@@ -107,13 +107,13 @@ class Look {
     }
   }
 
-  void at_schemas() {
+  void check_schemas() {
     auto rows = db_.query(
         "select pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database()), "
         "coalesce(pg_catalog.quote_ident(pg_catalog.current_schema()), ''), "
         "coalesce(pg_catalog.has_schema_privilege(pg_catalog.current_schema(), 'create'), false), "
         "pg_catalog.current_setting('search_path')");
-    if (!rows) return found("rights to migrate", false, rows.error().words);
+    if (!rows) return found("rights to migrate", false, rows.error().message);
     const Row& row = rows->front();
     if (row[2].empty()) {
       return found("rights to migrate", false,
@@ -128,7 +128,7 @@ class Look {
   }
 
   // A role owns what it creates, so an expiring role leaves tables that its successor cannot alter.
-  void at_role() {
+  void check_role() {
     auto rows = db_.query(
         "select pg_catalog.quote_ident(r.rolname), r.rolvaliduntil::text, coalesce((select pg_catalog.quote_ident("
         "o.rolname) from pg_catalog.pg_auth_members m join pg_catalog.pg_roles o on o.oid = m.roleid "
@@ -143,7 +143,7 @@ class Look {
                               : "append ?role=" + row[2] + " to the --database URL"));
   }
 
-  void at_clock() {
+  void check_clock() {
     const auto before = std::chrono::system_clock::now();
     auto clock = db_.query("select (extract(epoch from pg_catalog.clock_timestamp()) * 1000)::bigint");
     if (!clock) return;
@@ -164,7 +164,7 @@ class Look {
 }  // namespace
 
 std::vector<Finding> diagnose_postgres(Driver& db, const std::string& schema, int server_version, bool pooled) {
-  return Look(db, schema).at_all(server_version, pooled);
+  return Diagnostics(db, schema).check_all(server_version, pooled);
 }
 
 }  // namespace syzygy::db

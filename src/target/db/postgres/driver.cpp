@@ -42,7 +42,7 @@ Identity identity_from(const Rows& database, const Rows* system) {
   if (system == nullptr) return identity;
   identity.system = system->front()[0];
   identity.place = place_of({identity.system, database[0][1]});
-  identity.place_is_its_own = true;
+  identity.place_is_unique = true;
   return identity;
 }
 
@@ -182,7 +182,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   // Decides which schema holds Syzygy's tables. A daemon's store in this database may have taken the usual name.
-  Sql<Found> find_ours(bool again) override {
+  Sql<Found> find_own_tables(bool again) override {
     if (!again && found_.has_target && found_.readable) return found_;
     const Query ours = own_tables();
     auto rows = query(ours.sql, ours.params);
@@ -246,10 +246,10 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')",
         {options_.schema});
     if (!rows) return std::unexpected(rows.error());
-    std::vector<migration::ExistingObject> things;
-    things.reserve(rows->size());
-    for (const Row& row : *rows) things.push_back({row[0], row[1], row[2] == "t"});
-    return things;
+    std::vector<migration::ExistingObject> objects;
+    objects.reserve(rows->size());
+    for (const Row& row : *rows) objects.push_back({row[0], row[1], row[2] == "t"});
+    return objects;
   }
 
   [[nodiscard]] Query definitions() const override { return definitions_query(); }
@@ -342,7 +342,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
   std::string advice(const SqlError& error) override {
     if (error.kind == SqlError::Kind::kReadOnly && is_standby()) return std::string(kStandby);
-    return advice_on_ours(*this, error, options_.schema, asks_for("statement_timeout"));
+    return advice_on_own_query(*this, error, options_.schema, asks_for("statement_timeout"));
   }
   std::string advice(const SqlError& error, const migration::Analysis& analysis, bool atomic) override {
     return advice_on_statement(*this, error, analysis, atomic, asks_for("statement_timeout"));
@@ -378,8 +378,8 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     };
     const bool store_was_first =
         find(configured_schema_, "record") != nullptr && find(configured_schema_, "fence") == nullptr;
-    const bool stands_beside = find(configured_schema_, "meta") == nullptr && find(beside, "fence") != nullptr;
-    options_.schema = store_was_first || stands_beside ? beside : configured_schema_;
+    const bool exists_beside = find(configured_schema_, "meta") == nullptr && find(beside, "fence") != nullptr;
+    options_.schema = store_was_first || exists_beside ? beside : configured_schema_;
     Found found;
     const Row* meta = find(options_.schema, "meta");
     if (meta == nullptr) return found;
@@ -387,7 +387,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     found.schema = true;
     found.has_target = fence != nullptr && (*fence)[3] == "t";
     found.readable = (*meta)[2] == "t";
-    if (!found.readable) found.words = "this role may not read the schema " + options_.schema;
+    if (!found.readable) found.message = "this role may not read the schema " + options_.schema;
     return found;
   }
 

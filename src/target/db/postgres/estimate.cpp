@@ -31,7 +31,7 @@ constexpr std::string_view kTablesAtWork =
     "where c.relkind in ('r', 'm') and c.relpages > 0 order by c.relpages desc limit 16";
 
 // The statements of a script are one transaction, with which these limits end.
-std::optional<std::int64_t> number_in_passing(PostgresSession& session, const std::string& query) {
+std::optional<std::int64_t> query_number(PostgresSession& session, const std::string& query) {
   Replies replies;
   const auto done = session.script("set local lock_timeout = 1; set local statement_timeout = " +
                                        std::to_string(kEstimateMax.count()) + "; " + query,
@@ -43,8 +43,8 @@ std::optional<std::int64_t> number_in_passing(PostgresSession& session, const st
 
 }  // namespace
 
-std::optional<PostgresEstimate::Guess> PostgresEstimate::look(PostgresSession& session) {
-  if (!next_look_.over()) return guess_;
+std::optional<PostgresEstimate::Guess> PostgresEstimate::sample(PostgresSession& session) {
+  if (!next_sample_.over()) return guess_;
   const Rows tables = session.one(kTablesAtWork, {pid_}).value_or(Rows{});
   const Deadline enough(kEstimateMax);
   bool copied = false;  // growth is attributed to the largest table
@@ -56,12 +56,12 @@ std::optional<PostgresEstimate::Guess> PostgresEstimate::look(PostgresSession& s
     if (enough.over()) break;
   }
   // Checks less often if it is expensive, as in a database with very many files.
-  next_look_ = Deadline(enough.over() ? 10 * kEstimateEvery : kEstimateEvery);
+  next_sample_ = Deadline(enough.over() ? 10 * kEstimateEvery : kEstimateEvery);
   return guess_;
 }
 
 void PostgresEstimate::follow_scan(PostgresSession& session, const std::string& table, std::int64_t pages) {
-  const auto page = number_in_passing(session, "select (ctid::text::point)[0]::bigint from only " + table + " limit 1");
+  const auto page = query_number(session, "select (ctid::text::point)[0]::bigint from only " + table + " limit 1");
   if (!page) return;
   Trace& scan = scans_.try_emplace(table, Trace{*page, *page}).first->second;
   if (std::exchange(scan.last, *page) == *page) return;
@@ -70,9 +70,9 @@ void PostgresEstimate::follow_scan(PostgresSession& session, const std::string& 
 }
 
 void PostgresEstimate::follow_copy(PostgresSession& session, const std::string& table, std::int64_t pages) {
-  const auto size = number_in_passing(session,
-                                      "select pg_catalog.pg_database_size(pg_catalog.current_database()) / "
-                                      "pg_catalog.current_setting('block_size')::int");
+  const auto size = query_number(session,
+                                 "select pg_catalog.pg_database_size(pg_catalog.current_database()) / "
+                                 "pg_catalog.current_setting('block_size')::int");
   if (!size) return;
   if (!size_) size_ = Trace{*size, *size};
   if (*size - std::exchange(size_->last, *size) >= kCopyPagesMin)

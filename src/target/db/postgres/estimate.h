@@ -27,7 +27,7 @@ class PostgresEstimate {
   explicit PostgresEstimate(int pid) : pid_(std::to_string(pid)) {}
 
   // The latest estimate. nullopt: no progress was seen, or this role lacks the privileges.
-  std::optional<Guess> look(PostgresSession& session);
+  std::optional<Guess> sample(PostgresSession& session);
 
  private:
   struct Trace {
@@ -40,7 +40,7 @@ class PostgresEstimate {
   void guess(const std::string& phase, std::int64_t done, std::int64_t pages);
 
   std::string pid_;
-  Deadline next_look_{Duration{0}};
+  Deadline next_sample_{Duration{0}};
   std::map<std::string, Trace> scans_;  // by table
   std::optional<Trace> size_;           // of the database
   std::optional<Guess> guess_;

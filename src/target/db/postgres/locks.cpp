@@ -184,14 +184,14 @@ void append_holders(const Rows& rows, std::vector<LockHolder>& holders) {
     holder.transaction = row[0];
     holder.table = printable(row[5], 130);
     const bool autovacuum = row[7] == "t";
-    holder.gives_way = autovacuum && row[8] != "t";
+    holder.cancellable = autovacuum && row[8] != "t";
     if (row[1] == "0") {
       holder.blocker.session = "the prepared transaction " + printable(row[6], 200) +
                                (row[4].empty() ? "" : " (for " + row[4] + " s)") +
                                ", which needs COMMIT PREPARED or ROLLBACK PREPARED";
     } else if (autovacuum) {
       holder.blocker =
-          postgres_blocker({row[1], "autovacuum", holder.gives_way ? "" : "to prevent wraparound", row[4]});
+          postgres_blocker({row[1], "autovacuum", holder.cancellable ? "" : "to prevent wraparound", row[4]});
     } else {
       holder.blocker = postgres_blocker({row[1], row[2], row[3], row[4]});
     }
@@ -314,10 +314,10 @@ Sql<void> PostgresLocks::acquire(const std::vector<FoundLock>& tables, const Loc
           : fmt::format(
                 "case when pg_catalog.clock_timestamp() - pg_catalog.now() < interval '{1} ms' then {0} else {1} end",
                 budget.wait.count(), budget.after_work.count());
-  return db_.defer(as_do(fmt::format(kAcquire, fmt::arg("budget", total), fmt::arg("holds", budget.holds_locks),
-                                     fmt::arg("blocks_others", shared_sql("blocks others")),
-                                     fmt::arg("tables", fmt::format("{}", fmt::join(oids, ","))),
-                                     fmt::arg("mode", to_string(tables.front().mode)))),
+  return db_.defer(as_do_block(fmt::format(kAcquire, fmt::arg("budget", total), fmt::arg("holds", budget.holds_locks),
+                                           fmt::arg("blocks_others", shared_sql("blocks others")),
+                                           fmt::arg("tables", fmt::format("{}", fmt::join(oids, ","))),
+                                           fmt::arg("mode", to_string(tables.front().mode)))),
                    origin);
 }
 

@@ -20,7 +20,7 @@ std::string with_literals(const Query& query);
 inline constexpr std::string_view kOwnBlockStart = "do /* syzygy */ ";
 
 // A DO statement that runs the PL/pgSQL block.
-std::string as_do(std::string_view block);
+std::string as_do_block(std::string_view block);
 
 class PostgresMessage {
  public:

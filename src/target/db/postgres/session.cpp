@@ -18,20 +18,20 @@
 namespace syzygy::db {
 namespace {
 
-constexpr Duration kTurn{50};              // between two checks for a stop request
-constexpr Duration kCancelEvery{1'000};    // one request is lost when it arrives between two statements
-constexpr Duration kProbeMax{5'000};       // for the first reply on a new connection
-constexpr Duration kTellEveryMax{60'000};  // a job that is silent for longer is killed by some CI systems
+constexpr Duration kTurn{50};                       // between two checks for a stop request
+constexpr Duration kCancelEvery{1'000};             // one request is lost when it arrives between two statements
+constexpr Duration kProbeMax{5'000};                // for the first reply on a new connection
+constexpr Duration kWaitReportIntervalMax{60'000};  // a job that is silent for longer is killed by some CI systems
 
-std::string trimmed(std::string_view words) {
-  while (!words.empty() && (words.back() == '\n' || words.back() == ' ')) words.remove_suffix(1);
-  return std::string(words);
+std::string trimmed(std::string_view message) {
+  while (!message.empty() && (message.back() == '\n' || message.back() == ' ')) message.remove_suffix(1);
+  return std::string(message);
 }
 
 // The line of the statement that the server's message points to ("LINE 3: ...").
-std::size_t line_in(std::string_view words) {
-  const std::size_t at = words.find("\nLINE ");
-  return at == std::string_view::npos ? 0 : std::strtoul(words.data() + at + 6, nullptr, 10);
+std::size_t line_in(std::string_view message) {
+  const std::size_t at = message.find("\nLINE ");
+  return at == std::string_view::npos ? 0 : std::strtoul(message.data() + at + 6, nullptr, 10);
 }
 
 bool starts_with_any(std::string_view text, std::initializer_list<std::string_view> prefixes) {
@@ -47,13 +47,13 @@ std::string field(const PGresult* result, int code) {
 std::string server_message(const PGresult* result) {
   const std::string primary = field(result, PG_DIAG_MESSAGE_PRIMARY);
   if (primary.empty()) return PQresultErrorMessage(result);  // libpq's
-  std::string words = field(result, PG_DIAG_SEVERITY) + ": " + primary;
+  std::string message = field(result, PG_DIAG_SEVERITY) + ": " + primary;
   for (const auto& [code, name] :
        {std::pair(PG_DIAG_MESSAGE_DETAIL, "DETAIL: "), std::pair(PG_DIAG_MESSAGE_HINT, "HINT: "),
         std::pair(PG_DIAG_CONTEXT, "CONTEXT: ")}) {
-    if (const std::string more = field(result, code); !more.empty()) words += "\n" + (name + more);
+    if (const std::string more = field(result, code); !more.empty()) message += "\n" + (name + more);
   }
-  return words;
+  return message;
 }
 
 void append_rows(const PGresult* result, Rows& rows) {
@@ -68,7 +68,7 @@ void append_rows(const PGresult* result, Rows& rows) {
 
 SqlError::Kind kind_of(std::string_view state) {
   if (state == "55P03" || state == "40P01" || state == "40001") return SqlError::Kind::kLockTimeout;
-  if (state == "42501") return SqlError::Kind::kRights;
+  if (state == "42501") return SqlError::Kind::kPermissionDenied;
   if (state == "25006") return SqlError::Kind::kReadOnly;
   return SqlError::Kind::kRefused;
 }
@@ -85,8 +85,8 @@ class Cancellation {
     std::promise<void> done;
     done_ = done.get_future();
     std::thread([cancel, done = std::move(done)]() mutable {
-      char words[256];
-      PQcancel(cancel, words, sizeof(words));
+      char message[256];
+      PQcancel(cancel, message, sizeof(message));
       PQfreeCancel(cancel);
       done.set_value();
     }).detach();
@@ -123,13 +123,13 @@ class PostgresSession::Probe {
   }
   // nullopt: not known yet.
   std::optional<bool> answers() {
-    if (connection_ == nullptr || PQstatus(connection_.get()) == CONNECTION_BAD) return said();
+    if (connection_ == nullptr || PQstatus(connection_.get()) == CONNECTION_BAD) return has_server_error();
     pollfd one{PQsocket(connection_.get()), static_cast<short>(next_ == PGRES_POLLING_WRITING ? POLLOUT : POLLIN), 0};
     if (::poll(&one, 1, 0) > 0) {
       if (has_password_ && discard_first_reply()) return true;
       next_ = PQconnectPoll(connection_.get());
       if (next_ == PGRES_POLLING_OK) return true;
-      if (next_ == PGRES_POLLING_FAILED) return said();
+      if (next_ == PGRES_POLLING_FAILED) return has_server_error();
     }
     if (since(began_) > max_) return false;
     return std::nullopt;
@@ -143,7 +143,7 @@ class PostgresSession::Probe {
     return ::recv(PQsocket(connection_.get()), reply.data(), reply.size(), MSG_DONTWAIT) > 0;
   }
   // An error from the server counts as an answer; a failure to connect does not.
-  [[nodiscard]] bool said() const {
+  [[nodiscard]] bool has_server_error() const {
     return connection_ != nullptr && !read_verbose(PQerrorMessage(connection_.get())).state.empty();
   }
 
@@ -159,15 +159,15 @@ class PostgresSession::Probe {
 class PostgresSession::ExchangeMonitor {
  public:
   ExchangeMonitor(PostgresSession& session, const LongWait* wait)
-      : session_(session), wait_(wait), tell_at_(session.limits_.tell_after) {}
+      : session_(session), wait_(wait), report_at_(session.limits_.report_after) {}
 
   // Why the session is lost; "" while it is not.
-  std::string look() {
+  std::string check() {
     const PostgresLimits& limits = session_.limits_;
-    const Duration silent = since(heard_);
+    const Duration silent = since(last_reply_at_);
     if (limits.quit.stop_requested() && !quit_) quit_ = Steady::now();
     if (wait_ == nullptr) {
-      const bool quits = quit_ && since(std::max(*quit_, heard_)) > limits.quit_max;
+      const bool quits = quit_ && since(std::max(*quit_, last_reply_at_)) > limits.quit_max;
       return quits || silent > limits.answer_max ? no_answer(silent) : "";
     }
     const auto verdict = wait_->on_turn ? wait_->on_turn(silent) : LongWait::Verdict::kUnknown;
@@ -176,10 +176,10 @@ class PostgresSession::ExchangeMonitor {
              seconds(silent);
     }
     if (verdict == LongWait::Verdict::kRunning) unreachable_.reset();
-    if (verdict == LongWait::Verdict::kGiveWay) session_.gives_way_ = true;
+    if (verdict == LongWait::Verdict::kYield) session_.yielded_ = true;
 
     const bool abandons = wait_->abandon_after.has_value();
-    if (wait_->options.stop.stop_requested() || (abandons ? quit_.has_value() : session_.gives_way_)) {
+    if (wait_->options.stop.stop_requested() || (abandons ? quit_.has_value() : session_.yielded_)) {
       if (!stopped_) stopped_ = Steady::now();
       if (!abandons) cancellation_.ask(session_.connection_.get());
       if (since(*stopped_) <= limits.stop_max) return "";
@@ -187,11 +187,11 @@ class PostgresSession::ExchangeMonitor {
       return "the server was asked to stop the statement, and has not answered for " + seconds(limits.stop_max);
     }
     if (abandons && since(began_) > *wait_->abandon_after) return not_confirmed();
-    if (since(began_) > tell_at_) probe();
+    if (since(began_) > report_at_) probe();
     return unreachable_ && since(*unreachable_) > limits.unreachable_max ? no_answer(silent) : "";
   }
-  void heard() {
-    heard_ = Steady::now();
+  void note_reply() {
+    last_reply_at_ = Steady::now();
     unreachable_.reset();
   }
 
@@ -204,8 +204,8 @@ class PostgresSession::ExchangeMonitor {
     return "the server has not confirmed the commit for " + seconds(since(began_)) + "; check its synchronous standbys";
   }
   void probe() {
-    const Duration tell_after = session_.limits_.tell_after;
-    if (!probe_) probe_.emplace(session_.keywords_, std::min(kProbeMax, tell_after));
+    const Duration report_after = session_.limits_.report_after;
+    if (!probe_) probe_.emplace(session_.keywords_, std::min(kProbeMax, report_after));
     const auto answers = probe_->answers();
     if (!answers) return;
     probe_.reset();
@@ -216,7 +216,7 @@ class PostgresSession::ExchangeMonitor {
     }
     const Duration waited = since(began_);
     if (wait_->options.on_waiting) wait_->options.on_waiting(waited, *answers);
-    tell_at_ = waited + (*answers ? std::min(waited, kTellEveryMax) : tell_after);
+    report_at_ = waited + (*answers ? std::min(waited, kWaitReportIntervalMax) : report_after);
   }
 
   PostgresSession& session_;
@@ -224,11 +224,11 @@ class PostgresSession::ExchangeMonitor {
   Cancellation cancellation_;
   std::optional<Probe> probe_;
   Steady::time_point began_ = Steady::now();
-  Steady::time_point heard_ = began_;
+  Steady::time_point last_reply_at_ = began_;
   std::optional<Steady::time_point> stopped_;
   std::optional<Steady::time_point> quit_;
   std::optional<Steady::time_point> unreachable_;  // since when new connections get no answer
-  Duration tell_at_;
+  Duration report_at_;
 };
 
 struct PostgresSession::Exchange {
@@ -273,10 +273,10 @@ Result<std::unique_ptr<PostgresSession>> PostgresSession::open(const PostgresAdd
   return std::unique_ptr<PostgresSession>(new PostgresSession(std::move(*connected), address, std::move(limits)));
 }
 
-SqlError PostgresSession::lost(std::string_view said) {
+SqlError PostgresSession::lost(std::string_view reason) {
   lost_ = true;
-  const std::string words = one_line(address::without(std::string(said), secrets_));
-  return {SqlError::Kind::kLost, words.empty() ? "the connection was lost" : words, "", 0};
+  const std::string message = one_line(address::without(std::string(reason), secrets_));
+  return {SqlError::Kind::kLost, message.empty() ? "the connection was lost" : message, "", 0};
 }
 
 void PostgresSession::take_notice(const PGresult* notice) {
@@ -296,22 +296,22 @@ void PostgresSession::take_notice(const PGresult* notice) {
 
 void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
   const std::string state = field(result, PG_DIAG_SQLSTATE);
-  const std::string words = PQresultErrorMessage(result);
+  const std::string message = PQresultErrorMessage(result);
   // 57P01 to 57P03 and 25P03: the server ends the session. 08: the connection failed.
   if (PQstatus(connection_.get()) == CONNECTION_BAD ||
       starts_with_any(state, {"57P01", "57P02", "57P03", "25P03", "08"})) {
-    exchange.error = lost(words);
+    exchange.error = lost(message);
     return;
   }
   if (exchange.error) return;  // the first one is the cause
   exchange.error = {kind_of(state), one_line(address::without(server_message(result), secrets_)), state,
-                    line_in(words)};
+                    line_in(message)};
   exchange.replies.primary = one_line(address::without(field(result, PG_DIAG_MESSAGE_PRIMARY), secrets_));
   exchange.replies.position = std::strtoul(field(result, PG_DIAG_STATEMENT_POSITION).c_str(), nullptr, 10);
-  const std::size_t context = exchange.error->words.rfind("CONTEXT: ");
+  const std::size_t context = exchange.error->message.rfind("CONTEXT: ");
   if (context != std::string::npos) {
-    const std::size_t end = exchange.error->words.find_last_not_of(" ;\n", context - 1);
-    exchange.replies.context = exchange.error->words.substr(end + 1);
+    const std::size_t end = exchange.error->message.find_last_not_of(" ;\n", context - 1);
+    exchange.replies.context = exchange.error->message.substr(end + 1);
   }
 }
 
@@ -356,7 +356,7 @@ bool PostgresSession::take(Exchange& exchange) {
 
 Sql<void> PostgresSession::receive(Exchange& exchange) {
   PGconn* connection = connection_.get();
-  ExchangeMonitor patience(*this, exchange.wait);
+  ExchangeMonitor monitor(*this, exchange.wait);
   for (;;) {
     const int unsent = PQflush(connection);
     if (unsent < 0) return std::unexpected(lost(PQerrorMessage(connection)));
@@ -365,13 +365,13 @@ Sql<void> PostgresSession::receive(Exchange& exchange) {
       if (PQstatus(connection) == CONNECTION_OK) return {};
       return std::unexpected(lost(PQerrorMessage(connection)));
     }
-    if (const std::string why = patience.look(); !why.empty()) return std::unexpected(lost(why));
+    if (const std::string why = monitor.check(); !why.empty()) return std::unexpected(lost(why));
     pollfd one{PQsocket(connection), static_cast<short>(POLLIN | (unsent > 0 ? POLLOUT : 0)), 0};
     if (::poll(&one, 1, static_cast<int>(kTurn.count())) <= 0) continue;
-    patience.heard();
+    monitor.note_reply();
     if ((one.revents & ~POLLOUT) != 0 && PQconsumeInput(connection) == 0) {
       static_cast<void>(take(exchange));  // what the server said before it closed the connection
-      return std::unexpected(lost(exchange.error ? exchange.error->words : PQerrorMessage(connection)));
+      return std::unexpected(lost(exchange.error ? exchange.error->message : PQerrorMessage(connection)));
     }
   }
 }
@@ -380,12 +380,12 @@ Sql<void> PostgresSession::exchange(const std::function<int()>& send, Replies& r
   if (lost_) return std::unexpected(lost("the connection was already lost"));
   const auto began = Steady::now();
   if (send() != 1) {
-    const std::string words = PQerrorMessage(connection_.get());
-    if (PQstatus(connection_.get()) == CONNECTION_BAD) return std::unexpected(lost(words));
-    return std::unexpected(SqlError{SqlError::Kind::kRefused, trimmed(address::without(words, secrets_)), "", 0});
+    const std::string message = PQerrorMessage(connection_.get());
+    if (PQstatus(connection_.get()) == CONNECTION_BAD) return std::unexpected(lost(message));
+    return std::unexpected(SqlError{SqlError::Kind::kRefused, trimmed(address::without(message, secrets_)), "", 0});
   }
   if (wait != nullptr) PQsetSingleRowMode(connection_.get());  // a migration's SELECT may return any number of rows
-  gives_way_ = false;
+  yielded_ = false;
   Exchange running{replies, wait};
   current_ = &running;
   Sql<void> done = receive(running);
@@ -393,7 +393,7 @@ Sql<void> PostgresSession::exchange(const std::function<int()>& send, Replies& r
   if (done) {
     latency_ = std::min(latency_.value_or(Duration::max()), since(began));
   } else if (wait != nullptr && done.error().state == "57014") {  // also the state of a statement_timeout
-    if (gives_way_) done.error().kind = SqlError::Kind::kYielded;
+    if (yielded_) done.error().kind = SqlError::Kind::kYielded;
     if (wait->options.stop.stop_requested()) done.error().kind = SqlError::Kind::kCancelled;
   }
   return done;

@@ -35,12 +35,12 @@ struct PostgresLimits {
   Duration stop_max{5'000};          // after a request to cancel the statement
   Duration quit_max{3'000};          // after `quit`
   std::stop_token quit;              // the process is ending
-  Duration tell_after{10'000};       // not a limit: when on_waiting is first called
+  Duration report_after{10'000};     // not a limit: when on_waiting is first called
 };
 
 // How to wait for statements that may take long.
 struct LongWait {
-  enum class Verdict : std::uint8_t { kUnknown, kRunning, kGiveWay, kLost };
+  enum class Verdict : std::uint8_t { kUnknown, kRunning, kYield, kLost };
 
   const RunOptions& options;
   std::function<Verdict(Duration silent)> on_turn = {};  // called every few milliseconds
@@ -116,7 +116,7 @@ class PostgresSession {
   void take_one(pg_result* result, Exchange& exchange);
   void take_error(const pg_result* result, Exchange& exchange);
   void take_notice(const pg_result* notice);
-  SqlError lost(std::string_view said);
+  SqlError lost(std::string_view reason);
 
   PostgresConnection connection_;
   PostgresLimits limits_;
@@ -125,7 +125,7 @@ class PostgresSession {
   Exchange* current_ = nullptr;
   std::optional<Duration> latency_;
   bool lost_ = false;
-  bool gives_way_ = false;  // the running statement was cancelled for the sessions behind it
+  bool yielded_ = false;  // the running statement was cancelled for the sessions behind it
 };
 
 }  // namespace syzygy::db

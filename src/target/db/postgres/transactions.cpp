@@ -124,7 +124,7 @@ Result<void> PostgresTransactions::connect() {
                                                   .unreachable_max = std::max(answer_max, options_.lease * 2),
                                                   .stop_max = options_.stop_timeout,
                                                   .quit = options_.quit,
-                                                  .tell_after = options_.tell_after});
+                                                  .report_after = options_.report_after});
   if (!session) return std::unexpected(session.error());
   session_ = std::move(*session);
 
@@ -142,7 +142,7 @@ Result<void> PostgresTransactions::connect() {
   const auto done = session_->script(joined_statements(statements), replies, nullptr);
   if (!done && (done.error().kind == SqlError::Kind::kLost || replies.done + 1 < statements.size())) {
     disconnect();
-    return std::unexpected(to_error(address_, NotConnected{done.error().words, done.error().state}));
+    return std::unexpected(to_error(address_, NotConnected{done.error().message, done.error().state}));
   }
   const Row& backend = replies.rows[1].front();
   pooled_ = backend[0] == "t";
@@ -169,9 +169,9 @@ bool PostgresTransactions::is_standby() {
 // Runs `call` while a second session observes it.
 Sql<void> PostgresTransactions::watched(const RunOptions& options, std::optional<Duration> abandon_after,
                                         const std::function<Sql<void>(const LongWait&)>& call) {
-  const bool soon = options.look_within.count() > 0;
+  const bool soon = options.observe_within.count() > 0;
   const PostgresWatch::Subject subject{std::atoi(backend_.pid.c_str()), pooled_ ? watch_key_ : 0,
-                                       soon ? std::clamp(options.look_within / 4, kWatchMin, kWatchMax) : kWatchMax};
+                                       soon ? std::clamp(options.observe_within / 4, kWatchMin, kWatchMax) : kWatchMax};
   const auto began = Steady::now();
   bool follows = false;
   std::optional<Steady::time_point> not_running;
@@ -182,7 +182,7 @@ Sql<void> PostgresTransactions::watched(const RunOptions& options, std::optional
       if (pooled_ && subject.key == 0) {
         StatementStatus unseen;
         unseen.unavailable = "behind a pooler, a statement outside Syzygy's transactions cannot be identified";
-        if (options.on_seen) options.on_seen(unseen);
+        if (options.on_status) options.on_status(unseen);
         return Verdict::kUnknown;
       }
       if (!watch_) watch_.emplace(session_->beside(address_));
@@ -195,7 +195,7 @@ Sql<void> PostgresTransactions::watched(const RunOptions& options, std::optional
       return std::min(since(*not_running), silent) > options_.lease ? Verdict::kLost : Verdict::kUnknown;
     }
     not_running.reset();
-    if (options.on_seen && options.on_seen(*seen)) return Verdict::kGiveWay;
+    if (options.on_status && options.on_status(*seen)) return Verdict::kYield;
     return seen->unavailable.empty() ? Verdict::kRunning : Verdict::kUnknown;
   };
   auto done = call({options, on_turn, abandon_after});
@@ -227,7 +227,7 @@ void PostgresTransactions::attribute(SqlError& error, const PostgresMessage& mes
   if (items[at].submitted) return;
   if (error.origin->part == Origin::Part::kCondition && error.state == "22P02") error.kind = SqlError::Kind::kUnmet;
   error.line = 0;
-  if (error.origin->part != Origin::Part::kCommit) error.words.resize(error.words.size() - replies.context.size());
+  if (error.origin->part != Origin::Part::kCommit) error.message.resize(error.message.size() - replies.context.size());
 }
 
 Sql<void> PostgresTransactions::transmit(Replies& replies, std::optional<Duration> abandon_after) {
@@ -318,7 +318,7 @@ Sql<void> PostgresTransactions::write_foreign(const ForeignWrite& change, const 
         "raise info sqlstate '{}' using message = {} || sqlerrm; ",
         change.instead ? execute(*change.instead) : "", kStateWarning, quoted_literal(change.warning + ". Cause: "));
   }
-  return defer(as_do(block + "end"), {Origin::Part::kOtherHistory}, options.on_warning ? &options : nullptr);
+  return defer(as_do_block(block + "end"), {Origin::Part::kOtherHistory}, options.on_warning ? &options : nullptr);
 }
 
 // A failing cast rather than a DO block, of which pg_stat_statements would keep an entry for every batch of a backfill.
@@ -347,7 +347,7 @@ Sql<void> PostgresTransactions::end_read(bool durable) {
   auto done = commit_synchronously({});
   if (done || done.error().kind == SqlError::Kind::kLost) return done;
   rollback();
-  if (done.error().kind != SqlError::Kind::kRights) return {};  // a standby shows only what is durable
+  if (done.error().kind != SqlError::Kind::kPermissionDenied) return {};  // a standby shows only what is durable
   const auto may_write =
       query("select pg_catalog.has_table_privilege($1, 'insert') and pg_catalog.has_table_privilege($1, 'delete')",
             {table("begun")});
@@ -393,8 +393,8 @@ Sql<void> PostgresTransactions::commit_synchronously(const RunOptions& options) 
   queue_.add("commit", kOfCommit);
   queue_options_ = options;
   Replies replies{.rows_from = SIZE_MAX};
-  const Duration patience = options_.lock_patience.count() > 0 ? options_.lock_patience : Duration::max();
-  auto done = transmit(replies, std::max(patience, options_.answer_timeout));
+  const Duration answer_max = options_.lock_patience.count() > 0 ? options_.lock_patience : Duration::max();
+  auto done = transmit(replies, std::max(answer_max, options_.answer_timeout));
   if (!done || !replies.warned) return done;
   disconnect();
   return std::unexpected(SqlError{SqlError::Kind::kLost, "the wait for a synchronous standby was cancelled", "", 0});
@@ -417,7 +417,7 @@ Sql<void> PostgresTransactions::flush(const RunOptions& options, const std::opti
   if (done || done.error().kind == SqlError::Kind::kLost) return done;
   disconnect();
   return std::unexpected(
-      SqlError{SqlError::Kind::kLost, "could not make the commit durable: " + done.error().words, "", 0});
+      SqlError{SqlError::Kind::kLost, "could not make the commit durable: " + done.error().message, "", 0});
 }
 
 void PostgresTransactions::rollback() {
@@ -437,7 +437,8 @@ Sql<void> PostgresTransactions::submit(const Submitted& statement, const RunOpti
     if (auto sent = send(); !sent) return sent;
   }
   if (!queue_options_) queue_options_ = options;
-  if (statement.announce) queue_.add(as_do(fmt::format("begin raise info sqlstate '{}'; end", kStateProgress)), origin);
+  if (statement.announce)
+    queue_.add(as_do_block(fmt::format("begin raise info sqlstate '{}'; end", kStateProgress)), origin);
   queue_.add(statement);
   return {};
 }

@@ -54,9 +54,9 @@ Sql<void> PostgresVisibility::make_schema(const std::string& schema, const std::
                  "3F000", 0});
   }
   auto made = db_.script(create);
-  if (!made && made.error().kind == SqlError::Kind::kRights) {
-    made.error().words += ". The project's settings name the schema " + schema +
-                          ", which does not exist. An administrator can run: " + create + " AUTHORIZATION " + role;
+  if (!made && made.error().kind == SqlError::Kind::kPermissionDenied) {
+    made.error().message += ". The project's settings name the schema " + schema +
+                            ", which does not exist. An administrator can run: " + create + " AUTHORIZATION " + role;
   }
   return made;
 }
@@ -81,10 +81,10 @@ Sql<void> PostgresVisibility::make_project_schemas() {
 Sql<void> PostgresVisibility::warn_if_rows_hidden(const std::string& table, const std::string& warning,
                                                   const RunOptions& options) {
   // If the name cannot be resolved, the statement itself reports that.
-  return db_.defer(as_do(fmt::format("begin if pg_catalog.row_security_active(pg_catalog.to_regclass({})) then "
-                                     "raise info sqlstate '{}' using message = {}; end if; "
-                                     "exception when insufficient_privilege then null; end",
-                                     quoted_literal(table), kStateWarning, quoted_literal(warning))),
+  return db_.defer(as_do_block(fmt::format("begin if pg_catalog.row_security_active(pg_catalog.to_regclass({})) then "
+                                           "raise info sqlstate '{}' using message = {}; end if; "
+                                           "exception when insufficient_privilege then null; end",
+                                           quoted_literal(table), kStateWarning, quoted_literal(warning))),
                    {}, &options);
 }
 

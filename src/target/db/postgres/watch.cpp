@@ -55,7 +55,7 @@ class StatementObserver {
  public:
   explicit StatementObserver(int pid) : pid_(std::to_string(pid)), estimate_(pid) {}
 
-  Sql<StatementStatus> look(PostgresSession& session) {
+  Sql<StatementStatus> observe(PostgresSession& session) {
     StatementStatus seen;
     const auto behind = session.one(kBehind, {pid_});
     if (!behind) return std::unexpected(behind.error());
@@ -93,7 +93,7 @@ class StatementObserver {
       if (partitions > 0) {
         seen.done = std::min(1.0, (std::strtod(row[3].c_str(), nullptr) + seen.done.value_or(0)) / partitions);
       }
-    } else if (auto guess = seen.ahead ? std::nullopt : estimate_.look(session)) {
+    } else if (auto guess = seen.ahead ? std::nullopt : estimate_.sample(session)) {
       seen.phase = std::move(guess->phase);
       seen.done = guess->done;
     }
@@ -153,8 +153,8 @@ std::optional<StatementStatus> PostgresWatch::take() {
 
 void PostgresWatch::work(const PostgresAddress& address, const std::stop_token& over) {
   std::unique_ptr<PostgresSession> session;
-  std::optional<StatementObserver> looks;
-  const auto look = [&](const std::optional<Subject>& subject) -> std::expected<StatementStatus, std::string> {
+  std::optional<StatementObserver> observer;
+  const auto observe = [&](const std::optional<Subject>& subject) -> std::expected<StatementStatus, std::string> {
     if (session == nullptr || session->closed()) {
       auto opened = PostgresSession::open(address, {.answer_max = kAnswerMax, .quit_max = Duration{0}, .quit = over});
       if (!opened) return std::unexpected(opened.error().message);
@@ -164,21 +164,21 @@ void PostgresWatch::work(const PostgresAddress& address, const std::stop_token& 
     if (!subject) return seen;
     const auto running = subject->key == 0 ? session->one(kRunningDirectly, {std::to_string(subject->pid)})
                                            : session->one(kRunningPooled, {std::to_string(subject->key)});
-    if (!running) return std::unexpected(running.error().words);
+    if (!running) return std::unexpected(running.error().message);
     seen.running = !running->empty();
     if (!seen.running) return seen;
-    if (!looks) looks.emplace(std::atoi(running->front()[0].c_str()));
-    auto details = looks->look(*session);
-    if (!details) return std::unexpected(details.error().words);
+    if (!observer) observer.emplace(std::atoi(running->front()[0].c_str()));
+    auto details = observer->observe(*session);
+    if (!details) return std::unexpected(details.error().message);
     return std::move(*details);
   };
 
   std::unique_lock lock(mutex_);
   for (std::uint64_t generation = 0; !over.stop_requested();) {
-    if (std::exchange(generation, generation_) != generation_) looks.reset();
+    if (std::exchange(generation, generation_) != generation_) observer.reset();
     const std::optional<Subject> subject = subject_;
     lock.unlock();
-    auto seen = look(subject);
+    auto seen = observe(subject);
     lock.lock();
     const auto changed = [&] { return generation != generation_; };
     if (!subject) {

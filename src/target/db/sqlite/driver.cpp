@@ -115,7 +115,7 @@ class SqliteDriver final : public Driver {
     }
     if (auto opened = open(writes() ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY); !opened) {
       return failure(ErrorCode::kPermissionDenied, "DATABASE_REFUSED",
-                     describe() + " cannot be opened: " + opened.error().words +
+                     describe() + " cannot be opened: " + opened.error().message +
                          ". Check the path in --database and the file's permissions.");
     }
     connected_ = true;
@@ -161,7 +161,7 @@ class SqliteDriver final : public Driver {
       const bool tolerated = !change.warning.empty() && done.error().kind == SqlError::Kind::kRefused;
       // RAISE(ROLLBACK) has ended the whole transaction.
       if (!tolerated || !write({"rollback to syzygy_foreign"})) return done;
-      if (options.on_warning) options.on_warning(change.warning + ". Cause: " + done.error().words);
+      if (options.on_warning) options.on_warning(change.warning + ". Cause: " + done.error().message);
       done = change.instead ? write(*change.instead) : Sql<void>{};
     }
     return done ? write({"release syzygy_foreign"}) : done;
@@ -239,18 +239,18 @@ class SqliteDriver final : public Driver {
     if (auto open = usable(); !open) return open;
     struct Watch {
       const RunOptions& options;
-      Duration tell_at;
+      Duration report_at;
       Steady::time_point began = Steady::now();
     };
-    Watch watch{options, options_.tell_after};
+    Watch watch{options, options_.report_after};
     sqlite3_progress_handler(
         db_.get(), 1000,
         [](void* one) {
           auto& seen = *static_cast<Watch*>(one);
           if (seen.options.stop.stop_requested()) return 1;
           const Duration waited = since(seen.began);
-          if (seen.options.on_waiting && waited > seen.tell_at) {
-            seen.tell_at = waited + std::min(waited, Duration{60'000});
+          if (seen.options.on_waiting && waited > seen.report_at) {
+            seen.report_at = waited + std::min(waited, Duration{60'000});
             seen.options.on_waiting(waited, true);
           }
           return 0;
@@ -295,7 +295,7 @@ class SqliteDriver final : public Driver {
     return blocker;
   }
 
-  Sql<Found> find_ours(bool) override {
+  Sql<Found> find_own_tables(bool) override {
     auto rows = query(
         "select exists (select 1 from pragma_table_info($2) where name = 'target') from sqlite_master "
         "where type = 'table' and name = $1",
@@ -349,9 +349,9 @@ class SqliteDriver final : public Driver {
         "substr(tbl_name, 1, 7) <> 'syzygy_'",
         {});
     if (!rows) return std::unexpected(rows.error());
-    std::vector<migration::ExistingObject> things;
-    for (const Row& row : *rows) things.push_back({"main", row[0], true});
-    return things;
+    std::vector<migration::ExistingObject> objects;
+    for (const Row& row : *rows) objects.push_back({"main", row[0], true});
+    return objects;
   }
 
   [[nodiscard]] Query definitions() const override { return {"select sql from sqlite_master where sql is not null"}; }
@@ -421,7 +421,7 @@ class SqliteDriver final : public Driver {
   Sql<bool> taken(std::expected<bool, int> result) const {
     if (result) return *result;
     return std::unexpected(
-        SqlError{SqlError::Kind::kRights,
+        SqlError{SqlError::Kind::kPermissionDenied,
                  "the lock file " + printable(lock_path(), 200) + ": " + std::strerror(result.error()), "", 0});
   }
 
@@ -471,7 +471,7 @@ class SqliteDriver final : public Driver {
     Database db(raw);
     if (code != SQLITE_OK) {
       return std::unexpected(
-          SqlError{SqlError::Kind::kRights, raw == nullptr ? "out of memory" : sqlite3_errmsg(raw), "", 0});
+          SqlError{SqlError::Kind::kPermissionDenied, raw == nullptr ? "out of memory" : sqlite3_errmsg(raw), "", 0});
     }
     wait_when_busy(db.get(), options_.lock_timeout);
     db_ = std::move(db);
@@ -516,7 +516,7 @@ class SqliteDriver final : public Driver {
       case SQLITE_PERM:
       case SQLITE_CANTOPEN:
       case SQLITE_AUTH:
-        error.kind = SqlError::Kind::kRights;
+        error.kind = SqlError::Kind::kPermissionDenied;
         break;
       case SQLITE_IOERR:
         // The outcome of a COMMIT is unknown until the file is read again.

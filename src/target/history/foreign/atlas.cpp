@@ -20,7 +20,7 @@ db::Sql<void> read_atlas(db::Driver& db, ForeignHistory& history) {
   auto unfinished = ask_list(db, history.table, "select version from {table} where " + half_done);
   if (!unfinished) return std::unexpected(unfinished.error());
   history.dirty = !unfinished->empty();
-  if (history.dirty) history.half_way = unfinished->front();
+  if (history.dirty) history.dirty_version = unfinished->front();
   return {};
 }
 

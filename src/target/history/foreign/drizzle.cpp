@@ -7,7 +7,7 @@ namespace {
 
 // Version 1.0 adds two columns.
 bool fits_drizzle(const db::Driver::ForeignTable& table) {
-  return says_migration(table) && (table.columns.size() == 3 || table.name.contains("drizzle"));
+  return has_history_name(table) && (table.columns.size() == 3 || table.name.contains("drizzle"));
 }
 
 db::Sql<void> read_drizzle(db::Driver& db, ForeignHistory& history) {

@@ -31,7 +31,7 @@ db::Sql<void> read_flyway(db::Driver& db, ForeignHistory& history) {
   if (!baseline.empty()) history.baseline = baseline.front()[0];
   for (const db::Row& row : (*all)[2]) history.repeatables.emplace_back(row[0], row[1]);
   history.dirty = !failed.empty();
-  if (history.dirty) history.half_way = failed.front()[0];
+  if (history.dirty) history.dirty_version = failed.front()[0];
   return {};
 }
 

@@ -26,7 +26,7 @@ std::vector<db::Query> keep_golang_migrate(const KeptStep& kept) {
 
 // Harbor adds a column of its own.
 bool fits_golang_migrate(const db::Driver::ForeignTable& table) {
-  return table.columns.size() == 2 || says_migration(table);
+  return table.columns.size() == 2 || has_history_name(table);
 }
 
 }  // namespace

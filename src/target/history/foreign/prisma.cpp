@@ -13,7 +13,7 @@ db::Sql<void> read_prisma(db::Driver& db, ForeignHistory& history) {
                "migration_name");
   if (!failed) return std::unexpected(failed.error());
   history.dirty = !failed->empty();
-  if (history.dirty) history.half_way = failed->front();
+  if (history.dirty) history.dirty_version = failed->front();
   return read_names(
       db, history,
       "select distinct migration_name from {table} where finished_at is not null and rolled_back_at is null order by "

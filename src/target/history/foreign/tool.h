@@ -70,14 +70,14 @@ const ForeignTool* foreign_tool(std::string_view name);
 // The tool whose columns the table has, or nullptr.
 db::Sql<const ForeignTool*> tool_of(db::Driver& db, const db::Driver::ForeignTable& table);
 
-std::vector<std::string> words_of(std::string_view text);
+std::vector<std::string> split_words(std::string_view text);
 bool is_number(std::string_view text);
 // "20240131093000_add_email.sql" -> "20240131093000"; a name without a number stays as it is.
 std::string version_in(std::string_view name);
 // The script's name, and its number.
 RowKey key_of_name(const KnownStep& step);
 // Whether the table's name suggests a history, for columns that application tables can have too.
-bool says_migration(const db::Driver::ForeignTable& table);
+bool has_history_name(const db::Driver::ForeignTable& table);
 
 // In each query below and from `keep`, {table} stands for the table.
 std::string with_table(std::string_view sql, std::string_view table);
@@ -90,8 +90,8 @@ std::vector<db::Query> replace_row(const KeptStep& kept, const std::string& colu
                                    db::Query insert = {});
 // `names` selects the applied scripts, for key_of_name().
 db::Sql<void> read_names(db::Driver& db, ForeignHistory& history, std::string_view names);
-// `applied` selects the versions. `half_way`, if given, selects the partly applied ones.
+// `applied` selects the versions. `dirty_version`, if given, selects the partly applied ones.
 db::Sql<void> read_versions(db::Driver& db, ForeignHistory& history, std::string_view applied,
-                            std::string_view half_way = {});
+                            std::string_view dirty_version = {});
 
 }  // namespace syzygy::history

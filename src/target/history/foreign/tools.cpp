@@ -52,7 +52,7 @@ constexpr ForeignTool kLaravel{
 constexpr ForeignTool kTypeOrm{.name = "TypeORM",
                                .columns = "timestamp id name",
                                .only_these = true,
-                               .fits = says_migration,
+                               .fits = has_history_name,
                                .runs_sql_files = false};
 constexpr ForeignTool kEntityFramework{
     .name = "Entity Framework", .columns = "migrationid productversion", .only_these = true, .runs_sql_files = false};
@@ -110,7 +110,7 @@ const ForeignTool* foreign_tool(std::string_view name) {
 
 db::Sql<const ForeignTool*> tool_of(db::Driver& db, const db::Driver::ForeignTable& table) {
   for (const ForeignTool* tool : foreign_tools()) {
-    const std::vector<std::string> wanted = words_of(tool->columns);
+    const std::vector<std::string> wanted = split_words(tool->columns);
     if (tool->only_these && wanted.size() != table.columns.size()) continue;
     const bool has_them = std::ranges::all_of(wanted, [&](const std::string& column) {
       return std::ranges::find(table.columns, column) != table.columns.end();
@@ -126,7 +126,7 @@ db::Sql<const ForeignTool*> tool_of(db::Driver& db, const db::Driver::ForeignTab
   return nullptr;
 }
 
-std::vector<std::string> words_of(std::string_view text) {
+std::vector<std::string> split_words(std::string_view text) {
   std::istringstream rest{std::string(text)};
   std::vector<std::string> words;
   for (std::string word; rest >> word;) words.push_back(word);
@@ -144,7 +144,7 @@ std::string version_in(std::string_view name) {
 
 RowKey key_of_name(const KnownStep& step) { return {step.script, step_key(StepId{version_in(step.id.value)})}; }
 
-bool says_migration(const db::Driver::ForeignTable& table) {
+bool has_history_name(const db::Driver::ForeignTable& table) {
   return migration::lower_case(table.name).contains("migrat");
 }
 
@@ -194,14 +194,14 @@ db::Sql<void> read_names(db::Driver& db, ForeignHistory& history, std::string_vi
 }
 
 db::Sql<void> read_versions(db::Driver& db, ForeignHistory& history, std::string_view applied,
-                            std::string_view half_way) {
+                            std::string_view dirty_version) {
   std::vector<std::string> sql{std::string(applied)};
-  if (!half_way.empty()) sql.emplace_back(half_way);
+  if (!dirty_version.empty()) sql.emplace_back(dirty_version);
   const auto all = ask_all(db, history.table, sql);
   if (!all) return std::unexpected(all.error());
   for (const db::Row& row : all->front()) history.versions.push_back(version_in(row[0]));
-  history.dirty = !half_way.empty() && !all->back().empty();
-  if (history.dirty) history.half_way = all->back().front()[0];
+  history.dirty = !dirty_version.empty() && !all->back().empty();
+  if (history.dirty) history.dirty_version = all->back().front()[0];
   return {};
 }
 
