@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "client/cpp/backoff.h"
+#include "base/backoff.h"
 #include "client/cpp/client.h"
 #include "client/cpp/link.h"
 

@@ -15,7 +15,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/cpp/backoff.h"
+#include "base/backoff.h"
 #include "client/cpp/client_impl.h"
 #include "client/cpp/session.h"
 #include "client/cpp/waker.h"

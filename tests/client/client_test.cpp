@@ -8,8 +8,8 @@
 #include <fstream>
 #include <thread>
 
+#include "base/backoff.h"
 #include "certificates.h"
-#include "client/cpp/backoff.h"
 #include "client/cpp/probe.h"
 #include "ports.h"
 #include "scripted_daemon.h"

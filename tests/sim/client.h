@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cpp/backoff.h"
+#include "base/backoff.h"
 #include "client/cpp/next_move.h"
 #include "tests/sim/daemon.h"
 #include "tests/sim/database.h"

@@ -10,6 +10,7 @@
 #include <iterator>
 #include <random>
 
+#include "base/backoff.h"
 #include "base/name.h"
 #include "client/cli/commands/awaited.h"
 #include "client/cli/commands/commands.h"
@@ -21,7 +22,6 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
-#include "client/cpp/backoff.h"
 #include "client/cpp/next_move.h"
 #include "db/pacing.h"
 #include "migration/stage/unmatched.h"

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "client/cli/commands/commands.h"
-#include "client/cpp/backoff.h"
 
 namespace syzygy::cli {
 

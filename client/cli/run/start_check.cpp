@@ -4,12 +4,12 @@
 #include <random>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/name.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/compatibility.h"
-#include "client/cpp/backoff.h"
 #include "db/pacing.h"
 
 namespace syzygy::cli {

@@ -39,7 +39,7 @@ class StepLoop {
     const OnProgress progress = [this](const Progress& event) {
       if (observer_.on_progress) observer_.on_progress(index_, event);
     };
-    db::Backoff delays(request_.retry_delay_min, request_.retry_delay_max);
+    Backoff delays(request_.retry_delay_min, request_.retry_delay_max);
     for (int losses = 1;; ++losses) {
       ApplyResult result = target_.apply_step(request_.run, step, options_, progress, stop_);
       if (const auto* applied = std::get_if<Applied>(&result)) {
@@ -54,7 +54,7 @@ class StepLoop {
       if (observer_.on_connection_lost) observer_.on_connection_lost(index_, lost);
       if (auto ending = settle(step, progress)) return std::move(*ending);
       if (losses >= request_.losses_max) return ConnectionUnstable{losses, std::move(lost)};
-      if (!db::pause(delays.next(), stop_)) return Cancelled{step.step.atomic};
+      if (!db::pause(delays.pause(db::chance()), stop_)) return Cancelled{step.step.atomic};
     }
   }
 

@@ -56,7 +56,7 @@ class TargetSession {
 template <class T>
 Result<T> TargetSession::with_retries(std::string_view doing, const std::function<db::Sql<T>()>& call) {
   bool fresh = !db_->connected();
-  db::Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
+  Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
   for (int attempt = 1;; ++attempt) {
     if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
     db::Sql<T> result = call();
@@ -73,7 +73,7 @@ Result<T> TargetSession::with_retries(std::string_view doing, const std::functio
     if (result.error().kind == db::SqlError::Kind::kLost && !std::exchange(fresh, true) && !break_glass_) continue;
     // SQLite also blocks readers while a writer commits.
     if (result.error().kind == db::SqlError::Kind::kLockTimeout && attempt < options_.lock_attempts) {
-      static_cast<void>(db::pause(backoff.next(), {}));
+      static_cast<void>(db::pause(backoff.pause(db::chance()), {}));
       continue;
     }
     return std::unexpected(db::to_error(result.error(), *db_, doing));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
+#include <random>
 
 namespace syzygy::db {
 namespace {
@@ -32,12 +33,7 @@ Duration Deadline::left() const {
   return std::max(Duration{0}, std::chrono::duration_cast<Duration>(at_ - Steady::now()));
 }
 
-Duration Backoff::next() {
-  const Duration whole = std::max(Duration{1}, std::min(next_, max_));
-  next_ = std::min(max_, whole * 2);
-  std::uniform_int_distribution<Duration::rep> jitter(whole.count() / 2, whole.count());
-  return Duration{jitter(generator())};
-}
+double chance() { return std::uniform_real_distribution<double>(0, 1)(generator()); }
 
 std::string random_hex(int digits) {
   std::random_device device;  // the kernel's, not a seeded engine: ids must not repeat between machines

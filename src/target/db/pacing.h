@@ -1,14 +1,14 @@
-// pacing.h - interruptible, bounded waits, and retry delays with exponential backoff and jitter.
+// pacing.h - interruptible, bounded waits, and the jitter of retry delays.
 //
 // Waits use the monotonic clock that excludes suspend, because a machine that slept has not waited. This is the only
 // source of random numbers in this folder.
 #pragma once
 
 #include <chrono>
-#include <random>
 #include <stop_token>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/time.h"
 
 namespace syzygy::db {
@@ -28,16 +28,8 @@ class Deadline {
   Steady::time_point at_;
 };
 
-// Delays that double from min to max, each jittered to between 50% and 100%.
-class Backoff {
- public:
-  Backoff(Duration min, Duration max) : next_(min), max_(max) {}
-  Duration next();
-
- private:
-  Duration next_;
-  Duration max_;
-};
+// Uniform in [0, 1), for Backoff::pause().
+double chance();
 
 std::string random_hex(int digits);
 

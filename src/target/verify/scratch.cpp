@@ -100,13 +100,13 @@ Result<bool> Scratch::try_lock() {
 
 Result<void> Scratch::await_lock() {
   const db::Deadline deadline(kScratchWaitMax);
-  db::Backoff delays(Duration{50}, Duration{1'000});
+  Backoff delays(Duration{50}, Duration{1'000});
   for (bool first = true; !deadline.over(); first = false) {
     const auto locked = try_lock();
     if (!locked) return std::unexpected(locked.error());
     if (*locked) return {};
     if (first) options_.warn("waiting for another verification on " + address_.place);
-    if (!db::pause(delays.next(), options_.quit)) return stopped();
+    if (!db::pause(delays.pause(db::chance()), options_.quit)) return stopped();
   }
   return failure(ErrorCode::kDeadlineExceeded, "SCRATCH_BUSY",
                  "timed out after 10m waiting for other verifications on " + address_.place +

@@ -180,7 +180,7 @@ bool LockWaiter::pause_before_retry(const Rejection& refused) {
   if (yielded) waited_ += options_.yield_after;
   if (is_exhausted()) return false;
   if (brief) approach_.refused();
-  const Duration delay = (brief ? brief_backoff_ : queued_backoff_).next();
+  const Duration delay = (brief ? brief_backoff_ : queued_backoff_).pause(db::chance());
   const bool noticeable = !shortened || waited_ >= kBriefMax;
   if (!brief || (noticeable && waited_ >= report_at_)) report_retry(refused, delay);
   waited_ += delay;

@@ -83,12 +83,12 @@ class LockWaiter {
   const db::Steady::time_point began_ = db::Steady::now();
   Duration budget_;
   Duration limit_;
-  int attempts_ = 0;            // that were refused a lock
-  Duration waited_{0};          // in total, without the time in which statements ran
-  Duration report_at_{0};       // when waited_ is next reported
-  std::string last_reported_;   // the blocking transaction that was reported last
-  db::Backoff queued_backoff_;  // between attempts that block others
-  db::Backoff brief_backoff_;   // between attempts that hardly do
+  int attempts_ = 0;           // that were refused a lock
+  Duration waited_{0};         // in total, without the time in which statements ran
+  Duration report_at_{0};      // when waited_ is next reported
+  std::string last_reported_;  // the blocking transaction that was reported last
+  Backoff queued_backoff_;     // between attempts that block others
+  Backoff brief_backoff_;      // between attempts that hardly do
 };
 
 }  // namespace syzygy::applier

@@ -35,8 +35,8 @@ ClaimResult Claimer::claim(const ClaimRequest& request, const OnProgress& progre
       if (blocker) blockers.handle(*blocker);
     }
     if (deadline.over()) return ClaimBlocked{{}, previous.has_value()};
-    db::Backoff around(options_.poll_interval, options_.poll_interval);
-    if (!db::pause(std::min(around.next(), deadline.left() + Duration{1}), stop))
+    Backoff around(options_.poll_interval, options_.poll_interval);
+    if (!db::pause(std::min(around.pause(db::chance()), deadline.left() + Duration{1}), stop))
       return ClaimCancelled{previous.has_value()};
   }
 }

@@ -32,7 +32,7 @@ Error old_session_runs(const std::string& place, const std::string& by) {
 SettleResult Settler::settle(const history::RunInfo& run, const Step& step, Duration wait_max,
                              const OnProgress& progress, const std::stop_token& stop) {
   const db::Deadline deadline(wait_max);
-  db::Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
+  Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
   for (;;) {
     if (stop.stop_requested()) return SettleCancelled{};
     std::optional<Error> error;
@@ -55,7 +55,7 @@ SettleResult Settler::settle(const history::RunInfo& run, const Step& step, Dura
     }
     if (error) report(progress, Progress::Kind::kReconnecting, error->message);
     if (error && deadline.over()) return *error;
-    const Duration delay = error ? backoff.next() : options_.poll_interval;
+    const Duration delay = error ? backoff.pause(db::chance()) : options_.poll_interval;
     if (!db::pause(std::min(delay, deadline.left() + Duration{1}), stop)) return SettleCancelled{};
   }
 }
