@@ -122,6 +122,9 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   virtual Replication* replication() { return nullptr; }
   virtual SplitSupport* split_support() { return nullptr; }
 
+  // Whether a write transaction excludes every other one. Writers then poll for the lock instead of queueing for it.
+  [[nodiscard]] virtual bool has_single_writer() const { return false; }
+
   // Of a SqlError::state. A database without such codes has only kOther.
   [[nodiscard]] virtual ErrorClass classify(std::string_view /*state*/) const { return ErrorClass::kOther; }
   // The error for a lock wait that the client has ended, as if the database had.

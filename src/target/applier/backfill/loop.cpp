@@ -130,8 +130,7 @@ BackfillLoop::Turn BackfillLoop::run_batch() {
   // Leaves time for other queries, the standbys and claimers. With a single writer, the application polls for the
   // lock, and needs a gap that it will not miss.
   const Duration worked = std::min(std::chrono::ceil<Duration>(took), options_.backfill.batch_time);
-  static_cast<void>(
-      db::pause(std::max(Duration{1}, db_.table_locking() == nullptr ? worked : worked / 8), context_.stop));
+  static_cast<void>(db::pause(std::max(Duration{1}, db_.has_single_writer() ? worked : worked / 8), context_.stop));
   return std::nullopt;
 }
 

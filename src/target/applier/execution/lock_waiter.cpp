@@ -174,7 +174,7 @@ bool LockWaiter::retries(Rejection& refused, Duration took) {
 bool LockWaiter::pause_before_retry(const Rejection& refused) {
   const bool yielded = refused.error.kind == db::SqlError::Kind::kYielded;
   const bool shortened = limit_.count() > 0 && limit_ < options_.lock_timeout;
-  const bool brief = !yielded && (shortened || db_.table_locking() == nullptr);  // it has hardly blocked others
+  const bool brief = !yielded && (shortened || db_.has_single_writer());  // it has hardly blocked others
   ++attempts_;
   if (refused.error.kind == db::SqlError::Kind::kLockTimeout) waited_ += limit_;
   if (yielded) waited_ += options_.yield_after;

@@ -93,6 +93,7 @@ class SqliteDriver final : public Driver {
   [[nodiscard]] std::string describe() const override { return "SQLite " + printable(path_, 200); }
 
   Backfilling& backfilling() override { return backfilling_; }
+  [[nodiscard]] bool has_single_writer() const override { return true; }
 
   Result<void> connect() override {
     if (connected_ && (db_ != nullptr || !std::filesystem::exists(path_))) return {};
