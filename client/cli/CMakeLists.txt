@@ -8,7 +8,8 @@ target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE 
 
 syzygy_library(syzygy_cli
   commands/audit.cpp commands/awaited.cpp commands/check.cpp commands/commands.cpp commands/doctor.cpp commands/exec.cpp
-  commands/guard.cpp commands/history.cpp commands/migrate.cpp commands/operator.cpp commands/plan.cpp commands/presence.cpp commands/sidecar.cpp
+  commands/guard.cpp commands/history.cpp commands/migrate.cpp commands/native_runner.cpp run/run_end.cpp
+  commands/operator.cpp commands/plan.cpp commands/presence.cpp commands/sidecar.cpp
   commands/sidecar_machine.cpp commands/split.cpp commands/status.cpp commands/target_command.cpp commands/vote.cpp commands/wait.cpp
   commands/init.cpp commands/list.cpp commands/mark_applied.cpp commands/new.cpp commands/redo.cpp output/result.cpp run/direct.cpp
   lint/catalogue.cpp lint/directory.cpp lint/explain.cpp lint/git.cpp lint/lint.cpp lint/output.cpp

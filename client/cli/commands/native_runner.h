@@ -1,0 +1,97 @@
+// native_runner.h - the Runner of `syzygy migrate`, which applies SQL migrations itself.
+//
+// It connects the round's session, the applier and the terminal. The decisions are in applier/election.h. One runner
+// serves every session of a process, and belongs to the calling thread.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "applier/election.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/run/activity_reporter.h"
+#include "client/cli/run/driver.h"
+#include "client/cli/run/migrations.h"
+#include "client/cli/run/usage_veto.h"
+
+namespace syzygy::cli {
+
+class NativeRunner : public Runner {
+ public:
+  // `context` and `args` must outlive it.
+  NativeRunner(const Context& context, const MigrateArgs& args, Migrations migrations);
+
+  Migrations& migrations() { return migrations_; }
+  UsageVeto& veto() { return veto_; }
+  // Call it for each session, before drive().
+  void attach(Session& session) { session_ = &session; }
+
+  Result<Pending> read_pending(ReadCause cause) override;
+  std::optional<Error> joined() override;
+  Claimed claim(const happening::Elected& elected) override;
+  [[nodiscard]] std::optional<Error> disqualification() const override { return disqualification_; }
+  bool withdraws() override { return veto_.withdraws(); }
+  RunEnd run(const v1::Round& round, Token token, std::size_t from_step) override;
+
+  // Whether a plan that another party has applied is visible in this process's database.
+  Result<Arrival> check_arrival(const v1::Plan& plan);
+
+  // The first round that succeeds ends a first deployment, after which --pre-deploy would no longer apply both stages.
+  // REQUIRES: read_pending() was called.
+  [[nodiscard]] bool accepts_prefix() const { return !first_deployment_; }
+
+  // The deferred migration that the plan was refused for, and that the error advises applying first; empty if none.
+  [[nodiscard]] const std::string& needed_first() const { return needed_first_; }
+  // That error again, with other flags in the command that it suggests. nullopt if it no longer occurs.
+  std::optional<std::string> refusal_with(const migration::CommandFlags& flags);
+
+  // Completes the result of a session with what happened in the earlier rounds of this process.
+  void explain(Ended& ended) const;
+  // Turns a success into a failure if a --replica does not catch up.
+  void await_replicas(Ended& ended);
+
+ private:
+  Result<void> admit(const CurrentPlan& current);
+  Pending to_pending(const CurrentPlan& current, const db::Identity& identity);
+  applier::ClaimResult claim_fence(const happening::Elected& elected);
+  Claimed confirm(const happening::Elected& elected, const Plan& plan, const applier::Claimed& claim);
+  [[nodiscard]] applier::RunRequest run_request(const v1::Round& round, const Plan& plan, Token token,
+                                                std::size_t from_step) const;
+  [[nodiscard]] std::size_t applied_before(const Ended& ended) const;
+  void explain_visit(Ended& ended, std::size_t earlier) const;
+  void explain_unknown_stage(Ended& ended) const;
+  void report(const std::string& step, std::size_t index, const applier::Progress& progress);
+  void explain_blocker(int holder);
+  [[nodiscard]] Plan plan_of(const v1::Plan& plan) const;
+
+  const Context& context_;
+  const MigrateArgs& args_;
+  Migrations migrations_;
+  UsageVeto veto_;
+  ActivityReporter activity_;
+  Session* session_ = nullptr;
+
+  // From reading what is pending.
+  bool admitted_ = false;  // by admit_release()
+  bool named_ = false;     // the fence row already has the target's name
+  bool first_deployment_ = false;
+  std::string deferred_;  // see deferred_text()
+  std::string needed_first_;
+  std::optional<StepId> last_unknown_;  // the last step read whose stage is unknown
+
+  // From the last claim.
+  bool fenced_ = true;
+  std::vector<migration::PlannedStep> steps_;
+  std::optional<Error> disqualification_;
+
+  // From the runs.
+  applier::AppliedTally applied_;
+  Token completed_under_;    // of the last run that this process completed; 0: none
+  bool ran_prefix_ = false;  // the last run left steps pending
+  bool blocked_ = false;     // the last progress was kBlocked
+  int holder_reported_ = 0;
+};
+
+}  // namespace syzygy::cli

@@ -1,0 +1,142 @@
+#include "client/cli/run/run_end.h"
+
+#include <utility>
+
+#include "applier/compare.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/progress.h"
+#include "client/cli/output/suggested_command.h"
+#include "client/cli/run/convert.h"
+
+namespace syzygy::cli {
+namespace {
+
+const std::string& step_id(const RunPosition& at) { return at.plan.steps[at.index].id.value; }
+
+// `hint` is only printed here: the daemon redacts a message that it does not know.
+RunReported failed_run(const RunPosition& at, std::string message, const std::string& hint = {}) {
+  RunReported report;
+  if (!hint.empty()) report.local_message = message + hint;
+  report.result.result = v1::ReportRequest::RESULT_FAILED;
+  report.result.message = std::move(message);
+  report.result.failed_step = step_id(at);
+  report.result.steps_done = static_cast<std::uint32_t>(at.index);
+  report.result.session_ended = true;
+  report.exit_code = kExitFailed;
+  return report;
+}
+
+struct RunEndOf {
+  const RunPosition& at;
+  const Context& context;
+  Migrations& migrations;
+
+  RunEnd operator()(const applier::Completed& completed) const {
+    RunReported done;
+    done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
+    done.result.steps_done = static_cast<std::uint32_t>(at.plan.steps.size());
+    done.result.in_target = completed.outcome_written;
+    done.result.session_ended = true;
+    done.outcome_committed = completed.outcome_written;
+    return done;
+  }
+
+  // The daemon elects again, and the next claim compares the whole plan with the history.
+  RunEnd operator()(const applier::Changed& changed) const {
+    context.reporter.warn(changed.detail + "; comparing the plan with the history again");
+    RunReported report;
+    report.result.result = v1::ReportRequest::RESULT_CHANGED;
+    report.result.message = changed.detail;
+    report.result.session_ended = true;
+    return report;
+  }
+
+  RunEnd operator()(const applier::FencedOut& out) const {
+    RunReported report;
+    report.result.result = v1::ReportRequest::RESULT_FENCED_OUT;
+    report.result.message = "fenced out by token " + std::to_string(out.by.value);
+    report.result.row_token = out.by;
+    report.result.session_ended = true;
+    return report;
+  }
+
+  RunEnd operator()(const applier::StepFailed& failure) const {
+    RunReported report =
+        failed_run(at, migrations.in_tool_syntax(failure.unfinished ? failure.report : failure.message));
+    report.local_message = migrations.failure_text(at.plan.steps[at.index].id, failure);
+    if (failure.unfinished) {
+      report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
+      report.exit_code = kExitIndeterminate;
+    }
+    return report;
+  }
+
+  RunEnd operator()(const applier::Cancelled& cancelled) const {
+    if (at.timed_out) {
+      return failed_run(at, "stopped after --apply-timeout " + duration_text(at.apply_timeout) + ", rolled back",
+                        "; raise --apply-timeout and rerun this command");
+    }
+    RunLeft left;
+    left.reason = at.severed ? "aborted" : "interrupted by a signal";
+    left.signal = context.stop.signal();
+    // After a signal no new connection is opened. Without a finding, the next claim reads the history instead.
+    if (const auto snapshot = migrations.target().snapshot(at.round)) {
+      left.finding = finding_of(applier::compare(at.plan, at.round, *snapshot, snapshot->claim), at.round, *snapshot);
+    } else if (at.severed && !cancelled.nothing_left) {
+      // A severed round has no next claim, and leaving would record it as failed.
+      return RunLost{"aborted during non-transactional step " + step_id(at) + ", and its state cannot be read: " +
+                         snapshot.error().message + " (inspect the database, then see " +
+                         migration::suggest(migration::suggested::kStatus, command_flags(context.settings)) + ")",
+                     std::nullopt};
+    }
+    return left;
+  }
+
+  RunEnd operator()(const applier::NotPending&) const {
+    return failed_run(at, "step " + step_id(at) + " is no longer pending in this database, and was not run",
+                      "; rerun this command to recompute the plan");
+  }
+
+  RunEnd operator()(const applier::ConnectionUnstable& unstable) const {
+    return failed_run(at, unstable_text(step_id(at), unstable));
+  }
+
+  RunEnd operator()(const applier::PartlyApplied&) const {
+    RunReported report = failed_run(at, partly_applied_text(step_id(at)));
+    report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
+    report.result.session_ended = false;
+    report.exit_code = kExitIndeterminate;
+    return report;
+  }
+
+  RunEnd operator()(const applier::Unsettled& unsettled) const {
+    if (context.stop.signal() != 0) {
+      // The fence makes this recoverable: the next claim waits for the old session and then reads the history.
+      return RunLost{
+          "interrupted while the database was not responding; step " + step_id(at) +
+              " is rolled back unless its COMMIT reached the server. The next syzygy migrate will determine which",
+          kExitSignalBase + context.stop.signal()};
+    }
+    const std::string why = unsettled.why  ? unsettled.why->message
+                            : at.timed_out ? "the database was not responding when --apply-timeout expired"
+                                           : "the database cannot be reached";
+    return RunLost{unsettled_text(step_id(at), why), std::nullopt};
+  }
+};
+
+}  // namespace
+
+RunEnd run_end_of(const applier::RunEnding& ending, const RunPosition& at, const Context& context,
+                  Migrations& migrations) {
+  return std::visit(RunEndOf{at, context, migrations}, ending);
+}
+
+RunEnd run_end_of_hold(const RunPosition& at, const std::string& why) {
+  RunReported report = failed_run(at, "step " + step_id(at) + " was held by --unused-for, and was not run");
+  report.local_message = why;
+  report.exit_code = kExitGate;
+  return report;
+}
+
+}  // namespace syzygy::cli
