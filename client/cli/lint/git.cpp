@@ -1,58 +1,26 @@
 #include "client/cli/lint/git.h"
 
-#include <fcntl.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <utility>
 #include <vector>
 
-#include <filesystem>
 #include "base/name.h"
+#include "base/process.h"
 
 namespace syzygy::cli {
 namespace {
 
 struct Output {
-  int code = -1;
+  int code = -1;  // 127: it could not be started; -1: it was killed
   std::string text;
 };
 
 Output run(const std::vector<std::string>& command) {
-  int pipe_ends[2];
-  if (::pipe2(pipe_ends, O_CLOEXEC) != 0) return {};
-  std::vector<char*> argv;
-  argv.reserve(command.size() + 1);
-  for (const std::string& word : command) argv.push_back(const_cast<char*>(word.c_str()));
-  argv.push_back(nullptr);
-  const pid_t pid = ::fork();
-  if (pid == 0) {
-    const int nothing = ::open("/dev/null", O_RDWR);
-    const bool ready = ::dup2(pipe_ends[1], STDOUT_FILENO) >= 0 && nothing >= 0 &&
-                       ::dup2(nothing, STDERR_FILENO) >= 0 && ::dup2(nothing, STDIN_FILENO) >= 0;
-    if (ready) ::execvp(argv[0], argv.data());
-    ::_exit(127);
-  }
-  ::close(pipe_ends[1]);
-  Output output;
-  if (pid > 0) {
-    char buffer[16 << 10];
-    while (true) {
-      const ssize_t got = ::read(pipe_ends[0], buffer, sizeof(buffer));
-      if (got < 0 && errno == EINTR) continue;
-      if (got <= 0) break;
-      output.text.append(buffer, static_cast<std::size_t>(got));
-    }
-    int status = 0;
-    while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-    }
-    output.code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-  }
-  ::close(pipe_ends[0]);
-  return output;
+  auto output = capture_output(command, {.null_input = true, .null_errors = true});
+  if (!output) return {127, ""};
+  return {output->end == CapturedOutput::End::kExited ? output->code : -1, std::move(output->text)};
 }
 
 std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
