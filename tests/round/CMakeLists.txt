@@ -24,11 +24,6 @@ if(NOT SYZYGY_ONCE)
   return()
 endif()
 
-# Every planted bug (src/coordinator/round/planted.h), each to be caught by an invariant, a transcript, the oracle or the walk.
-get_target_property(round_sources syzygy_round SOURCES)
-list(TRANSFORM round_sources PREPEND ${CMAKE_SOURCE_DIR}/src/coordinator/round/)
-add_library(syzygy_round_planted STATIC ${round_sources})
-target_compile_definitions(syzygy_round_planted PUBLIC SYZYGY_PLANTED_BUGS)
-target_link_libraries(syzygy_round_planted PUBLIC syzygy_options syzygy_base)
+# Every planted bug (tests/planted/round.h), each to be caught by an invariant, a transcript, the oracle or the walk.
 syzygy_test(planted_test LINK syzygy_round_planted LABELS planted WHOLE
   SOURCES planted_test.cpp walk.cpp transcript.cpp ${story_sources})

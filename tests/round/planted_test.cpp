@@ -1,7 +1,5 @@
 // Each planted bug must be caught: by an invariant that step() checks itself, by a transcript, by the oracle or by the
 // walk. The run prints which of them caught which; a survivor fails it, and so does a guard without a bug.
-#include "round/planted.h"
-
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -14,6 +12,7 @@
 
 #include "story.h"
 #include "tests/paths.h"
+#include "tests/planted/round.h"
 #include "transcript.h"
 #include "walk.h"
 
@@ -112,14 +111,10 @@ TEST(Planted, NothingIsCaughtWithoutABug) {
 }
 
 TEST(Planted, EveryBugIsCaught) {
-  const std::string text = sources();
   std::map<std::string, int> by;
   const char* only = std::getenv("SYZYGY_PLANTED");  // one bug's name, for whoever works on what catches it
   for (const Row& row : rows()) {
     if (only != nullptr && row.name != only) continue;
-    EXPECT_NE(text.find("PLANTED(" + row.name + ")"), std::string::npos)
-        << row.name << " has no site in src/coordinator/round";
-    planted_now = row.bug;
     // The quickest first, and the slow ones only for what those let pass.
     static constexpr std::pair<const char*, std::string (*)()> kKillers[] = {
         {"transcript", transcripts}, {"oracle", oracle}, {"walk", walks}};

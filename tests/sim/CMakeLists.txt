@@ -21,16 +21,6 @@ if(NOT SYZYGY_ONCE)
 endif()
 
 # The engine and the round with their planted bugs. They come first on the link line, so that nothing of the plain ones is taken.
-get_target_property(engine_sources syzygy_engine SOURCES)
-list(REMOVE_ITEM engine_sources lane.cpp)
-list(TRANSFORM engine_sources PREPEND ${CMAKE_SOURCE_DIR}/src/coordinator/engine/)
-set(lane ${CMAKE_SOURCE_DIR}/src/coordinator/engine/lane.cpp)
-set(lane_patch ${CMAKE_CURRENT_SOURCE_DIR}/planted_lane.patch)
-add_custom_command(OUTPUT planted_lane.cpp DEPENDS ${lane} ${lane_patch} VERBATIM
-  COMMAND patch --quiet --fuzz=0 --output=planted_lane.cpp ${lane} ${lane_patch})
-add_library(syzygy_engine_planted STATIC ${engine_sources} planted_lane.cpp)
-target_compile_definitions(syzygy_engine_planted PUBLIC SYZYGY_PLANTED_BUGS)
-target_link_libraries(syzygy_engine_planted PUBLIC syzygy_options syzygy_round_planted syzygy_store syzygy_base)
 syzygy_test(sim_planted_test LINK syzygy_engine_planted syzygy_round_planted ${beside_the_engine} LABELS planted WHOLE
   SOURCES planted_test.cpp ${simulation})
 set_tests_properties(sim_planted_test PROPERTIES TIMEOUT 1800 ENVIRONMENT "${small_pieces}")

@@ -1,23 +1,18 @@
 // Planted bugs that only several daemons and bad stores can show: each is killed by the checker of the rule that it
 // breaks.
 //
-// The engine's are in src/coordinator/engine/planted.h; of the round's (src/coordinator/round/planted.h, where other
+// The engine's are in tests/planted/engine.h; of the round's (tests/planted/round.h, where other
 // tests kill them all) those are here that need a restart, a second daemon or a lost process to matter.
 #include <gtest/gtest.h>
 
 #include <cstdio>
-#include <filesystem>
-#include <fstream>
 #include <functional>
-#include <iterator>
-#include <regex>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "engine/planted.h"
-#include "round/planted.h"
-#include "tests/paths.h"
+#include "tests/planted/engine.h"
+#include "tests/planted/round.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/shape.h"
 #include "tests/sim/shrink.h"
@@ -63,17 +58,6 @@ bool among(const std::string& guards, const std::string& one) {
   return ("|" + guards + "|").find("|" + one + "|") != std::string::npos;
 }
 
-std::string sources() {
-  std::ifstream patch(test::source_path("tests/sim/planted_lane.patch"));
-  std::string all(std::istreambuf_iterator<char>(patch), {});
-  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/coordinator/engine"))) {
-    if (entry.path().filename() == "planted.h") continue;
-    std::ifstream file(entry.path());
-    all.append(std::istreambuf_iterator<char>(file), {});
-  }
-  return all;
-}
-
 TEST(SimulationPlanted, NothingIsCaughtWithoutABug) {
   for (std::uint64_t seed = 1; seed <= kWorldsClean; ++seed) {
     EXPECT_EQ(play(draw_shape(seed), false).broken, "") << "seed " << seed;
@@ -101,23 +85,6 @@ TEST(SimulationPlanted, EveryBugIsKilledByTheRuleThatItBreaks) {
     for (const std::string& other : by_others) std::printf("    before that, or besides: %s\n", other.c_str());
     std::fflush(stdout);
     EXPECT_FALSE(broken.empty()) << row.name << " survived " << kWorldsMax << " worlds: " << row.how;
-  }
-}
-
-TEST(SimulationPlanted, EveryRowHasItsSiteAndEverySiteItsRow) {
-  const std::string text = sources();
-  std::set<std::string> names;
-  for (const Row& row : rows()) names.insert(row.name);
-  for (const char* name : {
-#define SYZYGY_NAME(name, guard, how) #name,
-           SYZYGY_ENGINE_PLANTED_TABLE(SYZYGY_NAME)
-#undef SYZYGY_NAME
-       }) {
-    EXPECT_NE(text.find("PLANTED_IN_ENGINE(" + std::string(name) + ")"), std::string::npos) << name << " has no site";
-  }
-  const std::regex site("PLANTED_IN_ENGINE\\(([a-z_]+)\\)");
-  for (auto found = std::sregex_iterator(text.begin(), text.end(), site); found != std::sregex_iterator(); ++found) {
-    EXPECT_TRUE(names.contains((*found)[1].str())) << "the site " << (*found)[1] << " has no row";
   }
 }
 

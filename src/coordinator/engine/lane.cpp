@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/kill_point.h"
-#include "engine/planted.h"
 #include "engine/store_format.h"
 
 namespace syzygy::engine {
@@ -391,7 +390,7 @@ bool Lane::store_is_up() {
     store_failed(now.error());
     return false;
   }
-  now_ = PLANTED_IN_ENGINE(own_clock) ? store::system_now() : *now;
+  now_ = *now;
   now_at_ = steady_now_;
   now_at_boot_ = time_.boot();
   suspect();
@@ -593,7 +592,6 @@ void Lane::work_through() {
       if (fold.kind == Slot::Folded::Kind::kChanged) {
         folded.push_back(slot);
         changes.push_back(std::move(fold.change));
-        if (attempt > 0 && PLANTED_IN_ENGINE(history_lost_on_retry)) changes.back().history.clear();
       } else {
         if (fold.kind == Slot::Folded::Kind::kUnchanged && !settle_unchanged(*slot)) stale.push_back(slot);
         slot->serve_reads(nullptr);
@@ -608,7 +606,7 @@ void Lane::work_through() {
 // party that joined through another daemon would be reported as unknown. Returns false if the slot must be folded again
 // on a newer record.
 bool Lane::settle_unchanged(Slot& slot) {
-  if (store_.shared() && !PLANTED_IN_ENGINE(stale_cache_served)) {
+  if (store_.shared()) {
     auto loaded = read(slot.key());
     if (!loaded) {
       store_failed(loaded.error());
@@ -722,7 +720,7 @@ void Lane::end_all_waits() {
 // ---- changes by other daemons ----
 
 void Lane::poll() {
-  if (!route_ || PLANTED_IN_ENGINE(poll_forgotten)) return;
+  if (!route_) return;
   if (poll_at_ && steady_now_ < *poll_at_) return;
   poll_at_ = steady_now_ + options_.poll;
   std::string after;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "engine/planted.h"
 #include "round/codec.h"
 #include "round/view.h"
 
@@ -126,7 +125,6 @@ Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, bool hinted) 
       outcome = std::unexpected(std::move(decoded.error()));
     }
   }
-  if (!told_any_ && PLANTED_IN_ENGINE(token_reset_on_restart)) record.token = Token{};
   // A record starts with the store's epoch, and gets a new one after a restore.
   if (record.epoch.empty()) record.epoch = lane_.store().epoch();
   if (readable) compare(record);
@@ -147,7 +145,7 @@ Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, bool hinted) 
     if (events) {
       publish(std::make_shared<const std::vector<round::Event>>(*std::move(events)), false);
     } else {
-      publish(kNoEvents, !PLANTED_IN_ENGINE(gap_hidden));
+      publish(kNoEvents, true);
     }
   } else {
     if (hinted && !told_any_) lane_.announce(Update{state_, kNoEvents, false});

@@ -2,7 +2,6 @@
 // "Applier lost" of PROTOCOL.md.
 #include <algorithm>
 
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/view.h"
 
@@ -19,8 +18,7 @@ Reply answer(Verdict verdict, const Round& round) {
 void decline(Draft& draft, const IncarnationId& incarnation) {
   const Instant until = draft.now + draft.settings.decline;
   for (Round& round : draft.record.rounds) {
-    if (is_final(round.state) && !PLANTED(final_round_changes))
-      continue;  // it may still be a member of a lingering round
+    if (is_final(round.state)) continue;  // it may still be a member of a lingering round
     for (Member& member : round.members) {
       if (member.incarnation == incarnation) member.declined_until = until;
     }
@@ -98,17 +96,12 @@ Reply assess_first_claim(Draft& draft, Round& round, const Confirm& confirm) {
   if (finding.kind == Kind::kWhole || (finding.kind == Kind::kUnknown && round.plan.opaque)) {
     return proceed(draft, round, confirm, 0);
   }
-  if (finding.kind == Kind::kSuffix && PLANTED(partial_plan_applied))
-    return proceed(draft, round, confirm, finding.from_step);
   if (finding.kind == Kind::kNothing) {
     return conclude(draft, round, State::kSucceeded,
                     found_under(grant, "all migrations of the plan were already applied", finding));
   }
-  if (PLANTED(anything_succeeds)) {
-    return conclude(draft, round, State::kSucceeded, found_under(grant, "something else was pending", finding));
-  }
   // A round that this record has lost died in the middle of that step.
-  if (finding.kind == Kind::kBegun && !PLANTED(lost_rounds_step_run_again)) {
+  if (finding.kind == Kind::kBegun) {
     return indeterminate(draft, round, grant, finding, begun_and_not_finished(round, finding));
   }
   draft.end(round, State::kSuperseded, "the pending migrations differ from this plan; recompute the plan");
@@ -120,12 +113,11 @@ Reply resume(Draft& draft, Round& round, const Confirm& confirm, std::size_t fro
   const Grant grant = *round.grant;
   // Instances may start while a fenced applier is lost, and a released client would not ask before its steps.
   const GateView gate = look_at_gate(draft.record, round, draft.now, from);
-  if (gate.shut && !round.plan.opaque && !PLANTED(recovery_skips_gate)) {
+  if (gate.shut && !round.plan.opaque) {
     stop_at_gate(draft, round, from, gate);
     return answer(Verdict::kStop, round);
   }
-  if ((!grant.settle || PLANTED(settler_applies)) && holds_from(round, grant.incarnation) <= from)
-    return proceed(draft, round, confirm, from);
+  if (!grant.settle && holds_from(round, grant.incarnation) <= from) return proceed(draft, round, confirm, from);
   const bool another_has_them = std::ranges::any_of(round.members, [&](const Member& member) {
     return is_present(member) && member.may_apply && member.has_from <= from;
   });
@@ -156,8 +148,7 @@ Reply assess_lost_run(Draft& draft, Round& round, const Confirm& confirm) {
                     found_under(grant, "all migrations of the plan are in the history", finding));
   }
   // This takes precedence over a sever: the step's effect is unknown, and the next round would run it again.
-  if (finding.kind == Kind::kBegun && !(round.sever && PLANTED(sever_beats_begun))) {
-    if (PLANTED(begun_step_resumed)) return resume(draft, round, confirm, 0);
+  if (finding.kind == Kind::kBegun) {
     return indeterminate(draft, round, grant, finding, begun_and_not_finished(round, finding));
   }
   if (round.sever) {
@@ -166,7 +157,7 @@ Reply assess_lost_run(Draft& draft, Round& round, const Confirm& confirm) {
                            "the round was aborted, but its run is not confirmed to have stopped");
     // A claimer that could not read the history would have missed a begun step, and has written no token that would
     // stop a run that was only frozen.
-    if (finding.kind == Kind::kUnknown && !round.plan.opaque && !PLANTED(sever_beats_unknown)) {
+    if (finding.kind == Kind::kUnknown && !round.plan.opaque) {
       return indeterminate(draft, round, grant, finding,
                            "the round was aborted, and its steps could not be compared with the database's history");
     }
@@ -184,7 +175,7 @@ Reply assess_lost_run(Draft& draft, Round& round, const Confirm& confirm) {
                            lost_applier(round) + " was lost, and the result of its run cannot be checked");
     case Kind::kWhole:
     case Kind::kSuffix:
-      if (round.last_run->fenced || round.last_run->ended || PLANTED(unfenced_resumed)) {
+      if (round.last_run->fenced || round.last_run->ended) {
         return resume(draft, round, confirm, finding.kind == Kind::kWhole ? 0 : finding.from_step);
       }
       [[fallthrough]];
@@ -211,8 +202,7 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
     return refused(ErrorCode::kNotFound, "ROUND_UNKNOWN",
                    "target " + draft.record.target.value + " no longer has round " + confirm.round.value);
   }
-  const Token claimed = PLANTED(stale_claim_counts) && round->grant ? round->grant->token : confirm.token;
-  if (round->state != State::kElected || !holds_grant(*round, confirm.request.incarnation, claimed)) {
+  if (round->state != State::kElected || !holds_grant(*round, confirm.request.incarnation, confirm.token)) {
     return answer(Verdict::kStop, *round);
   }
   const Grant grant = *round->grant;
@@ -237,8 +227,7 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
     return answer(Verdict::kStop, *round);
   }
   const Finding& finding = confirm.finding;
-  if (finding.kind == Finding::Kind::kSuffix && finding.from_step >= round->plan.steps.size() &&
-      !PLANTED(finding_unchecked)) {
+  if (finding.kind == Finding::Kind::kSuffix && finding.from_step >= round->plan.steps.size()) {
     return refused(ErrorCode::kInvalidArgument, "FINDING_INVALID",
                    "from_step " + std::to_string(finding.from_step) + " is beyond the plan's " +
                        std::to_string(round->plan.steps.size()) + " steps");
@@ -247,8 +236,7 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
   event.party = grant.party;
   event.incarnation = grant.incarnation;
   event.token = grant.token;
-  if (!PLANTED(outcome_ignored) && finding.kind == Finding::Kind::kOutcome && finding.outcome &&
-      finding.outcome->round == round->id && !(round->sever && PLANTED(sever_beats_outcome))) {
+  if (finding.kind == Finding::Kind::kOutcome && finding.outcome && finding.outcome->round == round->id) {
     Outcome outcome = found_under(grant, "the round's outcome was found in the database", finding);
     outcome.in_target = true;
     outcome.token = finding.outcome->token;
@@ -260,8 +248,7 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
 
 Reply on_progress(Draft& draft, const Progressed& progressed) {
   Round* round = draft.find(progressed.round);
-  const bool stale_too = PLANTED(stale_progress_counts) && round != nullptr && round->grant.has_value();
-  if (round == nullptr || (!holds_grant(*round, progressed.incarnation, progressed.token) && !stale_too)) {
+  if (round == nullptr || !holds_grant(*round, progressed.incarnation, progressed.token)) {
     Reply reply;
     reply.verdict = Verdict::kStop;
     return reply;
@@ -291,12 +278,11 @@ Reply on_report(Draft& draft, const Report& report) {
     return refused(ErrorCode::kNotFound, "ROUND_UNKNOWN",
                    "target " + draft.record.target.value + " no longer has round " + report.round.value);
   }
-  const Token reported = PLANTED(stale_report_counts) && round->grant ? round->grant->token : report.token;
-  const bool current = round->state == State::kApplying && holds_grant(*round, report.request.incarnation, reported);
+  const bool current =
+      round->state == State::kApplying && holds_grant(*round, report.request.incarnation, report.token);
   // The previous applier may still report until a higher token is granted.
   const bool last = round->state == State::kRecovering && round->last_run && round->last_run->token == report.token &&
-                    round->last_run->incarnation == report.request.incarnation &&
-                    (draft.record.token == report.token || PLANTED(late_report_counts));
+                    round->last_run->incarnation == report.request.incarnation && draft.record.token == report.token;
   if (!current && !last) return evidence();
 
   Outcome outcome;
@@ -324,10 +310,6 @@ Reply on_report(Draft& draft, const Report& report) {
       if (current) draft.recover(*round, "the history changed during the run; the steps will be compared again");
       break;
     case RunResult::kFencedOut: {
-      if (PLANTED(fenced_out_fails)) {
-        draft.conclude(*round, State::kFailed, std::move(outcome));
-        break;
-      }
       if (report.row_token >= kTokenMax) {
         return refused(ErrorCode::kInvalidArgument, "TOKEN_IMPLAUSIBLE", "the fence row's token is out of range");
       }

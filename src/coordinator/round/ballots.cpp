@@ -4,7 +4,6 @@
 
 #include "round/format.h"
 #include "round/gate.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/support.h"
 
@@ -23,7 +22,7 @@ void append(std::vector<IncarnationId>& list, const IncarnationId& incarnation) 
 // The processes of a replaced vote must not keep counting for it.
 void dismiss(Draft& draft, const Ballot& ballot, const std::string& why) {
   for (Round& round : draft.record.rounds) {
-    if (round.state != State::kGathering || PLANTED(replaced_voter_stays)) continue;
+    if (round.state != State::kGathering) continue;
     for (Member& member : round.members) {
       if (member.standing != Standing::kLive || std::ranges::count(ballot.replaced, member.incarnation) == 0) continue;
       end_vote(draft, round, member, why);
@@ -53,7 +52,7 @@ bool supported_before_expiry(const Catalog& catalog, const Ballot& ballot, const
 void inherit(const Draft& draft, const Ballot& before, Ballot& ballot) {
   const Catalog& catalog = *draft.record.catalog;
   for (const auto& [key, entry] : catalog.steps) {
-    if (!is_pending_and_gated(catalog, key, entry) || PLANTED(vote_restarts_hold)) continue;
+    if (!is_pending_and_gated(catalog, key, entry)) continue;
     if (supports(catalog, before, key, draft.now) && catalog.contains(ballot.steps, key)) {
       ballot.since[entry.number] = supported_since(catalog, before, key);
     }
@@ -64,7 +63,7 @@ void inherit(const Draft& draft, const Ballot& before, Ballot& ballot) {
 
 bool is_replaced(const Record& record, const Join& join) {
   const auto ballot = record.ballots.find(join.party);
-  return join.vote_for.count() > 0 && ballot != record.ballots.end() && !PLANTED(replaced_voter_returns) &&
+  return join.vote_for.count() > 0 && ballot != record.ballots.end() &&
          std::ranges::count(ballot->second.replaced, join.request.incarnation) > 0;
 }
 
@@ -115,7 +114,7 @@ void end_ballots(Draft& draft) {
 }
 
 void revoke_ballots_for(Draft& draft, const Plan& plan) {
-  if (!takes_ballots(plan) || PLANTED(abort_keeps_ballots)) return;
+  if (!takes_ballots(plan)) return;
   for (auto& [party, ballot] : draft.record.ballots) {
     const auto supported = [&](const Step& step) {
       return is_gated(plan, step) && supported_before_expiry(*draft.record.catalog, ballot, key_of(step));

@@ -320,9 +320,8 @@ Reply Fold::apply(const Grace& grace) {
   return {};
 }
 
-// Checked after every step. Returns the first invariant that fails; empty if all hold.
-std::string broken_invariant(const Record& before, const Record& after, const std::vector<Past>& ended,
-                             std::span<const Reply> replies) {
+// Each check returns the first invariant that fails, or "" if all hold.
+std::string check_counters(const Record& before, const Record& after) {
   if (after.revision < before.revision) return "the revision fell";
   if (after.generation < before.generation) return "the generation fell";
   if (after.now < before.now) return "time ran backwards";
@@ -330,6 +329,10 @@ std::string broken_invariant(const Record& before, const Record& after, const st
                                             after.arrivals.size() != before.arrivals.size())) {
     return "a change that waiters can see has no revision";
   }
+  return {};
+}
+
+std::string check_arrivals(const Record& after) {
   std::vector<std::string_view> incarnations;
   incarnations.reserve(after.arrivals.size());
   for (const Arrival& arrival : after.arrivals) incarnations.push_back(arrival.incarnation.value);
@@ -353,6 +356,10 @@ std::string broken_invariant(const Record& before, const Record& after, const st
       if (!after.completed_by.empty()) return "a severed generation is marked as completed";
       break;
   }
+  return {};
+}
+
+std::string check_transition(const Record& before, const Record& after) {
   if (before.generation == after.generation) {
     if (before.state != State::kWaiting &&
         (after.state != before.state || after.reason != before.reason || after.completed_by != before.completed_by ||
@@ -375,6 +382,10 @@ std::string broken_invariant(const Record& before, const Record& after, const st
       }
     }
   }
+  return {};
+}
+
+std::string check_past(const Record& before, const Record& after) {
   // Earlier arrivals keep their order, and were checked when they arrived.
   std::vector<const Arrival*> newcomers;
   auto known = before.generation == after.generation ? before.arrivals.begin() : before.arrivals.end();
@@ -398,6 +409,10 @@ std::string broken_invariant(const Record& before, const Record& after, const st
       }
     }
   }
+  return {};
+}
+
+std::string check_replies(const std::vector<Past>& ended, std::span<const Reply> replies) {
   std::map<Generation, State> over;
   for (const Past& past : ended) {
     if (!over.emplace(past.generation, past.state).second) return "a generation ended twice";
@@ -410,6 +425,17 @@ std::string broken_invariant(const Record& before, const Record& after, const st
     if (it != over.end() && it->second != reply.state) return "replies disagree about one generation";
   }
   return {};
+}
+
+// Checked after every step. Returns the first invariant that fails; empty if all hold.
+std::string broken_invariant(const Record& before, const Record& after, const std::vector<Past>& ended,
+                             std::span<const Reply> replies) {
+  std::string why = check_counters(before, after);
+  if (why.empty()) why = check_arrivals(after);
+  if (why.empty()) why = check_transition(before, after);
+  if (why.empty()) why = check_past(before, after);
+  if (why.empty()) why = check_replies(ended, replies);
+  return why;
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 
 #include "base/step_order.h"
 #include "round/gate.h"
-#include "round/planted.h"
 #include "round/rules.h"
 
 namespace syzygy::round {
@@ -69,7 +68,7 @@ Reply on_begin_step(Draft& draft, const BeginStep& begin) {
                        std::to_string(round->plan.steps.size()) + " steps");
   }
   const Step& step = round->plan.steps[begin.step_index];
-  if (is_gated(round->plan, step) && !PLANTED(gate_asked_once)) {
+  if (is_gated(round->plan, step)) {
     check_backfills(record, *round, step, begin.after_backfills);
     const GateView view = look_at_step(record, *round, begin.step_index, draft.now);
     if (view.only_unheard()) return step_reply(Verdict::kWait, *round, why_not_clear(view));

@@ -5,7 +5,6 @@
 
 #include "round/history.h"
 #include "round/last_outcome.h"
-#include "round/planted.h"
 #include "round/rules.h"
 
 namespace syzygy::round {
@@ -29,13 +28,12 @@ std::string life_of(const Binding& binding) { return "database " + binding.minte
 
 // Whether the database was replaced earlier. A delayed join must not undo that.
 bool is_over(const Record& record, const Binding& binding) {
-  return !PLANTED(gone_database_returns) && std::ranges::find(record.former, life_of(binding)) != record.former.end();
+  return std::ranges::find(record.former, life_of(binding)) != record.former.end();
 }
 
 // Whether the joiner's database is a recreation of the bound one: nothing was ever claimed in it, and no other party is
 // waiting with the old one. (Two live servers may be copies of each other.)
 bool replaces(const Record& record, const Join& join) {
-  if (PLANTED(any_database_replaces)) return true;
   if (!at_one_place(*record.binding, *join.binding) || is_over(record, *join.binding)) return false;
   if (!join.snapshot || join.snapshot->token.value != 0) return false;
   return std::ranges::none_of(record.rounds, [&](const Round& round) {
@@ -49,7 +47,7 @@ bool replaces(const Record& record, const Join& join) {
 // continue in the new database.
 void end_with_the_database(Draft& draft, const Join& join) {
   Round* held = draft.holder();
-  if (held == nullptr || held->plan.opaque || PLANTED(unknown_outlives_database)) return;
+  if (held == nullptr || held->plan.opaque) return;
   if (held->last_run) held->last_run->ended = true;
   if (held->state != State::kIndeterminate) return;
   Outcome outcome;
@@ -86,7 +84,7 @@ void bind(Draft& draft, const Binding& binding, Event said) {
   event.actor = std::move(said.actor);
   event.text = std::move(said.text);
   event.data = binding_data(binding);
-  if (!another || PLANTED(success_outlives_database)) return;
+  if (!another) return;
   record.opaque_applied.clear();
   record.history = {};
   forget_history(draft);
@@ -111,7 +109,7 @@ void bind(Draft& draft, const Binding& binding, Event said) {
 std::optional<Reply> check_binding(Draft& draft, const Join& join) {
   if (!join.binding) return std::nullopt;
   const Record& record = draft.record;
-  if (record.binding == join.binding || (record.binding && PLANTED(binding_ignored))) return std::nullopt;
+  if (record.binding == join.binding) return std::nullopt;
   Event said;
   said.party = join.party;
   const std::string where = "database " + join.binding->database + ", application " + join.binding->application;

@@ -95,25 +95,36 @@ std::uint64_t version_of(const Record& record) {
 
 std::uint64_t version_of(const Event& event) { return event.kind > EventKind::kResyncEnded ? 3 : 2; }
 
-// Also the lowest version, because daemons of different versions identify a repeated request by these bytes.
+// Each command is also written in its lowest version, because daemons of different versions identify a repeated request
+// by these bytes.
+std::uint64_t command_version(const auto&) { return 3; }
+std::uint64_t command_version(const Vote&) { return 5; }
+std::uint64_t command_version(const Attend&) { return 5; }
+std::uint64_t command_version(const RegisterRelease&) { return 7; }
+std::uint64_t command_version(const BeginStep&) { return 8; }
+std::uint64_t command_version(const Progressed& progressed) { return progressed.activity ? 6 : 3; }
+std::uint64_t command_version(const RejectedReport& rejected) { return rejected.address.empty() ? 7 : 8; }
+
+std::uint64_t command_version(const SetTarget& set) {
+  if (set.archive) return 7;
+  return set.known_only ? 4 : 3;
+}
+
+std::uint64_t command_version(const Join& join) {
+  const bool lists = join.manifest || (join.snapshot && join.snapshot->applied);
+  if (lists || join.unattended || join.accepts_prefix || join.pre_deploy) return 7;
+  const bool has_history = join.snapshot && (!join.snapshot->standing.empty() || join.snapshot->standing_all);
+  return join.vote_for.count() != 0 || join.hold.count() != 0 || has_history ? 5 : 3;
+}
+
+std::uint64_t command_version(const SetGate& set) {
+  if (!set.confirm_backfill.empty() || set.compatible_scope == CompatibleScope::kAppliedSteps) return 8;
+  const bool declares = !set.compatible.empty() || set.compatible_scope != CompatibleScope::kKnownSteps;
+  return set.confirm_unreported || set.close || set.pause || set.expire_after || declares ? 7 : 5;
+}
+
 std::uint64_t version_of(const Command& command) {
-  if (const auto* set = std::get_if<SetTarget>(&command)) return set->archive ? 7 : set->known_only ? 4 : 3;
-  if (const auto* progressed = std::get_if<Progressed>(&command)) return progressed->activity ? 6 : 3;
-  if (const auto* join = std::get_if<Join>(&command)) {
-    const bool lists = join->manifest || (join->snapshot && join->snapshot->applied);
-    if (lists || join->unattended || join->accepts_prefix || join->pre_deploy) return 7;
-    const bool tells = join->snapshot && (!join->snapshot->standing.empty() || join->snapshot->standing_all);
-    return join->vote_for.count() != 0 || join->hold.count() != 0 || tells ? 5 : 3;
-  }
-  if (const auto* set = std::get_if<SetGate>(&command)) {
-    if (!set->confirm_backfill.empty() || set->compatible_scope == CompatibleScope::kAppliedSteps) return 8;
-    const bool declares = !set->compatible.empty() || set->compatible_scope != CompatibleScope::kKnownSteps;
-    return set->confirm_unreported || set->close || set->pause || set->expire_after || declares ? 7 : 5;
-  }
-  if (const auto* rejected = std::get_if<RejectedReport>(&command)) return rejected->address.empty() ? 7 : 8;
-  if (std::holds_alternative<BeginStep>(command)) return 8;
-  if (std::holds_alternative<RegisterRelease>(command)) return 7;
-  return std::holds_alternative<Vote>(command) || std::holds_alternative<Attend>(command) ? 5 : 3;
+  return std::visit([](const auto& c) { return command_version(c); }, command);
 }
 
 }  // namespace

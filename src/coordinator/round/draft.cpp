@@ -4,14 +4,12 @@
 
 #include "round/history.h"
 #include "round/last_outcome.h"
-#include "round/planted.h"
 #include "round/rules.h"
 
 namespace syzygy::round {
 
 Event& Draft::note(EventKind kind, const Round* round) {
   record.revision = record.revision.next();
-  if (kind == EventKind::kApplierGranted && PLANTED(revision_gap)) record.revision = record.revision.next();
   Event event;
   event.revision = record.revision;
   event.at = now;
@@ -28,7 +26,7 @@ Event& Draft::note(EventKind kind, const Round* round, const Member& member) {
 }
 
 void Draft::move(Round& round, State to, std::string why) {
-  if (!may_move(round.state, to) && !PLANTED(moves_unchecked)) {
+  if (!may_move(round.state, to)) {
     if (broken.empty()) {
       broken = "round " + round.id.value + " cannot move from " + std::string(to_string(round.state)) + " to " +
                std::string(to_string(to)) + " (" + why + ")";
@@ -91,7 +89,7 @@ void Draft::stop(Round& round, std::size_t done, std::string why) {
 void Draft::learn_success(const Round& round) {
   learn_history(record, round);
   for (Round& other : record.rounds) {
-    if (other.state == State::kGathering && !PLANTED(shared_step_kept) && shares_a_step(other.plan, round.plan)) {
+    if (other.state == State::kGathering && shares_a_step(other.plan, round.plan)) {
       end(other, State::kSuperseded, "round " + round.id.value + " applied a step of this plan; recompute the plan");
     }
   }
@@ -108,7 +106,7 @@ void Draft::recover(Round& round, std::string why) {
 }
 
 void Draft::raise_token(Token seen, const Round* round) {
-  if (seen <= record.token || PLANTED(token_not_raised)) return;
+  if (seen <= record.token) return;
   record.token = seen;
   note(EventKind::kTokenRaised, round).token = seen;
 }

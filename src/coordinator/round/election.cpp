@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "round/gate.h"
-#include "round/planted.h"
 #include "round/support.h"
 #include "round/view.h"
 
@@ -14,12 +13,11 @@ namespace syzygy::round {
 namespace {
 
 bool able(const Member& member, Instant now) {
-  return is_present(member) && (member.may_apply || PLANTED(elects_voter)) &&
-         (member.declined_until <= now || PLANTED(elects_declined));
+  return is_present(member) && member.may_apply && member.declined_until <= now;
 }
 
 void grant(Draft& draft, Round& round, const Member& member, bool settle) {
-  if (!PLANTED(token_reused)) draft.record.token = draft.record.token.next();
+  draft.record.token = draft.record.token.next();
   Grant given;
   given.incarnation = member.incarnation;
   given.party = member.party;
@@ -49,7 +47,7 @@ void grant(Draft& draft, Round& round, const Member& member, bool settle) {
 void freeze(Draft& draft, Round& round) {
   const Record& record = draft.record;
   if (!is_gated(round.plan)) return;
-  if (!PLANTED(tolerated_not_frozen)) round.tolerates = named_releases(record, round);
+  round.tolerates = named_releases(record, round);
   const auto overridden = [&](const Step& step) { return record.gate.opened->waiver.steps.contains(tag_of(step)); };
   if (record.gate.opened && std::ranges::any_of(round.plan.steps, overridden)) {
     round.gate_opened = record.gate.opened->waiver.actor + ": " + record.gate.opened->waiver.reason;
@@ -96,7 +94,6 @@ bool anybody_able_ever(const Round& round) {
 void recover(Draft& draft, Round& round) {
   const Member* next = round.sever ? nullptr : heir(round, draft.now);
   if (next != nullptr) return grant(draft, round, *next, false);
-  if (!round.last_run && PLANTED(waits_for_ever)) return;
   if (!round.last_run) {
     // Nothing has run, so the target need not be checked.
     const std::string why = anybody_able_ever(round) ? "every party that could apply the plan declined"
@@ -139,9 +136,8 @@ const Member* first_applier(const Record& record, const Round& round, Instant no
   for (const Member& member : round.members) {
     if (!able(member, now)) continue;
     const MemberStanding standing = standing_of(record, round, member);
-    if (standing != MemberStanding::kCounted && !(standing == MemberStanding::kExcused && PLANTED(elects_excused)))
-      continue;
-    if (round.completed_by == member.incarnation && !PLANTED(newest_not_favoured)) return &member;
+    if (standing != MemberStanding::kCounted) continue;
+    if (round.completed_by == member.incarnation) return &member;
     if (best == nullptr || member.order > best->order) best = &member;
   }
   return best;
@@ -155,7 +151,7 @@ const Member* heir(const Round& round, Instant now) {
   };
   for (const Member& member : round.members) {
     if (!able(member, now)) continue;
-    if (round.remaining_from && member.has_from > *round.remaining_from && !PLANTED(heir_lacks_steps)) continue;
+    if (round.remaining_from && member.has_from > *round.remaining_from) continue;
     if (best == nullptr || rank(member) > rank(*best)) best = &member;
   }
   return best;
@@ -180,13 +176,11 @@ const Member* settler(const Record& record, const Round& round, Instant now) {
 
 void elect(Draft& draft) {
   // Invariant 15: a grant from the lost epoch may still be in use.
-  if (draft.record.resync && !PLANTED(resync_elects)) return;
-  if (draft.now < draft.settings.quiet_until && !PLANTED(suspicion_ignored)) return;
+  if (draft.record.resync) return;
+  if (draft.now < draft.settings.quiet_until) return;
   if (Round* round = draft.holder()) {
     if (round->state == State::kRecovering) recover(draft, *round);
-    const Round* held = draft.holder();
-    const bool freed = PLANTED(indeterminate_frees_target) && held != nullptr && held->state == State::kIndeterminate;
-    if (held != nullptr && !freed && !PLANTED(two_holders)) return;
+    if (draft.holder() != nullptr) return;
   }
   std::vector<std::pair<Round*, std::size_t>> prefixes;
   for (Round& round : draft.record.rounds) {
@@ -199,7 +193,7 @@ void elect(Draft& draft) {
       freeze(draft, round);
       return grant(draft, round, applier, false);
     }
-    if (all_would_follow(draft.record, round) && !PLANTED(prefix_waits)) prefixes.emplace_back(&round, ready);
+    if (all_would_follow(draft.record, round)) prefixes.emplace_back(&round, ready);
   }
   for (const auto& [round, ready] : prefixes) {
     round->prefix = ready;

@@ -199,46 +199,54 @@ template <class Io>
 void fields(Io& io, Annex& v) {
   io(v.asking, v.begun_step, v.outage_ended, v.backfills, v.rejected_from, v.callers, v.rollouts, v.summaries);
 }
+// The retired round, the known history and the step names are encoded before the rounds, as rounds whose linger time
+// has ended. A daemon that does not know them simply retires them again.
+template <class Io>
+void put_rounds(Io& io, Record& v) {
+  const bool knows = v.history != KnownHistory{};
+  io.out.number(v.rounds.size() + (knows ? 1 : 0) + (v.step_names.empty() ? 0 : 1) + (v.past ? 1 : 0));
+  if (v.past) io.put(*v.past);
+  if (knows) {
+    Round kept = as_round(v.history);
+    io.put(kept);
+  }
+  if (!v.step_names.empty()) {
+    Round kept = as_round(v.step_names);
+    io.put(kept);
+  }
+  for (Round& round : v.rounds) io.put(round);
+}
+template <class Io>
+void get_rounds(Io& io, Record& v) {
+  io.get(v.rounds);
+  v.past.reset();
+  const auto kept = [&] {
+    return !v.rounds.empty() && is_final(v.rounds.front().state) && v.rounds.front().linger_until == Instant{};
+  };
+  if (kept() && v.rounds.front().id != kHistoryRound && v.rounds.front().id != kNamesRound) {
+    v.past = std::move(v.rounds.front());
+    v.rounds.erase(v.rounds.begin());
+  }
+  v.history = {};
+  if (kept() && v.rounds.front().id == kHistoryRound) {
+    v.history = history_of(v.rounds.front());
+    if (v.history == KnownHistory{} || as_round(v.history) != v.rounds.front()) io.in.fail();
+    v.rounds.erase(v.rounds.begin());
+  }
+  v.step_names.clear();
+  if (kept()) {
+    v.step_names = step_names_of(v.rounds.front());
+    if (v.step_names.empty() || as_round(v.step_names) != v.rounds.front()) io.in.fail();
+    v.rounds.erase(v.rounds.begin());
+  }
+}
 template <class Io>
 void fields(Io& io, Record& v) {
   io(v.target, v.revision, v.token, v.generation, v.order, v.now, v.binding, v.pin, v.excuses, v.visits);
-  // The retired round, the known history and the step names are encoded before the rounds, as rounds whose linger time
-  // has ended. A daemon that does not know them simply retires them again.
   if constexpr (requires { io.out; }) {
-    const bool knows = v.history != KnownHistory{};
-    io.out.number(v.rounds.size() + (knows ? 1 : 0) + (v.step_names.empty() ? 0 : 1) + (v.past ? 1 : 0));
-    if (v.past) io.put(*v.past);
-    if (knows) {
-      Round kept = as_round(v.history);
-      io.put(kept);
-    }
-    if (!v.step_names.empty()) {
-      Round kept = as_round(v.step_names);
-      io.put(kept);
-    }
-    for (Round& round : v.rounds) io.put(round);
+    put_rounds(io, v);
   } else {
-    io.get(v.rounds);
-    v.past.reset();
-    const auto kept = [&] {
-      return !v.rounds.empty() && is_final(v.rounds.front().state) && v.rounds.front().linger_until == Instant{};
-    };
-    if (kept() && v.rounds.front().id != kHistoryRound && v.rounds.front().id != kNamesRound) {
-      v.past = std::move(v.rounds.front());
-      v.rounds.erase(v.rounds.begin());
-    }
-    v.history = {};
-    if (kept() && v.rounds.front().id == kHistoryRound) {
-      v.history = history_of(v.rounds.front());
-      if (v.history == KnownHistory{} || as_round(v.history) != v.rounds.front()) io.in.fail();
-      v.rounds.erase(v.rounds.begin());
-    }
-    v.step_names.clear();
-    if (kept()) {
-      v.step_names = step_names_of(v.rounds.front());
-      if (v.step_names.empty() || as_round(v.step_names) != v.rounds.front()) io.in.fail();
-      v.rounds.erase(v.rounds.begin());
-    }
+    get_rounds(io, v);
   }
   io(v.guests, v.opaque_applied, v.answered);
   std::map<std::string, std::string> presences;  // reserved; always empty
@@ -465,7 +473,6 @@ struct Decoder {
 
   template <class T>
   void get(T& v) {
-    static constexpr std::uint64_t kListMax = 10'000'000;
     if (!in.ok()) return;
     if constexpr (std::is_same_v<T, std::string>) {
       v = in.string();
@@ -487,31 +494,50 @@ struct Decoder {
       v.value = in.string();
     } else if constexpr (kIs<T, Number>) {
       v.value = in.number();
-    } else if constexpr (kIs<T, std::optional>) {
-      v.reset();
-      if (in.boolean()) get(v.emplace());
-    } else if constexpr (kIs<T, std::vector>) {
-      v.clear();
-      for (std::uint64_t left = in.count(kListMax); left > 0 && in.ok(); --left) get(v.emplace_back());
-    } else if constexpr (kIs<T, std::set>) {
-      v.clear();
-      for (std::uint64_t left = in.count(kListMax); left > 0 && in.ok(); --left) {
-        typename T::value_type element;
-        get(element);
-        if (!v.empty() && !(*v.rbegin() < element)) return in.fail();  // encode() writes them in order, each once
-        v.insert(std::move(element));
-      }
-    } else if constexpr (kIs<T, std::map>) {
-      v.clear();
-      for (std::uint64_t left = in.count(kListMax); left > 0 && in.ok(); --left) {
-        typename T::key_type key{};
-        get(key);
-        if (!v.empty() && !(v.rbegin()->first < key)) return in.fail();
-        get(v[std::move(key)]);
-      }
     } else {
-      fields(*this, v);
+      get_compound(v);
     }
+  }
+
+  static constexpr std::uint64_t kListMax = 10'000'000;
+
+  template <class T>
+  void get_compound(std::optional<T>& v) {
+    v.reset();
+    if (in.boolean()) get(v.emplace());
+  }
+
+  template <class T>
+  void get_compound(std::vector<T>& v) {
+    v.clear();
+    for (std::uint64_t left = in.count(kListMax); left > 0 && in.ok(); --left) get(v.emplace_back());
+  }
+
+  template <class T, class Less>
+  void get_compound(std::set<T, Less>& v) {
+    v.clear();
+    for (std::uint64_t left = in.count(kListMax); left > 0 && in.ok(); --left) {
+      T element;
+      get(element);
+      if (!v.empty() && !(*v.rbegin() < element)) return in.fail();  // encode() writes them in order, each once
+      v.insert(std::move(element));
+    }
+  }
+
+  template <class Key, class Value, class Less>
+  void get_compound(std::map<Key, Value, Less>& v) {
+    v.clear();
+    for (std::uint64_t left = in.count(kListMax); left > 0 && in.ok(); --left) {
+      Key key{};
+      get(key);
+      if (!v.empty() && !(v.rbegin()->first < key)) return in.fail();
+      get(v[std::move(key)]);
+    }
+  }
+
+  template <class T>
+  void get_compound(T& v) {
+    fields(*this, v);
   }
 };
 

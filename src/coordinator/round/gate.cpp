@@ -5,7 +5,6 @@
 #include <tuple>
 #include <utility>
 
-#include "round/planted.h"
 #include "round/step_state.h"
 #include "round/support.h"
 
@@ -34,8 +33,7 @@ class Evaluator {
         support_(record, round),
         named_(named_releases(record, round)) {
     for (const auto& [instance, presence] : gate_.presences.all()) {
-      const bool overridden =
-          gate_.opened && (gate_.opened->instances.contains(instance) || PLANTED(override_is_broad));
+      const bool overridden = gate_.opened && gate_.opened->instances.contains(instance);
       Running& sum = groups_[{presence.party, presence.release, release_of(record, presence), overridden}];
       (presence.silent ? sum.silent : sum.live) += 1;
     }
@@ -47,7 +45,7 @@ class Evaluator {
     GateView view;
     view.step = index;
     view.overridden = gate_.opened && gate_.opened->waiver.steps.contains(tag_of(step));
-    view.paused = gate_.paused.has_value() && !PLANTED(pause_ignored);
+    view.paused = gate_.paused.has_value();
     for (const ReleaseName& release : named_) {
       if (!breaks(step, release)) view.tolerates.insert(release);
     }
@@ -55,34 +53,20 @@ class Evaluator {
     add_parties(backers, view);
     const Instant last_user_ended = last_end(step);
     view.sees_old_code = view.sees_old_code || last_user_ended != Instant{};
-    const bool confirmed = gate_.unreported && gate_.unreported->steps.contains(tag_of(step));
     // Once a round is elected, only the instances and an operator can close the gate again. A late party cannot.
-    const bool gathers = round_.state == State::kGathering;
-    const bool unattended =
-        gathers && std::ranges::any_of(backers, [](const auto& backer) { return backer.member->unattended; });
-    view.unconfirmed =
-        unattended && !view.sees_old_code && !confirmed && !view.overridden && !PLANTED(unattended_passes);
+    const bool unattended = round_.state == State::kGathering &&
+                            std::ranges::any_of(backers, [](const auto& backer) { return backer.member->unattended; });
+    view.unconfirmed = unattended && !view.sees_old_code && !is_confirmed(step) && !view.overridden;
     const Annex& annex = record_.annex;
     view.unheard = gate_.unsure_until > now_ && !(view.overridden && gate_.opened->waiver.at >= annex.outage_ended);
     view.after_outage = annex.outage_ended != Instant{};
     for (const auto& [tag, backfill] : annex.backfills) {
       if (backfill.holds.contains(tag_of(step))) view.stale_backfill = step_of_tag(tag);
     }
-
-    Duration hold{0};
-    for (const Support::Backer& backer : backers) hold = std::max(hold, backer.member->hold);
-    if (hold.count() > 0 && !PLANTED(hold_ignored)) {
-      const bool by_presence = gate_.mode == GateMode::kEnforce && last_user_ended != Instant{};
-      Instant from = by_presence ? last_user_ended : gathers ? support_.decided_at(index) : Instant{};
-      if (gate_.mode == GateMode::kEnforce) from = std::max(from, gate_.rejections_ended);
-      if (confirmed) from = std::max(from, gate_.unreported->at);
-      const bool waived = view.overridden && from <= gate_.opened->waiver.at;
-      if (from + hold > now_ && !waived) view.hold_ends = from + hold;
-    }
+    view.hold_ends = hold_end(index, backers, last_user_ended, view.overridden);
     view.opens_at = view.hold_ends;
     if (view.unheard) view.opens_at = std::max(view.hold_ends.value_or(Instant{}), gate_.unsure_until);
     view.shut = gate_.mode == GateMode::kEnforce ? !view.clear() : view.paused || view.hold_ends.has_value();
-    if (PLANTED(gate_ignored)) view.shut = false;
     return view;
   }
 
@@ -91,10 +75,35 @@ class Evaluator {
     return round::breaks(record_, round_.plan, step, named_, release);
   }
 
+  // Whether an operator has confirmed that old code that never reported has stopped.
+  [[nodiscard]] bool is_confirmed(const Step& step) const {
+    return gate_.unreported && gate_.unreported->steps.contains(tag_of(step));
+  }
+
+  // When the longest hold that the step's backers asked for ends; nullopt if it has ended or was overridden.
+  [[nodiscard]] std::optional<Instant> hold_end(std::size_t index, std::span<const Support::Backer> backers,
+                                                Instant last_user_ended, bool overridden) const {
+    Duration hold{0};
+    for (const Support::Backer& backer : backers) hold = std::max(hold, backer.member->hold);
+    if (hold.count() == 0) return std::nullopt;
+    const bool enforced = gate_.mode == GateMode::kEnforce;
+    Instant from;
+    if (enforced && last_user_ended != Instant{}) {
+      from = last_user_ended;
+    } else if (round_.state == State::kGathering) {
+      from = support_.decided_at(index);
+    }
+    if (enforced) from = std::max(from, gate_.rejections_ended);
+    if (is_confirmed(round_.plan.steps[index])) from = std::max(from, gate_.unreported->at);
+    const bool waived = overridden && from <= gate_.opened->waiver.at;
+    if (waived || from + hold <= now_) return std::nullopt;
+    return from + hold;
+  }
+
   void add_instances(const Step& step, GateView& view) const {
     for (const auto& [key, sum] : groups_) {
       const auto& [party, name, release, overridden] = key;
-      if (!breaks(step, release) || (sum.live == 0 && PLANTED(silence_opens_gate))) continue;
+      if (!breaks(step, release)) continue;
       view.sees_old_code = true;
       if (overridden && view.overridden) continue;
       if (view.holds.empty() || view.holds.back().party != party || view.holds.back().release != name) {
@@ -111,11 +120,11 @@ class Evaluator {
     };
     for (const Support::Backer& backer : backers) {
       const PartyName& party = backer.member->party;
-      const bool blind = !gate_.reporters.empty() && !gate_.reporters.contains(party) && !PLANTED(blind_is_clear);
+      const bool blind = !gate_.reporters.empty() && !gate_.reporters.contains(party);
       if (blind && !backer.member->release.empty() && must_report(party)) view.blind.push_back(party);
     }
     for (const auto& [party, rejection] : gate_.rejected) {
-      if (!must_report(party) || PLANTED(rejections_ignored)) continue;
+      if (!must_report(party)) continue;
       view.rejected.push_back(party);
       const auto address = record_.annex.rejected_from.find(party);
       if (address != record_.annex.rejected_from.end()) view.rejected_from.insert(*address);
@@ -126,7 +135,7 @@ class Evaluator {
   [[nodiscard]] Instant last_end(const Step& step) const {
     Instant last;
     for (const auto& [release, when] : gate_.gone) {
-      if (when > last && (breaks(step, release) || PLANTED(any_release_restarts_hold))) last = when;
+      if (when > last && breaks(step, release)) last = when;
     }
     return last;
   }
@@ -195,9 +204,8 @@ bool breaks(const Record& record, const Plan& plan, const Step& step, const std:
   const Catalog& catalog = *record.catalog;
   const Release* known = plan.opaque ? nullptr : catalog.find(release);
   const bool vouched = named.contains(release);
-  if (known == nullptr) return !vouched && !PLANTED(unknown_release_passes);
+  if (known == nullptr) return !vouched;
   if (step.direction == Direction::kDown) {
-    if (PLANTED(revert_trusts_name) && vouched) return false;
     return catalog.contains_applied(known->steps, step.id) || (!known->exact && !vouched);
   }
   return !catalog.contains(known->steps, key_of(step)) && (known->exact || !vouched);

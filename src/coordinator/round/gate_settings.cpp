@@ -4,7 +4,6 @@
 
 #include "base/step_order.h"
 #include "round/gate.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/support.h"
 
@@ -101,7 +100,7 @@ class GateChange {
   [[nodiscard]] std::vector<std::string> confirmed(bool silent) const {
     return instances_of(gate_, [&](const std::string& instance, const Presence& presence) {
       const bool named = instance == set_.confirm_gone || presence.party.value == set_.confirm_gone;
-      return named && (presence.silent == silent || PLANTED(buries_the_living));
+      return named && presence.silent == silent;
     });
   }
 

@@ -86,9 +86,7 @@ std::string kept(const Round& before, const Round& after) {
   return allowed == after ? std::string() : "6: a finished round never changes";
 }
 
-}  // namespace
-
-std::string broken_invariant(const Record& before, const Record& after, std::span<const Event> events) {
+std::string check_rounds(const Record& before, const Record& after) {
   std::size_t holders = 0;
   std::set<RoundId> ids;
   Generation newest;
@@ -107,19 +105,25 @@ std::string broken_invariant(const Record& before, const Record& after, std::spa
     }
   }
   if (holders > 1) return "3: " + std::to_string(holders) + " rounds hold the target";
+  return {};
+}
+
+std::string check_removed_rounds(const Record& before, const Record& after, std::span<const Event> events) {
+  // During resynchronisation, a newer round from the lost epoch proves that this one had ended.
+  if (before.resync || after.resync) return {};
   for (const Round& round : before.rounds) {
-    // During resynchronisation, a newer round from the lost epoch proves that this one had ended.
     const auto ends = [&](const Event& e) {
       return e.kind == EventKind::kRoundMoved && e.round == round.id && is_final(e.to);
     };
-    if (!is_final(round.state) && find(after, round.id) == nullptr && !before.resync && !after.resync &&
-        std::ranges::none_of(events, ends))
+    if (!is_final(round.state) && find(after, round.id) == nullptr && std::ranges::none_of(events, ends))
       return "6: round " + round.id.value + " vanished unfinished";
   }
+  return {};
+}
 
+std::string check_epoch(const Record& before, const Record& after, std::span<const Event> events) {
   if (after.token < before.token) return "4: the token fell";
   if (after.now < before.now) return "time ran backwards in the record";
-  bool resynchronising = before.resync.has_value();
   if (after.epoch != before.epoch && !before.epoch.empty() &&
       std::ranges::none_of(events, [](const Event& e) { return e.kind == EventKind::kResyncBegun; })) {
     return "15: the epoch changed without a resynchronisation";
@@ -127,6 +131,24 @@ std::string broken_invariant(const Record& before, const Record& after, std::spa
   if (before.resync && !after.resync && after.token <= before.resync->seen && before.resync->seen.value > 0) {
     return "15: the token is not above everything seen";
   }
+  return {};
+}
+
+std::string check_move(const Record& after, const Event& event) {
+  if (!may_move(event.from, event.to)) return "no such move";
+  const Round* round = find(after, event.round);
+  if (event.from == State::kGathering && event.to == State::kElected && round != nullptr) {
+    for (const std::string& why : {quorum_was_there(after, *round), gate_was_clear(after, *round)}) {
+      if (!why.empty()) return why + " (round " + event.round.value + ")";
+    }
+  }
+  if (event.to == State::kSucceeded && event.from == State::kGathering) return "9: succeeded without a claim";
+  return {};
+}
+
+// The events lead from one record to the other.
+std::string check_events(const Record& before, const Record& after, std::span<const Event> events) {
+  bool resynchronising = before.resync.has_value();
   Token highest = before.token;
   Revision revision = before.revision;
   View view = project(before);
@@ -141,14 +163,7 @@ std::string broken_invariant(const Record& before, const Record& after, std::spa
     if (grants && event.token <= highest) return "4: token " + std::to_string(event.token.value) + " was granted again";
     if (grants || event.kind == EventKind::kTokenRaised) highest = event.token;
     if (event.kind == EventKind::kRoundMoved) {
-      if (!may_move(event.from, event.to)) return "no such move";
-      const Round* round = find(after, event.round);
-      if (event.from == State::kGathering && event.to == State::kElected && round != nullptr) {
-        for (const std::string& why : {quorum_was_there(after, *round), gate_was_clear(after, *round)}) {
-          if (!why.empty()) return why + " (round " + event.round.value + ")";
-        }
-      }
-      if (event.to == State::kSucceeded && event.from == State::kGathering) return "9: succeeded without a claim";
+      if (std::string why = check_move(after, event); !why.empty()) return why;
     }
     fold(view, event);
   }
@@ -156,6 +171,16 @@ std::string broken_invariant(const Record& before, const Record& after, std::spa
   if (highest != after.token) return "4: the token moved without an event";
   if (view != project(after)) return "14: the state is not the fold of its history";
   return {};
+}
+
+}  // namespace
+
+std::string broken_invariant(const Record& before, const Record& after, std::span<const Event> events) {
+  std::string why = check_rounds(before, after);
+  if (why.empty()) why = check_removed_rounds(before, after, events);
+  if (why.empty()) why = check_epoch(before, after, events);
+  if (why.empty()) why = check_events(before, after, events);
+  return why;
 }
 
 }  // namespace syzygy::round

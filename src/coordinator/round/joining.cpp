@@ -1,5 +1,6 @@
 // Joining: which round a join belongs to, and its immediate answer.
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -10,7 +11,6 @@
 #include "round/gate.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -23,7 +23,6 @@ namespace {
 std::optional<std::size_t> meets(const Round& round, const Join& join, const PlanHash& hash) {
   if (round.hash == hash) return 0;
   const auto at = proper_suffix_at(round.plan, *join.plan);
-  if (at && PLANTED(suffix_without_history)) return at;
   if (!at || !join.snapshot) return std::nullopt;
   for (std::size_t i = 0; i < *at; ++i) {
     const Step& step = round.plan.steps[i];
@@ -39,7 +38,6 @@ std::optional<std::size_t> meets(const Round& round, const Join& join, const Pla
 // Whether a joiner that has checked its database did so after `round` succeeded. It cannot have checked a success newer
 // than the one it remembers: other parties may have checked and gathered first.
 bool looked_since(const Record& record, const Round& round, const Join& join) {
-  if (PLANTED(lack_unheard)) return false;
   if (!join.memory || !join.memory->round || join.memory->round->state != State::kSucceeded) return true;
   const auto told = std::ranges::find(record.rounds, join.memory->round->id, &Round::id);
   return told == record.rounds.end() || !told->outcome || round.outcome->revision <= told->outcome->revision;
@@ -49,7 +47,7 @@ bool looked_since(const Record& record, const Round& round, const Join& join) {
 // afterwards (after a revert or a restore), the steps are pending again.
 bool answers(const Record& record, const Round& round, const Join& join) {
   if (join.again || (join.checked && looked_since(record, round, join))) return false;
-  if (!join.snapshot || PLANTED(success_answers_always)) return true;  // it has not read the target at all
+  if (!join.snapshot) return true;  // it has not read the target at all
   return precedes(*join.snapshot, *round.outcome);
 }
 
@@ -62,14 +60,13 @@ bool was_interrupted(const Round& failed) {
 // A newcomer must ask for the round's quorum, unless there is a pin.
 std::optional<Reply> disagrees(const Record& record, const Round& round, const Join& join) {
   if (record.pin) return std::nullopt;
-  if (!join.quorum && PLANTED(quorum_unasked)) return std::nullopt;
   if (!join.quorum) {
     return refused(ErrorCode::kInvalidArgument, "QUORUM_MISSING",
                    "no quorum is set; pass --quorum N (or --expect), set SYZYGY_QUORUM or quorum in "
                    "syzygy.toml, or pin it on the server: syzygy target set " +
                        record.target.value + " --quorum N");
   }
-  if (PLANTED(ignores_quorum_mismatch) || *join.quorum == round.asked || round.asked.parties == 0) return std::nullopt;
+  if (*join.quorum == round.asked || round.asked.parties == 0) return std::nullopt;
   std::string holders;
   for (const PartyName& party : counted(record, round)) holders += (holders.empty() ? "" : ", ") + party.value;
   return refused(
@@ -84,7 +81,7 @@ std::optional<Reply> disagrees(const Record& record, const Round& round, const J
 std::optional<Reply> missing_release(const Record& record, const Join& join) {
   const ReleaseGate& gate = record.gate;
   if (!join.release.empty() || gate.reporters.empty() || gate.mode != GateMode::kEnforce || !is_gated(*join.plan) ||
-      gate.exempt.contains(join.party) || PLANTED(release_unasked)) {
+      gate.exempt.contains(join.party)) {
     return std::nullopt;
   }
   return refused(ErrorCode::kInvalidArgument, "RELEASE_MISSING",
@@ -92,6 +89,10 @@ std::optional<Reply> missing_release(const Record& record, const Join& join) {
                      " uses the release gate, which needs the name of the release that is being deployed; pass "
                      "--release NAME or set SYZYGY_RELEASE",
                  {{"field", "release"}});
+}
+
+Instant deadline_of(const Draft& draft, const Join& join) {
+  return draft.now + (join.timeout.count() > 0 ? join.timeout : draft.settings.wait_default);
 }
 
 Member make_member(const Draft& draft, const Join& join, std::size_t has_from) {
@@ -108,7 +109,7 @@ Member make_member(const Draft& draft, const Join& join, std::size_t has_from) {
   member.joined_at = draft.now;
   member.lease_ttl = std::min(join.lease.count() > 0 ? join.lease : draft.settings.lease, draft.settings.lease_max);
   member.lease_until = draft.now + member.lease_ttl;
-  member.deadline = draft.now + (join.timeout.count() > 0 ? join.timeout : draft.settings.wait_default);
+  member.deadline = deadline_of(draft, join);
   member.hold = join.hold;
   member.unattended = join.unattended;
   member.accepts_prefix =
@@ -153,7 +154,7 @@ std::string unseen_notice(const Draft& draft, const Round& round, const Join& jo
   if (join.release.empty() || first_deployment || gate.mode != GateMode::kEnforce ||
       gate.unsure_until != Instant{} ||      // the instances have not had time to report
       join.unattended || gate.unreported ||  // the gate holds, or an operator has checked
-      round.state != State::kGathering || !is_gated(round.plan) || PLANTED(blindness_untold) ||
+      round.state != State::kGathering || !is_gated(round.plan) ||
       look_at_gate(draft.record, round, draft.now).sees_old_code) {
     return {};
   }
@@ -210,7 +211,7 @@ bool too_many(const Round& round, const PartyName& party, const Settings& settin
 // Refuses the join if the record has no room for another process, and for the plan if it opens a round.
 std::optional<Reply> full(const Draft& draft, const Plan* opens) {
   const std::size_t most = draft.settings.record_bytes_max;
-  if (weight(draft.record) + weight_of_joining(opens) <= most || PLANTED(record_without_end)) return std::nullopt;
+  if (weight(draft.record) + weight_of_joining(opens) <= most) return std::nullopt;
   return refused(ErrorCode::kResourceExhausted, "RECORD_LIMIT",
                  "the record of target " + draft.record.target.value + " has reached its size limit (" +
                      std::to_string(most) +
@@ -219,31 +220,32 @@ std::optional<Reply> full(const Draft& draft, const Plan* opens) {
                  {{"limit", std::to_string(most)}});
 }
 
+// A repeated join only renews the lease and the vote.
+void rejoin(Draft& draft, Round& round, Member& member, const Join& join) {
+  member.lease_until = draft.now + member.lease_ttl;
+  member.graced = false;
+  if (member.standing == Standing::kLapsed) {
+    member.standing = Standing::kLive;
+    if (member.deadline <= draft.now) member.deadline = deadline_of(draft, join);
+    draft.note(EventKind::kPartyRevived, &round, member);
+  }
+  if (member.absent) {
+    member.absent = false;
+    member.deadline = deadline_of(draft, join);
+    draft.note(EventKind::kPartyRevived, &round, member);
+  }
+  if (join.vote_for.count() > 0) {
+    member.vote_until = draft.now + join.vote_for;
+    if (member.voted_since == Instant{}) member.voted_since = draft.now;
+  }
+}
+
 Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) {
   Record& record = draft.record;
   const std::string notice = and_also(pin_notice(record, join), replaced_notice(round, join));
   for (Member& member : round.members) {
     if (member.incarnation != join.request.incarnation || member.standing == Standing::kLeft) continue;
-    if (PLANTED(rejoin_counts_anew)) break;
-    // A repeated join only renews the lease.
-    member.lease_until = draft.now + member.lease_ttl;
-    member.graced = false;
-    if (member.standing == Standing::kLapsed) {
-      member.standing = Standing::kLive;
-      if (member.deadline <= draft.now) {
-        member.deadline = draft.now + (join.timeout.count() > 0 ? join.timeout : draft.settings.wait_default);
-      }
-      draft.note(EventKind::kPartyRevived, &round, member);
-    }
-    if (member.absent) {
-      member.absent = false;
-      member.deadline = draft.now + (join.timeout.count() > 0 ? join.timeout : draft.settings.wait_default);
-      draft.note(EventKind::kPartyRevived, &round, member);
-    }
-    if (join.vote_for.count() > 0) {
-      member.vote_until = draft.now + join.vote_for;
-      if (member.voted_since == Instant{}) member.voted_since = draft.now;
-    }
+    rejoin(draft, round, member, join);
     return waits(round, member, notice);
   }
   if (auto refusal = full(draft, nullptr)) return *refusal;
@@ -252,8 +254,7 @@ Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) 
     return m.standing == Standing::kLeft && (!round.grant || round.grant->incarnation != m.incarnation);
   };
   const bool crowded = round.members.size() >= draft.settings.members_max;
-  if ((too_many(round, join.party, draft.settings) && !PLANTED(parties_without_end)) ||
-      (crowded && std::ranges::none_of(round.members, departed))) {
+  if (too_many(round, join.party, draft.settings) || (crowded && std::ranges::none_of(round.members, departed))) {
     return refused(ErrorCode::kResourceExhausted, "PARTIES_LIMIT",
                    "round " + round.id.value + " is full: the limit is " + std::to_string(draft.settings.parties_max) +
                        " parties and " + std::to_string(draft.settings.members_max) + " processes in one round",
@@ -298,7 +299,7 @@ Reply move_in(Draft& draft, Round& round, const Join& join, std::size_t has_from
 Reply open(Draft& draft, const Join& join, PlanHash hash) {
   Record& record = draft.record;
   const auto gathering = std::ranges::count(record.rounds, State::kGathering, &Round::state);
-  if (!PLANTED(limits_ignored) && static_cast<std::size_t>(gathering) >= draft.settings.gathering_max) {
+  if (static_cast<std::size_t>(gathering) >= draft.settings.gathering_max) {
     return refused(ErrorCode::kResourceExhausted, "GATHERING_LIMIT",
                    "target " + record.target.value + " has " + std::to_string(gathering) +
                        " gathering rounds with different plans, and the limit is " +
@@ -308,24 +309,23 @@ Reply open(Draft& draft, const Join& join, PlanHash hash) {
   }
   if (auto refusal = full(draft, &*join.plan)) return *refusal;
   // An earlier attempt was committed without confirmation, and a clock jump has since expired its request ID.
-  if (std::ranges::find(record.rounds, join.fresh_round, &Round::id) != record.rounds.end() &&
-      !PLANTED(round_named_twice)) {
+  if (std::ranges::find(record.rounds, join.fresh_round, &Round::id) != record.rounds.end()) {
     return refused(ErrorCode::kUnavailable, "ROUND_ENDED_MEANWHILE",
                    "the store's clock jumped, and the round that this join opened has ended; join again");
   }
   Round round;
   round.id = join.fresh_round;
-  if (record.pin == std::nullopt && !join.quorum && !PLANTED(quorum_unasked)) return *disagrees(record, round, join);
+  if (record.pin == std::nullopt && !join.quorum) return *disagrees(record, round, join);
   round.asked = join.quorum.value_or(Quorum{});
   round.effective = effective_quorum(record, round.asked);
-  if (!round.asked.roster.empty() && !record.pin && round.effective.roster.empty() && !PLANTED(roster_excused_away)) {
+  if (!round.asked.roster.empty() && !record.pin && round.effective.roster.empty()) {
     return refused(ErrorCode::kFailedPrecondition, "ROSTER_EMPTY",
                    "every party of the " + describe(round.asked) + " is excused on target " + record.target.value +
                        ", so the quorum can never be reached; end an excuse (syzygy target excuse " +
                        record.target.value + " PARTY --end), or add a party to --expect in every pipeline",
                    {{"asked", describe(round.asked)}});
   }
-  if (!PLANTED(generation_reused)) record.generation = record.generation.next();
+  record.generation = record.generation.next();
   round.generation = record.generation;
   round.plan = *join.plan;
   round.hash = std::move(hash);
@@ -355,12 +355,9 @@ Reply visit(Draft& draft, const Join& join) {
       seen.last_step.empty() ? "nothing pending" : "nothing pending; its newest migration is " + seen.last_step;
 
   Round* held = draft.holder();
-  if (PLANTED(visit_believed) && held != nullptr && held->state == State::kRecovering) {
-    draft.conclude(*held, State::kSucceeded, Outcome{});
-  }
   std::erase_if(record.guests, [&](const Member& m) { return m.incarnation == join.request.incarnation; });
-  if (held != nullptr && held->state == State::kRecovering && held->last_run && !PLANTED(visit_never_settles) &&
-      join.may_apply && join.snapshot && record.guests.size() < draft.settings.parties_max) {
+  if (held != nullptr && held->state == State::kRecovering && held->last_run && join.may_apply && join.snapshot &&
+      record.guests.size() < draft.settings.parties_max) {
     record.guests.push_back(make_member(draft, join, held->plan.steps.size()));
     record.guests.back().order = ++record.order;
     Reply reply = told(Verdict::kSettle, *held);
@@ -387,43 +384,49 @@ bool votes_apart(const Record& record, const Round& round, const Join& join) {
   // A round that is past its election needs no further party, whatever became of its members' votes.
   const bool can_do_without = round.state != State::kGathering || std::ranges::all_of(round.members, is_vote);
   return join.vote_for.count() > 0 && join.quorum && takes_ballots(round.plan) && disagrees(record, round, join) &&
-         can_do_without && !PLANTED(quorum_cannot_change);
+         can_do_without;
 }
 
-// Finds the round that a join with a plan belongs to, or the outcome that answers it.
+// The target keeps no history of opaque plans, so the record remembers the last one of each stage.
+std::optional<Reply> opaque_plan_applied(const Record& record, const Join& join, const PlanHash& hash) {
+  if (!join.plan->opaque || join.checked || join.again) return std::nullopt;
+  const auto remembered = record.opaque_applied.find(join.plan->stage);
+  if (remembered == record.opaque_applied.end() || remembered->second != hash) return std::nullopt;
+  Reply reply;
+  reply.verdict = Verdict::kApplied;
+  for (const Round& round : record.rounds) {
+    if (round.hash == hash && round.state == State::kSucceeded) reply.round = round.id;
+  }
+  reply.notice = "this plan was already applied; pass --again to run it again";
+  return reply;
+}
+
+// The newest success that answers the join, or else the newest failure that its party has not acknowledged.
+std::optional<Reply> earlier_outcome(const Record& record, const Join& join, const PlanHash& hash) {
+  for (const Round& round : record.rounds | std::views::reverse) {
+    if (round.state == State::kSucceeded && meets(round, join, hash) && answers(record, round, join)) {
+      return told(Verdict::kApplied, round);
+    }
+  }
+  for (const Round& round : record.rounds | std::views::reverse) {
+    if (round.state == State::kFailed && !round.acknowledged.contains(join.party) && !was_interrupted(round) &&
+        meets(round, join, hash)) {
+      return told(Verdict::kFailed, round);
+    }
+  }
+  return std::nullopt;
+}
+
+// Finds what a join with a plan belongs to, in the protocol's order: an outcome that answers it, the round that holds
+// the target, a gathering round, a new round.
 Reply route(Draft& draft, const Join& join) {
   Record& record = draft.record;
   Round* held = draft.holder();
   PlanHash hash = plan_hash(*join.plan);
-  if (join.plan->opaque && !join.checked && !join.again) {
-    const auto remembered = record.opaque_applied.find(join.plan->stage);
-    if (remembered != record.opaque_applied.end() && !PLANTED(forgets_opaque) && remembered->second == hash) {
-      Reply reply;
-      reply.verdict = Verdict::kApplied;
-      for (const Round& round : record.rounds) {
-        if (round.hash == hash && round.state == State::kSucceeded) reply.round = round.id;
-      }
-      reply.notice = "this plan was already applied; pass --again to run it again";
-      return reply;
-    }
-  }
-
-  // The protocol's order: a success that answers the join, an unacknowledged failure, the round that holds the target,
-  // a gathering round.
-  for (auto round = record.rounds.rbegin(); round != record.rounds.rend(); ++round) {
-    if (round->state == State::kSucceeded && meets(*round, join, hash) && answers(record, *round, join)) {
-      return told(Verdict::kApplied, *round);
-    }
-  }
-  for (auto round = record.rounds.rbegin(); round != record.rounds.rend(); ++round) {
-    if (round->state == State::kFailed && (!round->acknowledged.contains(join.party) || PLANTED(failure_told_again)) &&
-        !was_interrupted(*round) && meets(*round, join, hash)) {
-      return told(Verdict::kFailed, *round);
-    }
-  }
+  if (auto reply = opaque_plan_applied(record, join, hash)) return *reply;
+  if (auto reply = earlier_outcome(record, join, hash)) return *reply;
   if (held != nullptr) {
-    if (held->state == State::kIndeterminate && !PLANTED(indeterminate_not_told))
-      return told(Verdict::kIndeterminate, *held);
+    if (held->state == State::kIndeterminate) return told(Verdict::kIndeterminate, *held);
     if (const auto at = meets(*held, join, hash); at && !votes_apart(record, *held, join)) {
       if (auto refusal = disagrees(record, *held, join)) return *refusal;
       return move_in(draft, *held, join, *at);
@@ -479,7 +482,7 @@ StepSet learn_set(Draft& draft, const Join& join) {
 }  // namespace
 
 Quorum effective_quorum(const Record& record, const Quorum& asked) {
-  Quorum effective = record.pin && !PLANTED(pin_ignored) ? record.pin->quorum : asked;
+  Quorum effective = record.pin ? record.pin->quorum : asked;
   if (!effective.roster.empty()) {
     for (const auto& [party, excuse] : record.excuses) effective.roster.erase(party);
     effective.parties = static_cast<std::uint32_t>(effective.roster.size());
@@ -501,16 +504,15 @@ Quorum effective_quorum(const Record& record, const Quorum& asked) {
     if (!record.ballots.contains(party)) count(party, last > 0 && last <= effective.parties);
   }
   const std::int64_t parties = effective.parties;
-  const std::int64_t least = PLANTED(excuse_counts_twice) ? 0 : std::min(parties - included, others);
-  effective.parties = static_cast<std::uint32_t>(
-      std::max<std::int64_t>({parties - std::ssize(record.excuses), least, PLANTED(excuse_below_one) ? 0 : 1}));
+  const std::int64_t least = std::min(parties - included, others);
+  effective.parties =
+      static_cast<std::uint32_t>(std::max<std::int64_t>({parties - std::ssize(record.excuses), least, 1}));
   return effective;
 }
 
 void supersede_on_quorum_change(Draft& draft, const std::string& why) {
   for (Round& round : draft.record.rounds) {
-    if (!PLANTED(pin_keeps_gatherings) && round.state == State::kGathering &&
-        effective_quorum(draft.record, round.asked) != round.effective) {
+    if (round.state == State::kGathering && effective_quorum(draft.record, round.asked) != round.effective) {
       draft.end(round, State::kSuperseded, why + "; join again");
     }
   }
@@ -518,13 +520,13 @@ void supersede_on_quorum_change(Draft& draft, const std::string& why) {
 
 Reply on_join(Draft& draft, const Join& join) {
   Record& record = draft.record;
-  if (join.snapshot && join.snapshot->token >= kTokenMax && !PLANTED(token_believed)) {
+  if (join.snapshot && join.snapshot->token >= kTokenMax) {
     return refused(ErrorCode::kInvalidArgument, "TOKEN_IMPLAUSIBLE",
                    "the fence row in the target database has token " + std::to_string(join.snapshot->token.value) +
                        ", which is out of range; inspect and correct the row before running migrations");
   }
   if (auto refusal = check_binding(draft, join)) return *refusal;
-  if (join.snapshot && !PLANTED(resync_token_low)) draft.raise_token(join.snapshot->token, nullptr);
+  if (join.snapshot) draft.raise_token(join.snapshot->token, nullptr);
   if (join.snapshot) learn_history(record, *join.snapshot, join.checked);
 
   // A joiner that read the target after the lost run's commit knows its outcome.
@@ -553,7 +555,7 @@ Reply on_join(Draft& draft, const Join& join) {
   const bool entered = reply.verdict == Verdict::kWait;
   StepSet steps = learn_set(draft, join);
   learn_summaries(record, join.summaries);
-  if (join.vote_for.count() > 0 && (join.plan || !PLANTED(empty_vote_ignored))) {
+  if (join.vote_for.count() > 0) {
     record_vote(draft, join, make_member(draft, join, 0), std::move(steps), reply);
   }
   if (entered) {

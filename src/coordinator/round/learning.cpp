@@ -5,7 +5,6 @@
 #include "base/step_order.h"
 #include "round/format.h"
 #include "round/gate.h"
-#include "round/planted.h"
 #include "round/rules.h"
 
 namespace syzygy::round {

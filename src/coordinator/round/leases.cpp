@@ -4,7 +4,6 @@
 
 #include "round/gate.h"
 #include "round/last_outcome.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -16,13 +15,12 @@ void lapse(Draft& draft, Round& round) {
   for (Member& member : round.members) {
     if (member.standing != Standing::kLive || (member.absent && member.vote_until > draft.now)) continue;
     const bool waited_enough = round.state == State::kGathering && member.deadline <= draft.now;
-    if (!member.absent && !waited_enough && (member.lease_until > draft.now || PLANTED(lease_never_ends))) continue;
+    if (!member.absent && !waited_enough && member.lease_until > draft.now) continue;
     const std::string why = member.absent ? "its vote expired" : waited_enough ? "it timed out" : "its lease expired";
     if (!member.absent && leave_vote(draft, round, member, why)) continue;
     member.absent = false;
     member.standing = Standing::kLapsed;
     draft.note(EventKind::kPartyLapsed, &round, member).text = why;
-    if (PLANTED(dead_waiter_counts) && round.state == State::kApplying) draft.recover(round, "a waiter died");
   }
 }
 
@@ -33,8 +31,8 @@ void end_grant(Draft& draft, Round& round) {
 }
 
 void end_unconfirmed_sever(Draft& draft, Round& round) {
-  if (PLANTED(sever_never_times_out) || !round.sever || round.sever->confirm_by > draft.now ||
-      !holds_target(round.state) || round.state == State::kIndeterminate) {
+  if (!round.sever || round.sever->confirm_by > draft.now || !holds_target(round.state) ||
+      round.state == State::kIndeterminate) {
     return;
   }
   Outcome outcome;
@@ -48,7 +46,7 @@ void end_unconfirmed_sever(Draft& draft, Round& round) {
 }
 
 void expire_if_empty(Draft& draft, Round& round) {
-  if (round.state != State::kGathering && !PLANTED(expires_while_applying) && !PLANTED(moves_unchecked)) return;
+  if (round.state != State::kGathering) return;
   if (std::ranges::any_of(round.members, [](const Member& m) { return m.standing == Standing::kLive; })) return;
   draft.end(round, State::kExpired, "no party is waiting");
 }
@@ -78,11 +76,55 @@ void make_room(Draft& draft) {
   if (heavy()) draft.record.past.reset();
 }
 
+// Collects the earliest time at which a record changes by itself.
+struct Alarm {
+  Instant now;
+  std::optional<Instant> earliest = {};
+
+  void at(Instant when) {
+    if (!earliest || when < *earliest) earliest = when;
+  }
+  // For a time that stays in the record after it has passed.
+  void if_future(Instant when) {
+    if (when > now) at(when);
+  }
+};
+
+void add_deadlines(const ReleaseGate& gate, Alarm& alarm) {
+  for (const auto& [party, exemption] : gate.exempt) alarm.at(exemption.until);
+  alarm.if_future(gate.unsure_until);
+  if (gate.next_silence) alarm.at(*gate.next_silence);
+  if (const auto expiry = next_expiry(gate)) alarm.at(*expiry);
+  if (gate.opened) alarm.at(gate.opened->until);
+  for (const auto& [party, rejection] : gate.rejected) alarm.at(rejection.until);
+}
+
+void add_deadlines(const Round& round, const Settings& settings, Alarm& alarm) {
+  if (is_final(round.state)) {
+    alarm.at(round.linger_until);
+    return;
+  }
+  alarm.if_future(settings.quiet_until);
+  for (const Member& member : round.members) {
+    if (member.standing != Standing::kLive) continue;
+    if (member.absent) {
+      alarm.at(member.vote_until);
+      continue;
+    }
+    alarm.at(member.lease_until);
+    if (round.state == State::kGathering) alarm.at(member.deadline);
+    alarm.if_future(member.declined_until);
+  }
+  alarm.if_future(round.hold_until);
+  if (round.grant) alarm.at(round.grant->lease_until + lock_delay(round, settings));
+  if (round.sever && round.state != State::kIndeterminate) alarm.at(round.sever->confirm_by);
+}
+
 }  // namespace
 
 Duration lock_delay(const Round& round, const Settings& settings) {
   // Nothing runs before the claim is complete, and the fence stops a fenced run.
-  const bool unfenced = round.grant && round.grant->claimed && !round.grant->fenced && !PLANTED(lock_delay_ignored);
+  const bool unfenced = round.grant && round.grant->claimed && !round.grant->fenced;
   return unfenced ? settings.lock_delay_unfenced : Duration{0};
 }
 
@@ -122,8 +164,7 @@ void expire_due(Draft& draft) {
     return true;
   });
   std::erase_if(record.rounds, [&](const Round& round) {
-    const bool over = is_final(round.state) || (round.state == State::kIndeterminate && PLANTED(indeterminate_retires));
-    if (!over || round.linger_until > draft.now) return false;
+    if (!is_final(round.state) || round.linger_until > draft.now) return false;
     retire(draft, round);
     return true;
   });
@@ -136,7 +177,6 @@ Reply on_renew(Draft& draft, const Renew& renew) {
   const auto keep = [&](Member& member) {
     member.lease_until = draft.now + member.lease_ttl;
     member.graced = false;
-    if (PLANTED(old_pushes_back)) member.order = ++draft.record.order;
     reply.lease_until = member.lease_until;
   };
   for (Round& round : draft.record.rounds) {
@@ -165,9 +205,8 @@ Reply on_renew(Draft& draft, const Renew& renew) {
   }
   for (Round& round : draft.record.rounds) {
     // Renewing an expired lease may revive the member, but never the grant.
-    if (!round.grant || round.grant->incarnation != renew.incarnation ||
-        (round.grant->token != renew.token && !PLANTED(stale_renewal_counts)) ||
-        (round.grant->lease_until <= draft.now && !PLANTED(applier_revived))) {
+    if (!round.grant || round.grant->incarnation != renew.incarnation || round.grant->token != renew.token ||
+        round.grant->lease_until <= draft.now) {
       continue;
     }
     round.grant->lease_until = draft.now + round.grant->lease_ttl;
@@ -195,7 +234,7 @@ void on_grace(Draft& draft, const Grace& grace) {
   const auto extend = [&](auto& holder) {
     // Once per lease: only a real renewal allows another grace, so that a crash loop cannot extend a lease
     // indefinitely.
-    if ((holder.graced && !PLANTED(grace_every_time)) || holder.lease_until >= draft.now + holder.lease_ttl) return;
+    if (holder.graced || holder.lease_until >= draft.now + holder.lease_ttl) return;
     holder.lease_until = draft.now + holder.lease_ttl;
     holder.graced = true;
     ++extended;
@@ -232,51 +271,19 @@ void track_holds(Draft& draft) {
 }
 
 std::optional<Instant> next_wake(const Record& record, const Settings& settings) {
-  std::optional<Instant> next;
-  const auto at = [&](Instant when) {
-    if (!next || when < *next) next = when;
-  };
-  const auto at_future = [&](Instant when) {
-    if (when > record.now) at(when);
-  };
-  for (const auto& [party, excuse] : record.excuses) at(excuse.until);
-  for (const auto& [party, exemption] : record.gate.exempt) at(exemption.until);
-  at_future(record.gate.unsure_until);
-  if (record.gate.next_silence) at(*record.gate.next_silence);
-  if (const auto expiry = next_expiry(record.gate)) at(*expiry);
-  if (record.gate.opened) at(record.gate.opened->until);
-  for (const auto& [party, rejection] : record.gate.rejected) at(rejection.until);
+  Alarm alarm{record.now};
+  for (const auto& [party, excuse] : record.excuses) alarm.at(excuse.until);
+  add_deadlines(record.gate, alarm);
   for (const auto& [party, ballot] : record.ballots) {
-    at(ballot.is_current(record.now) ? ballot.voter.vote_until : forget_at(ballot));
+    alarm.at(ballot.is_current(record.now) ? ballot.voter.vote_until : forget_at(ballot));
   }
-  if (record.resync) at(record.resync->until);
-  if (std::ranges::any_of(record.rounds, [](const Round& r) { return !is_final(r.state); })) {
-    at_future(settings.quiet_until);
-  }
-  for (const Round& round : record.rounds) {
-    if (is_final(round.state)) {
-      if (!PLANTED(sleeps_over_linger)) at(round.linger_until);
-      continue;
-    }
-    for (const Member& member : round.members) {
-      if (member.standing != Standing::kLive) continue;
-      if (member.absent) {
-        at(member.vote_until);
-        continue;
-      }
-      at(member.lease_until);
-      if (round.state == State::kGathering) at(member.deadline);
-      at_future(member.declined_until);
-    }
-    if (!PLANTED(sleeps_over_hold)) at_future(round.hold_until);
-    if (round.grant) at(round.grant->lease_until + lock_delay(round, settings));
-    if (round.sever && round.state != State::kIndeterminate && !PLANTED(sleeps_over_sever)) at(round.sever->confirm_by);
-  }
+  if (record.resync) alarm.at(record.resync->until);
+  for (const Round& round : record.rounds) add_deadlines(round, settings, alarm);
   for (const Member& guest : record.guests) {
-    at(guest.lease_until);
-    at_future(guest.declined_until);
+    alarm.at(guest.lease_until);
+    alarm.if_future(guest.declined_until);
   }
-  return next;
+  return alarm.earliest;
 }
 
 }  // namespace syzygy::round

@@ -1,5 +1,4 @@
 // Leaving, and acknowledging a failure.
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/view.h"
 
@@ -13,7 +12,7 @@ Reply acknowledge(Draft& draft, const Leave& leave) {
     for (const Member& member : round.members) {
       if (member.incarnation == leave.request.incarnation) party = member.party;
     }
-    if (party.empty() && !PLANTED(nobody_acknowledges)) {
+    if (party.empty()) {
       return refused(ErrorCode::kInvalidArgument, "PARTY_MISSING",
                      "party is required when a process that never joined acknowledges a failure");
     }
@@ -33,7 +32,7 @@ void depart(Draft& draft, Round& round, const IncarnationId& incarnation, const 
     if (leave_vote(draft, round, member, reason)) continue;
     const bool was_live = member.standing == Standing::kLive;
     member.standing = Standing::kLeft;
-    if (was_live && !PLANTED(event_forgotten)) draft.note(EventKind::kPartyLeft, &round, member).text = reason;
+    if (was_live) draft.note(EventKind::kPartyLeft, &round, member).text = reason;
   }
 }
 
@@ -50,7 +49,7 @@ void end_run(Draft& draft, Round& round, const Leave& leave) {
     outcome.in_target = true;
     return draft.conclude(round, leave.finding->outcome->state, std::move(outcome));
   }
-  if (leave.finding && leave.finding->kind == Finding::Kind::kBegun && !(round.sever && PLANTED(sever_beats_begun))) {
+  if (leave.finding && leave.finding->kind == Finding::Kind::kBegun) {
     outcome.message = "the applier left, and step " + leave.finding->step.value +
                       " runs outside a transaction and may be partly applied" + kResolveAdvice;
     return draft.conclude(round, State::kIndeterminate, std::move(outcome));
@@ -70,7 +69,7 @@ Reply on_leave(Draft& draft, const Leave& leave) {
   const IncarnationId& incarnation = leave.request.incarnation;
   const std::string reason = leave.reason.empty() ? "left" : leave.reason;
   for (const Round& round : draft.record.rounds) {
-    if (!PLANTED(leaves_while_running) && round.state == State::kApplying && round.grant->incarnation == incarnation &&
+    if (round.state == State::kApplying && round.grant->incarnation == incarnation &&
         !(leave.session_ended && leave.token == round.grant->token)) {
       return refused(ErrorCode::kFailedPrecondition, "APPLIER_RUNNING",
                      "this process is applying round " + round.id.value +

@@ -4,7 +4,6 @@
 
 #include "round/history.h"
 #include "round/last_outcome.h"
-#include "round/planted.h"
 #include "round/rules.h"
 
 namespace syzygy::round {
@@ -66,8 +65,91 @@ bool is_in_use(const Record& record) {
 Reply resolve(Draft& draft, Round& round, State verdict, Outcome outcome, const std::string& actor) {
   const std::size_t moved = draft.events.size();
   draft.conclude(round, verdict, std::move(outcome));
-  if (moved < draft.events.size() && !PLANTED(actor_forgotten)) draft.events[moved].actor = actor;
+  if (moved < draft.events.size()) draft.events[moved].actor = actor;
   return done(&round);
+}
+
+bool grants_excuse(const SetTarget& set) { return set.excuse && set.excuse_for.count() > 0; }
+
+// A pinned roster with every party excused could never be completed.
+bool empties_roster(const Record& record, const SetTarget& set) {
+  if (!grants_excuse(set) && !set.change_pin) return false;
+  std::set<PartyName> left;
+  if (set.change_pin && set.pin) left = set.pin->roster;
+  if (!set.change_pin && record.pin) left = record.pin->quorum.roster;
+  if (left.empty()) return false;
+  for (const auto& [party, excuse] : record.excuses) {
+    if (party != set.excuse) left.erase(party);
+  }
+  if (grants_excuse(set)) left.erase(*set.excuse);
+  return left.empty();
+}
+
+std::optional<Reply> check_set_target(Draft& draft, const SetTarget& set) {
+  const Record& record = draft.record;
+  if ((set.excuse && set.known_only) || set.archive) {
+    if (auto refusal = unknown_target(record)) return *refusal;
+  }
+  if (set.archive.value_or(false) && is_in_use(record)) {
+    return refused(ErrorCode::kFailedPrecondition, "TARGET_IN_USE",
+                   "target " + record.target.value +
+                       " has an unfinished round or a running instance, so it cannot be archived; see syzygy status "
+                       "--target " +
+                       record.target.value);
+  }
+  if (empties_roster(record, set)) {
+    return refused(ErrorCode::kFailedPrecondition, "ROSTER_EMPTY",
+                   "every party of the pinned roster would be excused, so the quorum could never be reached; pin "
+                   "another roster, or end an excuse first");
+  }
+  if (grants_excuse(set) && !record.excuses.contains(*set.excuse)) {
+    if (set.known_only) {
+      if (auto refusal = unknown_party(record, *set.excuse, true)) return *refusal;
+    }
+    if (record.excuses.size() >= draft.settings.parties_max) {
+      return refused(ErrorCode::kResourceExhausted, "EXCUSES_LIMIT",
+                     "target " + record.target.value + " already has " + std::to_string(record.excuses.size()) +
+                         " excuses, which is the limit; end one with --end");
+    }
+  }
+  if (set.rebind && draft.holder() != nullptr) {
+    return refused(ErrorCode::kFailedPrecondition, "TARGET_BUSY",
+                   "target " + record.target.value + " is held by round " + draft.holder()->id.value +
+                       "; wait for that round to end, or abort or resolve it, then retry");
+  }
+  return std::nullopt;
+}
+
+std::string with_reason(const std::string& change, const SetTarget& set) {
+  return set.reason.empty() ? change : change + ": " + set.reason;
+}
+
+void set_archived(Draft& draft, const SetTarget& set) {
+  draft.record.archived = *set.archive;
+  Event& event = draft.note(EventKind::kGateSet);
+  event.actor = set.actor;
+  event.text = with_reason(*set.archive ? "the target was archived" : "the target was restored from the archive", set);
+}
+
+void set_pin(Draft& draft, const SetTarget& set) {
+  draft.record.pin.reset();
+  if (set.pin) draft.record.pin = Pin{*set.pin, set.actor, set.reason};
+  Event& event = draft.note(EventKind::kPinSet);
+  event.actor = set.actor;
+  event.text = with_reason(set.pin ? "quorum " + describe(*set.pin) : "no pin", set);
+  event.data = pin_data(set.pin);
+}
+
+void set_excuse(Draft& draft, const SetTarget& set) {
+  if (grants_excuse(set)) {
+    draft.record.excuses[*set.excuse] = Excuse{draft.now + set.excuse_for, set.reason, set.actor};
+  } else if (draft.record.excuses.erase(*set.excuse) == 0) {
+    return;
+  }
+  Event& event = draft.note(grants_excuse(set) ? EventKind::kExcused : EventKind::kExcuseEnded);
+  event.party = *set.excuse;
+  event.actor = set.actor;
+  event.text = set.reason;
 }
 
 }  // namespace
@@ -108,7 +190,7 @@ Reply on_sever(Draft& draft, const SeverRound& sever) {
   if (!sever.round.empty()) {
     const Round* round = draft.find(sever.round);
     if (round == nullptr) return no_such_round(record, sever.round);
-    if (is_final(round->state) && !PLANTED(severs_ended)) {
+    if (is_final(round->state)) {
       return refused(ErrorCode::kFailedPrecondition, "ROUND_ENDED",
                      "round " + round->id.value + " has already ended: " + std::string(to_string(round->state)));
     }
@@ -121,7 +203,7 @@ Reply on_sever(Draft& draft, const SeverRound& sever) {
     }
   }
   if (chosen.empty()) return sever_ballots(draft, sever);
-  if (draft.find(chosen.front())->state == State::kIndeterminate && !PLANTED(severs_unknown)) {
+  if (draft.find(chosen.front())->state == State::kIndeterminate) {
     return refused(
         ErrorCode::kFailedPrecondition, "ROUND_INDETERMINATE",
         "round " + chosen.front().value +
@@ -148,13 +230,13 @@ Reply on_resolve_begin(Draft& draft, const ResolveBegin& begin) {
                    "round " + round->id.value + " is " + std::string(to_string(round->state)) +
                        "; only an INDETERMINATE round can be resolved");
   }
-  if ((record.resync || draft.now < draft.settings.quiet_until) && !PLANTED(resync_resolves)) {
+  if (record.resync || draft.now < draft.settings.quiet_until) {
     return refused(ErrorCode::kAborted, "RESYNCHRONISING",
                    "target " + record.target.value + " is resynchronising (" +
                        (record.resync ? record.resync->why : "the store's server has changed") +
                        "); retry when that has ended, see syzygy status --target " + record.target.value);
   }
-  if ((begin.seen < round->outcome->revision || begin.seen > record.revision) && !PLANTED(resolve_unseen)) {
+  if (begin.seen < round->outcome->revision || begin.seen > record.revision) {
     return refused(ErrorCode::kAborted, "REVISION_STALE",
                    "the request is based on revision " + std::to_string(begin.seen.value) +
                        ", but the round became INDETERMINATE at " + std::to_string(round->outcome->revision.value) +
@@ -165,7 +247,7 @@ Reply on_resolve_begin(Draft& draft, const ResolveBegin& begin) {
   round->resolution = Resolution{begin.request.incarnation, begin.actor, record.token};
   Event& event = draft.note(EventKind::kResolutionBegun, round);
   event.token = record.token;
-  if (!PLANTED(actor_forgotten)) event.actor = begin.actor;
+  event.actor = begin.actor;
   event.text = begin.reason;
   Reply reply = done(round);
   reply.token = record.token;
@@ -176,8 +258,7 @@ Reply on_resolve_finish(Draft& draft, const ResolveFinish& finish) {
   Record& record = draft.record;
   Round* round = draft.find(finish.round);
   if (round == nullptr) return no_such_round(record, finish.round);
-  if (round->state != State::kIndeterminate || !round->resolution ||
-      (round->resolution->token != finish.token && !PLANTED(resolve_stale)) ||
+  if (round->state != State::kIndeterminate || !round->resolution || round->resolution->token != finish.token ||
       round->resolution->incarnation != finish.request.incarnation) {
     return refused(
         ErrorCode::kAborted, "RESOLUTION_STALE",
@@ -194,15 +275,15 @@ Reply on_resolve_finish(Draft& draft, const ResolveFinish& finish) {
     outcome.token = finish.found->token;
     return resolve(draft, *round, finish.found->state, std::move(outcome), finish.actor);
   }
-  if (finish.verdict != State::kSucceeded && finish.verdict != State::kFailed && !PLANTED(verdict_unchecked)) {
+  if (finish.verdict != State::kSucceeded && finish.verdict != State::kFailed) {
     return refused(ErrorCode::kInvalidArgument, "VERDICT_INVALID", "the verdict must be SUCCEEDED or FAILED");
   }
-  if (record.binding && !finish.claimed && !finish.attest_database_gone && !PLANTED(resolve_unclaimed)) {
+  if (record.binding && !finish.claimed && !finish.attest_database_gone) {
     return refused(ErrorCode::kFailedPrecondition, "CLAIM_REQUIRED",
                    "resolving needs to claim the fence in the target database; pass --database, or "
                    "--attest-database-gone if the database no longer exists");
   }
-  if (!PLANTED(resolve_unattested) && !finish.attest_stopped && !finish.attest_database_gone) {
+  if (!finish.attest_stopped && !finish.attest_database_gone) {
     return refused(
         ErrorCode::kFailedPrecondition, "ATTESTATION_REQUIRED",
         "no outcome was found for round " + round->id.value +
@@ -212,86 +293,12 @@ Reply on_resolve_finish(Draft& draft, const ResolveFinish& finish) {
 }
 
 Reply on_set_target(Draft& draft, const SetTarget& set) {
-  Record& record = draft.record;
-  const bool excuses = set.excuse && set.excuse_for.count() > 0;
-  if ((set.excuse && set.known_only) || set.archive) {
-    if (auto refusal = unknown_target(record)) return *refusal;
-  }
-  if (set.archive.value_or(false) && is_in_use(record)) {
-    return refused(ErrorCode::kFailedPrecondition, "TARGET_IN_USE",
-                   "target " + record.target.value +
-                       " has an unfinished round or a running instance, so it cannot be archived; see syzygy status "
-                       "--target " +
-                       record.target.value);
-  }
-  if (excuses || set.change_pin) {
-    // A pinned roster with every party excused could never be completed.
-    std::set<PartyName> left;
-    if (set.change_pin && set.pin) left = set.pin->roster;
-    if (!set.change_pin && record.pin) left = record.pin->quorum.roster;
-    const bool rostered = !left.empty();
-    for (const auto& [party, excuse] : record.excuses) {
-      if (party != set.excuse) left.erase(party);
-    }
-    if (excuses) left.erase(*set.excuse);
-    if (rostered && left.empty() && !PLANTED(roster_emptied)) {
-      return refused(ErrorCode::kFailedPrecondition, "ROSTER_EMPTY",
-                     "every party of the pinned roster would be excused, so the quorum could never be reached; pin "
-                     "another roster, or end an excuse first");
-    }
-  }
-  if (excuses) {
-    if (set.known_only && !record.excuses.contains(*set.excuse)) {
-      if (auto refusal = unknown_party(record, *set.excuse, true)) return *refusal;
-    }
-    if (!record.excuses.contains(*set.excuse) && record.excuses.size() >= draft.settings.parties_max &&
-        !PLANTED(excuses_without_end)) {
-      return refused(ErrorCode::kResourceExhausted, "EXCUSES_LIMIT",
-                     "target " + record.target.value + " already has " + std::to_string(record.excuses.size()) +
-                         " excuses, which is the limit; end one with --end");
-    }
-  }
-  if (set.rebind && draft.holder() != nullptr && !PLANTED(rebound_while_held)) {
-    return refused(ErrorCode::kFailedPrecondition, "TARGET_BUSY",
-                   "target " + record.target.value + " is held by round " + draft.holder()->id.value +
-                       "; wait for that round to end, or abort or resolve it, then retry");
-  }
+  if (auto refusal = check_set_target(draft, set)) return *refusal;
   Reply reply = done();
-  reply.notice = creation_notice(record);
-  if (set.archive) {
-    record.archived = *set.archive;
-    Event& event = draft.note(EventKind::kGateSet);
-    event.actor = set.actor;
-    event.text = std::string(*set.archive ? "the target was archived" : "the target was restored from the archive") +
-                 (set.reason.empty() ? "" : ": " + set.reason);
-  }
-  if (set.change_pin) {
-    if (set.pin) {
-      record.pin = Pin{*set.pin, set.actor, set.reason};
-    } else {
-      record.pin.reset();
-    }
-    Event& event = draft.note(EventKind::kPinSet);
-    event.actor = set.actor;
-    event.text = (set.pin ? "quorum " + describe(*set.pin) : "no pin") + (set.reason.empty() ? "" : ": " + set.reason);
-    event.data = pin_data(set.pin);
-  }
-  if (set.excuse) {
-    const bool was = record.excuses.contains(*set.excuse);
-    if (set.excuse_for.count() > 0) {
-      record.excuses[*set.excuse] = Excuse{draft.now + set.excuse_for, set.reason, set.actor};
-      Event& event = draft.note(EventKind::kExcused);
-      event.party = *set.excuse;
-      event.actor = set.actor;
-      event.text = set.reason;
-    } else if (was) {
-      record.excuses.erase(*set.excuse);
-      Event& event = draft.note(EventKind::kExcuseEnded);
-      event.party = *set.excuse;
-      event.actor = set.actor;
-      event.text = set.reason;
-    }
-  }
+  reply.notice = creation_notice(draft.record);
+  if (set.archive) set_archived(draft, set);
+  if (set.change_pin) set_pin(draft, set);
+  if (set.excuse) set_excuse(draft, set);
   if (set.rebind) {
     Event said;
     said.actor = set.actor;

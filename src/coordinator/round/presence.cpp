@@ -7,7 +7,6 @@
 #include "round/format.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/step_state.h"
 #include "round/view.h"
@@ -112,7 +111,7 @@ void hear_others(Draft& draft, const std::vector<Attend::Heard>& heard) {
 
 void fall_silent(Draft& draft) {
   ReleaseGate& gate = draft.record.gate;
-  if (!gate.next_silence || *gate.next_silence > draft.now || PLANTED(silence_unseen)) return;
+  if (!gate.next_silence || *gate.next_silence > draft.now) return;
   for (auto& [instance, presence] : gate.presences.change()) {
     if (presence.silent || presence.lease_until > draft.now) continue;
     presence.silent = true;
@@ -160,7 +159,7 @@ void await_reports(Draft& draft) {
   Record& record = draft.record;
   const Instant ended = draft.settings.outage_ended;
   const Instant until = ended + draft.settings.report_retry;
-  if (until <= std::max(draft.now, record.gate.unsure_until) || PLANTED(outage_ignored)) return;
+  if (until <= std::max(draft.now, record.gate.unsure_until)) return;
   if (!had_reports_before(record.gate, ended)) return;
   const bool is_new = std::exchange(record.gate.unsure_until, until) <= draft.now;
   record.annex.outage_ended = ended;
@@ -213,7 +212,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
   hear_others(draft, attend.heard);
   if (!attend.replaces.empty() && attend.replaces != attend.instance) {
     const Presence* old = gate.presences.find(attend.replaces);
-    if (old != nullptr && (old->party == attend.party || PLANTED(replaces_anybodys))) remove(attend.replaces);
+    if (old != nullptr && old->party == attend.party) remove(attend.replaces);
   }
   const Presence* known = gate.presences.find(attend.instance);
   if (known != nullptr && (known->party != attend.party || known->release != attend.release)) {
@@ -225,7 +224,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
     return done();
   }
   if (known == nullptr) {
-    if (gate.presences.all().size() >= draft.settings.presences_max && !PLANTED(presences_without_end)) {
+    if (gate.presences.all().size() >= draft.settings.presences_max) {
       return refused(ErrorCode::kResourceExhausted, "PRESENCES_LIMIT",
                      "target " + record.target.value + " already has " + std::to_string(gate.presences.all().size()) +
                          " instances, which is the limit; check whether they are still running: syzygy presence "
@@ -246,7 +245,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
     fresh.since = draft.now;
   }
   Presence& presence = gate.presences.change()[attend.instance];
-  const Round* running = gate.mode == GateMode::kEnforce && !PLANTED(lets_old_code_start) ? holder(record) : nullptr;
+  const Round* running = gate.mode == GateMode::kEnforce ? holder(record) : nullptr;
   const std::string danger = running != nullptr ? why_held_back(record, *running, release_of(record, presence)) : "";
   presence.held_back = !danger.empty() && (known == nullptr || presence.held_back);
   presence.host = attend.host;

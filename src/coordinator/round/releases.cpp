@@ -4,7 +4,6 @@
 #include <ranges>
 
 #include "base/step_order.h"
-#include "round/planted.h"
 
 namespace syzygy::round {
 namespace {
@@ -87,7 +86,7 @@ bool Catalog::contains(const StepSet& set, const StepKey& key) const {
     if (!set.lists(entry.number)) continue;
     const bool equal = other.checksum == key.checksum || other.checksum.empty() || key.checksum.empty();
     const bool accepted = entry.applied && wanted != nullptr && wanted->applied;
-    if (equal || accepted || PLANTED(checksums_ignored)) return true;
+    if (equal || accepted) return true;
     lists_id = true;
   }
   return !lists_id && is_below_floor(set, key.id);
@@ -137,7 +136,7 @@ void Catalog::define(const ReleaseName& name, StepSet set, bool exact, Instant n
   }
   const bool same = exact && (known.steps == set || (includes(*this, set, known.steps) &&
                                                      (!known.exact || includes(*this, known.steps, set))));
-  if (!same && !PLANTED(reused_name_trusted)) known.registered_at = known.redefined_at = now;
+  if (!same) known.registered_at = known.redefined_at = now;
   known.steps = std::move(set);
   known.exact = exact;
 }

@@ -7,7 +7,6 @@
 
 #include "base/sha256.h"
 #include "round/history.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/view.h"
 
@@ -45,7 +44,7 @@ struct Evidence {
 Evidence evidence_of(const Record& record, const Command& command) {
   if (const auto* join = std::get_if<Join>(&command)) {
     const bool another = join->binding && record.binding && *join->binding != *record.binding;
-    const bool looked = join->snapshot && (!another || PLANTED(resync_foreign_row));
+    const bool looked = join->snapshot && !another;
     return {join->memory ? &*join->memory : nullptr, looked ? &*join->snapshot : nullptr, join->party.value, true};
   }
   if (const auto* renew = std::get_if<Renew>(&command)) {
@@ -62,7 +61,7 @@ Evidence evidence_of(const Record& record, const Command& command) {
 // cleanly, and any later grant is below the next token, so no wait is needed.
 bool begins_at_rest(const Record& record, const Snapshot& seen) {
   if (record.generation.value > 0 || !record.rounds.empty() || seen.token >= kTokenMax) return false;
-  return PLANTED(unrest_ignored) || (seen.last_outcome && seen.last_outcome->token == seen.token);
+  return seen.last_outcome && seen.last_outcome->token == seen.token;
 }
 
 // Nothing can have been lost for a target that was never claimed.
@@ -79,7 +78,7 @@ std::string older_than(const Record& record, const Evidence& evidence) {
       return "the store was rolled back to revision " + std::to_string(record.revision.value) + " (" + evidence.from +
              " saw revision " + std::to_string(memory->revision.value) + ")";
     }
-    if (memory->epoch != record.epoch && (!known || PLANTED(resync_again)) && !never_claimed(evidence)) {
+    if (memory->epoch != record.epoch && !known && !never_claimed(evidence)) {
       return "the store was reset or restored (" + evidence.from + " saw revision " +
              std::to_string(memory->revision.value) + " and token " + std::to_string(memory->token.value) +
              " before that)";
@@ -107,16 +106,15 @@ void begin(Draft& draft, const std::string& from, std::string why) {
       record.epoch,
       sha256_hex(record.epoch + "\n" + std::to_string(draft.now.ms) + "\n" + from + "\n" + why).substr(0, 32));
   remember_ended(record, before);
-  if (PLANTED(resync_token_reset)) record.token = Token{};
   draft.note(EventKind::kResyncBegun).text = std::move(why);
   // An old copy may contain a vote that was since withdrawn, and no process is left to correct it.
   for (Round& round : record.rounds) {
     for (Member& member : round.members) {
-      if (round.state == State::kGathering && member.absent && !PLANTED(old_votes_count))
+      if (round.state == State::kGathering && member.absent)
         end_vote(draft, round, member, "the store was rolled back; vote again");
     }
   }
-  if (!PLANTED(old_votes_count)) end_ballots(draft);
+  end_ballots(draft);
   record.gate.opened.reset();
   Round* held = draft.holder();
   if (held == nullptr || held->state == State::kIndeterminate) return;
@@ -128,7 +126,7 @@ void begin(Draft& draft, const std::string& from, std::string why) {
 // target has its outcome, and the fence stops what is left of its run. An unfenced round is kept.
 void end_if_forgotten(Draft& draft, const Memory& later) {
   const Round* held = draft.holder();
-  if (held == nullptr || held->state == State::kIndeterminate || PLANTED(resync_keeps_ended)) return;
+  if (held == nullptr || held->state == State::kIndeterminate) return;
   if (!guarded(draft.record, *held) || (held->last_run && !held->last_run->fenced && !held->last_run->ended)) return;
   if (later.round && later.round->id == held->id) return;
   const RoundId gone = held->id;
@@ -155,7 +153,7 @@ void open_again(Draft& draft, const RememberedRound& seen) {
 // This round's outcome was already reported, so all parties must receive the same one.
 void end_again(Draft& draft, const RememberedRound& seen) {
   Round* round = draft.find(seen.id);
-  if (round == nullptr || is_final(round->state) || PLANTED(resync_outcome_lost)) return;
+  if (round == nullptr || is_final(round->state)) return;
   if (round->state != State::kRecovering && round->state != State::kIndeterminate) {
     draft.recover(*round, "it had ended before the store was rolled back");
   }
@@ -168,7 +166,7 @@ void end_again(Draft& draft, const RememberedRound& seen) {
 
 // A round that was seen beyond GATHERING holds its target again, and is assessed when the resynchronisation ends.
 void come_back(Draft& draft, const RememberedRound& seen) {
-  if (seen.id.empty() || PLANTED(resync_forgets_round)) return;
+  if (seen.id.empty()) return;
   if (seen.state == State::kSucceeded || seen.state == State::kFailed) return end_again(draft, seen);
   if (!holds_target(seen.state)) return;
   if (const Round* held = draft.holder(); held != nullptr && held->id != seen.id) {
@@ -199,6 +197,16 @@ void come_back(Draft& draft, const RememberedRound& seen) {
     draft.recover(*round, "it was seen in a later state before the store was rolled back");
 }
 
+// A new record that meets a target at rest needs no resynchronisation, only a token above the target's.
+void adopt_idle_target(Draft& draft, const Command& command, const Snapshot& snapshot) {
+  Record& record = draft.record;
+  if (snapshot.token <= record.token || !begins_at_rest(record, snapshot)) return;
+  draft.raise_token(Token{snapshot.token.value + kLeap}, nullptr);
+  // It also does not know which releases run, until the instances have reported again.
+  const auto* join = std::get_if<Join>(&command);
+  if (join != nullptr && !join->release.empty()) record.gate.unsure_until = draft.now + draft.settings.presence_lease;
+}
+
 }  // namespace
 
 void remember_ended(Record& record, const std::string& life) {
@@ -208,7 +216,7 @@ void remember_ended(Record& record, const std::string& life) {
 }
 
 void assume_run(Draft& draft, Round& round) {
-  if (PLANTED(restart_knows_all) || (round.last_run && !round.last_run->ended)) return;
+  if (round.last_run && !round.last_run->ended) return;
   const bool fenced = guarded(draft.record, round);
   if (round.grant) {
     round.last_run = Run{round.grant->incarnation, round.grant->party, round.grant->token, fenced, false};
@@ -225,16 +233,11 @@ void take_evidence(Draft& draft, const Command& command) {
   const Evidence evidence = evidence_of(record, command);
   if (evidence.memory == nullptr && evidence.snapshot == nullptr) return;
   if (!record.resync) {
-    std::string why = PLANTED(resync_skipped) ? "" : older_than(record, evidence);
-    if (why.empty() && evidence.snapshot != nullptr && evidence.snapshot->token > record.token &&
-        begins_at_rest(record, *evidence.snapshot)) {
-      draft.raise_token(Token{evidence.snapshot->token.value + kLeap}, nullptr);
-      // A new record also does not know which releases run, until the instances have reported again.
-      const auto* join = std::get_if<Join>(&command);
-      if (join != nullptr && !join->release.empty() && !PLANTED(gate_forgets))
-        record.gate.unsure_until = draft.now + draft.settings.presence_lease;
+    std::string why = older_than(record, evidence);
+    if (why.empty()) {
+      if (evidence.snapshot != nullptr) adopt_idle_target(draft, command, *evidence.snapshot);
+      return;
     }
-    if (why.empty()) return;
     const bool later = std::holds_alternative<Remind>(command) && evidence.memory->epoch == record.epoch;
     begin(draft, evidence.from, std::move(why));
     if (later) end_if_forgotten(draft, *evidence.memory);
@@ -243,7 +246,7 @@ void take_evidence(Draft& draft, const Command& command) {
   const auto saw = [&](Token token) {
     if (token >= kTokenMax) return;
     record.resync->seen = std::max(record.resync->seen, token);
-    if (!PLANTED(resync_token_low)) draft.raise_token(token, nullptr);
+    draft.raise_token(token, nullptr);
   };
   if (evidence.memory != nullptr) {
     saw(evidence.memory->token);
@@ -298,7 +301,7 @@ Memory memory_of(const Record& record) {
 }
 
 void check_fence_row(Draft& draft, Token row, Token known, const PartyName& party) {
-  if (draft.record.resync || !claimed_in_lost_epoch(row, known) || PLANTED(resync_row_unread)) return;
+  if (draft.record.resync || !claimed_in_lost_epoch(row, known)) return;
   begin(draft, party.value, behind_database(row, known));
   draft.record.resync->seen = row;
 }
@@ -306,7 +309,7 @@ void check_fence_row(Draft& draft, Token row, Token known, const PartyName& part
 void end_resync(Draft& draft) {
   Record& record = draft.record;
   if (!record.resync || record.resync->until > draft.now) return;
-  if (record.token.value > 0 && !PLANTED(resync_token_low)) {
+  if (record.token.value > 0) {
     draft.raise_token(Token{record.token.value + kLeap}, nullptr);
   }
   record.resync.reset();

@@ -8,7 +8,6 @@
 #include "round/election.h"
 #include "round/format.h"
 #include "round/invariants.h"
-#include "round/planted.h"
 #include "round/rules.h"
 
 namespace syzygy::round {
@@ -66,7 +65,7 @@ std::optional<Reply> repeated(const Draft& draft, const RequestId& request, cons
   const auto kept = [&](const auto& entry) { return entry.second.keep_until > draft.now; };
   const auto before = answered.find(request.incarnation);
   if (before == answered.end() || !kept(*before)) {
-    if (answered.size() < draft.settings.requests_max || PLANTED(requests_without_end)) return std::nullopt;
+    if (answered.size() < draft.settings.requests_max) return std::nullopt;
     if (static_cast<std::size_t>(std::ranges::count_if(answered, kept)) < draft.settings.requests_max) {
       return std::nullopt;
     }
@@ -75,8 +74,7 @@ std::optional<Reply> repeated(const Draft& draft, const RequestId& request, cons
                        std::to_string(draft.settings.requests_max) + " processes, which is the limit; try again later");
   }
   const Answered& last = before->second;
-  if (request.sequence > last.sequence || PLANTED(repeated_executed)) return std::nullopt;
-  if (request.sequence < last.sequence && PLANTED(old_executed)) return std::nullopt;
+  if (request.sequence > last.sequence) return std::nullopt;
   if (request.sequence < last.sequence) {
     return refused(ErrorCode::kFailedPrecondition, "REQUEST_OLD",
                    "request " + std::to_string(request.sequence) +
@@ -84,7 +82,7 @@ std::optional<Reply> repeated(const Draft& draft, const RequestId& request, cons
                        " was already executed",
                    {{"executed", std::to_string(last.sequence)}});
   }
-  if (digest != last.digest && !PLANTED(altered_accepted)) {
+  if (digest != last.digest) {
     return refused(ErrorCode::kFailedPrecondition, "REQUEST_REUSED",
                    "request " + std::to_string(request.sequence) +
                        " of this process was already executed with a different body; use a new sequence number");
@@ -165,7 +163,7 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   Decision decision;
   decision.record = std::move(record);
   Record& changing = decision.record;
-  changing.now = PLANTED(time_backwards) ? now : std::max(changing.now, now);
+  changing.now = std::max(changing.now, now);
   Draft draft(changing, changing.now, settings);
   decision.replies.resize(commands.size());
 
@@ -177,14 +175,13 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   }
   await_reports(draft);
   expire_due(draft);
-  for (const bool reports : {!PLANTED(reports_last), PLANTED(reports_last)}) {
+  for (const bool reports : {true, false}) {
     for (std::size_t i = 0; i < commands.size(); ++i) {
       if (std::holds_alternative<Report>(commands[i]) == reports) decision.replies[i] = answer(draft, commands[i]);
     }
   }
   expire_due(draft);  // expires a round that all members left
-  const bool ticks = std::ranges::any_of(commands, [](const Command& c) { return std::holds_alternative<Tick>(c); });
-  if (ticks || !PLANTED(elects_later)) elect(draft);
+  elect(draft);
   reopen_with_votes(draft);
   compare_gatherings(draft);
   track_holds(draft);

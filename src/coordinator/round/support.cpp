@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "round/gate.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/view.h"
 
@@ -26,7 +25,7 @@ bool takes_ballots(const Plan& plan) { return !plan.opaque && is_gated(plan) && 
 
 bool supports(const Catalog& catalog, const Ballot& ballot, const StepKey& key, Instant now) {
   const auto changed_since = [&](const CatalogEntry* entry) {
-    return entry != nullptr && entry->changed >= ballot.voter.order && !PLANTED(ballots_count_twice);
+    return entry != nullptr && entry->changed >= ballot.voter.order;
   };
   // A client may list the history without checksums.
   const bool spent = changed_since(catalog.find(key)) || changed_since(catalog.find(StepKey{key.id, ""}));
@@ -40,8 +39,7 @@ Instant supported_since(const Catalog& catalog, const Ballot& ballot, const Step
 }
 
 bool may_borrow(const Record& record, const Round& round) {
-  return round.state == State::kGathering && !record.ballots.empty() && takes_ballots(round.plan) &&
-         !PLANTED(votes_are_for_plans);
+  return round.state == State::kGathering && !record.ballots.empty() && takes_ballots(round.plan);
 }
 
 Support::Support(const Record& record, const Round& round) : record_(record), round_(round) {
@@ -79,7 +77,7 @@ std::vector<Support::Backer> Support::of(std::size_t index) const {
 const Ballot* Support::unmet(std::size_t index, std::span<const Backer> backers) const {
   std::vector<const Quorum*> met;
   for (const Backer& backer : backers_) {
-    if (backer.lent == nullptr || backer.steps <= index || PLANTED(lent_quorum_ignored)) continue;
+    if (backer.lent == nullptr || backer.steps <= index) continue;
     const Quorum& asked = backer.lent->asked;
     if (std::ranges::any_of(met, [&](const Quorum* quorum) { return *quorum == asked; })) continue;
     if (!meets(effective_quorum(record_, asked), backers)) return backer.lent;

@@ -6,7 +6,6 @@
 
 #include "round/election.h"
 #include "round/gate.h"
-#include "round/planted.h"
 #include "round/support.h"
 
 namespace syzygy::round {
@@ -62,11 +61,8 @@ MemberStanding standing_of(const Record& record, const Round& r, const Member& m
 std::vector<PartyName> counted(const Record& record, const Round& r) {
   std::vector<const Member*> members;
   for (const Member& member : r.members) {
-    const bool live =
-        member.standing == Standing::kLive || (member.standing == Standing::kLapsed && PLANTED(counts_lapsed));
-    if (!live || (record.excuses.contains(member.party) && !PLANTED(counts_excused))) continue;
-    if (!r.effective.roster.empty() && !r.effective.roster.contains(member.party) && !PLANTED(counts_off_roster))
-      continue;
+    if (member.standing != Standing::kLive || record.excuses.contains(member.party)) continue;
+    if (!r.effective.roster.empty() && !r.effective.roster.contains(member.party)) continue;
     members.push_back(&member);
   }
   if (may_borrow(record, r)) {
@@ -78,7 +74,7 @@ std::vector<PartyName> counted(const Record& record, const Round& r) {
   std::set<std::string_view> seen;
   std::vector<PartyName> parties;
   for (const Member* member : members) {
-    if (seen.insert(member->party.value).second || PLANTED(counts_replaced)) parties.push_back(member->party);
+    if (seen.insert(member->party.value).second) parties.push_back(member->party);
   }
   return parties;
 }
@@ -94,7 +90,7 @@ bool quorum_complete(const Record& record, const Round& r) {
   // The whole roster is present exactly when the count equals its size. The cheap comparison comes first, because this
   // runs for every join of a large round.
   return r.effective.parties > 0 && r.members.size() >= r.effective.parties &&
-         counted(record, r).size() + (PLANTED(quorum_off_by_one) ? 1 : 0) >= r.effective.parties;
+         counted(record, r).size() >= r.effective.parties;
 }
 
 std::string waits_for(const Record& record, const Round& r, Instant now) {

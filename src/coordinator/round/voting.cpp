@@ -4,7 +4,6 @@
 
 #include "base/sha256.h"
 #include "round/history.h"
-#include "round/planted.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -25,7 +24,7 @@ RoundId next_id(const Round& ended) {
 bool plan_is_still_wanted(const Record& record, const Round& ended) {
   const bool failed = ended.state == State::kFailed && !ended.sever;
   const bool regathers = ended.state == State::kSuperseded && effective_quorum(record, ended.asked) != ended.effective;
-  if ((!failed && !regathers && !was_stopped(ended)) || PLANTED(votes_die_with_round)) return false;
+  if (!failed && !regathers && !was_stopped(ended)) return false;
   return std::ranges::none_of(record.rounds, [&](const Round& other) {
     return other.state == State::kSucceeded && other.ended_at == ended.ended_at &&
            shares_a_step(other.plan, ended.plan);
@@ -61,8 +60,7 @@ bool end_vote(Draft& draft, Round& round, Member& member, const std::string& why
 }
 
 bool leave_vote(Draft& draft, Round& round, Member& member, const std::string& why) {
-  if (member.standing != Standing::kLive || member.vote_until <= draft.now || PLANTED(votes_die_with_process))
-    return false;
+  if (member.standing != Standing::kLive || member.vote_until <= draft.now) return false;
   member.absent = true;
   draft.note(EventKind::kVoteStands, &round, member).text = why + "; its vote is kept";
   return true;
@@ -76,7 +74,7 @@ Instant end_other_votes(Draft& draft, const Round& in, const Member& now) {
       if (member.party != now.party || member.incarnation == now.incarnation) continue;
       const bool same = round.id == in.id && member.release == now.release && member.vote_until > draft.now;
       const Instant before = member.voted_since;
-      if (round.state != State::kGathering || PLANTED(votes_twice)) continue;
+      if (round.state != State::kGathering) continue;
       if (end_vote(draft, round, member, "the party voted again") && same) since = std::min(since, before);
     }
   }
@@ -94,11 +92,9 @@ bool must_stay(const Record& record, const Round& round, const Member& voter) {
            (!record.excuses.contains(party) && (roster.empty() || roster.contains(party)));
   };
   const bool another = std::ranges::any_of(round.members, [&](const Member& other) {
-    const bool own =
-        PLANTED(retry_trusts_predecessor) ? other.incarnation == voter.incarnation : other.party == voter.party;
-    return !own && is_present(other) && other.may_apply && electable(other.party);
+    return other.party != voter.party && is_present(other) && other.may_apply && electable(other.party);
   });
-  if (!voter.may_apply || another || PLANTED(nobody_stays)) return false;
+  if (!voter.may_apply || another) return false;
   if (round.state != State::kGathering) return true;
   return voter.accepts_prefix ? voted_steps(record, round) > 0 : quorum_complete(record, round);
 }
@@ -117,7 +113,7 @@ Reply withdraw_vote(Draft& draft, const Vote& vote) {
   Record& record = draft.record;
   // Checked first, because a refusal must change nothing.
   for (const Round& round : record.rounds) {
-    if (is_final(round.state) || round.state == State::kGathering || PLANTED(withdrawn_too_late)) continue;
+    if (is_final(round.state) || round.state == State::kGathering) continue;
     const bool counted = std::ranges::any_of(round.members, [&](const Member& member) {
       return member.party == vote.party && member.vote_until != Instant{};
     });
@@ -195,7 +191,7 @@ Reply on_vote(Draft& draft, const Vote& vote) {
   Round* chosen = nullptr;
   for (Round& round : record.rounds) {
     if (is_final(round.state) || !round.hash.value.starts_with(vote.plan.value)) continue;
-    if (chosen != nullptr && chosen->hash != round.hash && !PLANTED(votes_for_any)) {
+    if (chosen != nullptr && chosen->hash != round.hash) {
       return refused(ErrorCode::kInvalidArgument, "PLAN_AMBIGUOUS",
                      "several plan hashes begin with " + vote.plan.value + "; give more digits");
     }

@@ -1,11 +1,10 @@
-// The fleet finds the planted bugs of the release gate (src/coordinator/round/planted.h) with its own properties: the
+// The fleet finds the planted bugs of the release gate (tests/planted/round.h) with its own properties: the
 // daemon's invariants are ignored here.
-#include "round/planted.h"
-
 #include <gtest/gtest.h>
 
 #include <iostream>
 
+#include "tests/planted/round.h"
 #include "tests/sim/fleet/week.h"
 
 namespace syzygy::fleet {

@@ -1,12 +1,9 @@
-// planted.h - deliberate engine bugs (mutants) that the simulation must catch. They show only with several daemons or a
-// faulty store. The mechanism is in base/planted.h.
+// engine.h - planted bugs (mutants) that show only with several daemons or a faulty store. The simulation must catch
+// them.
 //
-// PLANTED_IN_ENGINE(name) is always false, except in the simulation's syzygy_engine_planted, where it is true for the
-// bug selected at run time. A bug that needs more than one line is in tests/sim/planted_lane.patch.
-// tests/sim/planted_test.cpp checks that rows and uses match.
+// The patches in engine/ insert them into a copy of src/coordinator/engine (planted.py). There, PLANTED_IN_ENGINE(name)
+// is true for the bug that a test has selected in planted_now.
 #pragma once
-
-#include "base/planted.h"
 
 namespace syzygy::engine {
 
@@ -28,7 +25,11 @@ namespace syzygy::engine {
   X(history_lost_on_retry, "14", "a fold that is done again comes without its history")
 // clang-format on
 
-SYZYGY_PLANTED_CHOICE(SYZYGY_ENGINE_PLANTED_TABLE)
+#define SYZYGY_ENUMERATOR(name, guard, how) name,
+enum class Planted { kNone, SYZYGY_ENGINE_PLANTED_TABLE(SYZYGY_ENUMERATOR) };
+#undef SYZYGY_ENUMERATOR
+
+inline Planted planted_now = Planted::kNone;
 
 }  // namespace syzygy::engine
 

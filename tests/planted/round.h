@@ -1,10 +1,8 @@
-// planted.h - mutants: one deliberate bug for each invariant and guard, to check that the tests catch it.
+// round.h - planted bugs (mutants) of the protocol: one for each invariant and guard, to check that the tests catch it.
 //
-// PLANTED(name) is false in every build except the tests' syzygy_round_planted, where it is true for the bug chosen at
-// run time. tests/round/planted_test.cpp checks that rows and uses match.
+// The patches in round/ insert them into a copy of src/coordinator/round (planted.py). There, PLANTED(name) is true for
+// the bug that a test has selected in planted_now.
 #pragma once
-
-#include "base/planted.h"
 
 namespace syzygy::round {
 
@@ -170,8 +168,8 @@ namespace syzygy::round {
 // Guards without a row above, and where they are held instead.
 #define SYZYGY_GUARDS_ELSEWHERE(X) \
   X("5", "the fence in the target: tests/migration/target; here the walk checks it for every bug") \
-  X("8", "a reply before its commit is the engine's to plant: engine/planted.h, tests/sim") \
-  X("21", "a hint trusted as truth is the engine's to plant: engine/planted.h, tests/sim") \
+  X("8", "a reply before its commit is the engine's to plant: engine.h, tests/sim") \
+  X("21", "a hint trusted as truth is the engine's to plant: engine.h, tests/sim") \
   X("ROUND_UNKNOWN", "nothing to act on: without it the process would stop") \
   X("MEMBER_UNKNOWN", "nothing to act on: the answer itself is held by the oracle") \
   X("VOTE_UNKNOWN", "nothing to act on: the answer itself is held by the oracle") \
@@ -191,7 +189,11 @@ namespace syzygy::round {
   X("RECORD_CORRUPT", "the codec's: codec_test")
 // clang-format on
 
-SYZYGY_PLANTED_CHOICE(SYZYGY_PLANTED_TABLE)
+#define SYZYGY_ENUMERATOR(name, guard, how) name,
+enum class Planted { kNone, SYZYGY_PLANTED_TABLE(SYZYGY_ENUMERATOR) };
+#undef SYZYGY_ENUMERATOR
+
+inline Planted planted_now = Planted::kNone;
 
 }  // namespace syzygy::round
 
