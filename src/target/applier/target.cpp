@@ -55,6 +55,63 @@ Result<void> reach(db::Driver& driver, const db::TargetOptions& options) {
   }
 }
 
+Error foreign_table_error(const history::ForeignHistory& table, std::string reason, std::string message) {
+  return failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message),
+                 {{"tool", table.tool}, {"table", table.table}})
+      .error();
+}
+
+std::string first_ids(const std::vector<StepId>& ids) {
+  constexpr std::size_t kListedMax = 6;
+  std::string text;
+  for (std::size_t i = 0; i < ids.size() && i < kListedMax; ++i) text += (i > 0 ? ", " : "") + ids[i].value;
+  return ids.size() > kListedMax ? text + ", ..." : text;
+}
+
+// If the other tool has run since its table was adopted.
+std::optional<Error> refuses_changed_table(const history::ForeignHistory& kept, const history::Snapshot& snapshot,
+                                           const std::vector<history::KnownStep>& directory,
+                                           const migration::CommandFlags& flags) {
+  if (kept.dirty)
+    return foreign_table_error(kept, "FOREIGN_DIRTY",
+                               history::dirty_history_message(kept) + ", then rerun this command.");
+  std::vector<StepId> applied;
+  for (const history::AppliedRow& row : snapshot.applied) applied.push_back(row.step.id);
+  const history::Drift drift = history::drift_of(kept, directory, applied);
+  if (drift.empty()) return std::nullopt;
+  std::vector<StepId> added;
+  for (const history::KnownStep& step : drift.applied) added.push_back(step.id);
+  std::string what = added.empty() ? "" : "has applied " + first_ids(added);
+  if (!drift.reverted.empty())
+    what += (what.empty() ? "has reverted " : " and has reverted ") + first_ids(drift.reverted);
+  return foreign_table_error(kept, "HISTORY_NOT_ADOPTED",
+                             kept.tool + " " + what + " outside Syzygy (" + kept.table +
+                                 "). To record that in Syzygy's history, run: " +
+                                 migration::suggest(migration::suggested::kHistoryAdopt, flags) + ".");
+}
+
+std::string unadopted_message(const history::ForeignHistory& table, const migration::CommandFlags& flags) {
+  const auto adopt_at = [&](const char* id) {
+    return migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", id});
+  };
+  const std::string found = "This database has the history of " + table.tool + " (" + table.table + "), ";
+  if (!history::may_be_of_sql_files(table)) {
+    return found + "which does not run SQL files, and Syzygy's history is empty. To ignore that table, run: " +
+           adopt_at("zero") +
+           " (if some of these migrations are already applied, name the last one: " + adopt_at("ID") + ").";
+  }
+  const std::string adopt = migration::suggest(migration::suggested::kHistoryAdopt, flags);
+  const std::string or_ignore = " (if that table belongs to another application: " + adopt_at("zero") + ").";
+  if (history::records_nothing(table)) {
+    return found +
+           "which lists no migration, and Syzygy's history is empty too. If the database was loaded from a dump, name "
+           "the last migration that it has: " +
+           adopt_at("ID") + "\nIf no migration is applied, run: " + adopt + or_ignore;
+  }
+  return found + "and Syzygy's history is empty, so every migration would be applied again. To import it, run: " +
+         (table.readable ? adopt : adopt_at("ID")) + or_ignore;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Target>> open_target(const std::string& url, const db::TargetOptions& options) {
@@ -78,76 +135,19 @@ std::vector<db::Finding> diagnose_target(const std::string& url, const db::Targe
 std::optional<Error> refuses_unadopted(const history::Snapshot& snapshot,
                                        const std::vector<history::KnownStep>& directory,
                                        const migration::CommandFlags& flags) {
-  const auto adopt_at = [&](const char* id) {
-    return migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", id});
-  };
-  const auto refuse = [](const history::ForeignHistory& theirs, std::string reason, std::string message) {
-    return Error{ErrorCode::kFailedPrecondition,
-                 std::move(reason),
-                 std::move(message),
-                 {{"tool", theirs.tool}, {"table", theirs.table}},
-                 std::nullopt};
-  };
   for (const history::ForeignHistory& kept : snapshot.foreign) {
     if (!kept.kept || !kept.readable || directory.empty()) continue;
-    if (kept.dirty)
-      return refuse(kept, "FOREIGN_DIRTY", history::dirty_history_message(kept) + ", then rerun this command.");
-    std::vector<StepId> applied;
-    for (const history::AppliedRow& row : snapshot.applied) applied.push_back(row.step.id);
-    const history::Drift drift = history::drift_of(kept, directory, applied);
-    if (drift.empty()) continue;
-    const auto list = [](const auto& steps, auto id_of) {
-      std::string ids;
-      for (std::size_t i = 0; i < steps.size() && i < 6; ++i) ids += (i > 0 ? ", " : "") + id_of(steps[i]);
-      return steps.size() > 6 ? ids + ", ..." : ids;
-    };
-    std::string what;
-    if (!drift.applied.empty()) {
-      what = "has applied " + list(drift.applied, [](const history::KnownStep& step) { return step.id.value; });
-    }
-    if (!drift.reverted.empty()) {
-      what += (what.empty() ? "" : " and ") + std::string("has reverted ") +
-              list(drift.reverted, [](const StepId& id) { return id.value; });
-    }
-    return refuse(kept, "HISTORY_NOT_ADOPTED",
-                  kept.tool + " " + what + " outside Syzygy (" + kept.table +
-                      "). To record that in Syzygy's history, run: " +
-                      migration::suggest(migration::suggested::kHistoryAdopt, flags) + ".");
+    if (auto refusal = refuses_changed_table(kept, snapshot, directory, flags)) return refusal;
   }
   const bool created_here = std::ranges::any_of(snapshot.foreign, &history::ForeignHistory::kept);
   if (!snapshot.applied.empty() || snapshot.adopted || created_here) return std::nullopt;
-  auto theirs = std::ranges::find_if(snapshot.foreign, [](const history::ForeignHistory& one) {
+  auto table = std::ranges::find_if(snapshot.foreign, [](const history::ForeignHistory& one) {
     return one.refuses && history::may_be_of_sql_files(one);
   });
-  if (theirs == snapshot.foreign.end()) {
-    theirs = std::ranges::find_if(snapshot.foreign, [](const history::ForeignHistory& one) { return one.refuses; });
-  }
-  if (theirs == snapshot.foreign.end()) return std::nullopt;
-  if (!history::may_be_of_sql_files(*theirs)) {
-    return refuse(*theirs, "HISTORY_NOT_ADOPTED",
-                  "This database has the history of " + theirs->tool + " (" + theirs->table +
-                      "), which does not run SQL files, and Syzygy's history is empty. To ignore that table, run: " +
-                      adopt_at("zero") +
-                      " (if some of these migrations are already applied, name the last "
-                      "one: " +
-                      adopt_at("ID") + ").");
-  }
-  if (history::records_nothing(*theirs)) {
-    return refuse(
-        *theirs, "HISTORY_NOT_ADOPTED",
-        "This database has the history of " + theirs->tool + " (" + theirs->table +
-            "), which lists no migration, and Syzygy's history is empty too. If the database was loaded from a "
-            "dump, name the last migration that it has: " +
-            adopt_at("ID") +
-            "\nIf no migration is applied, run: " + migration::suggest(migration::suggested::kHistoryAdopt, flags) +
-            " (if that table belongs to another application: " + adopt_at("zero") + ").");
-  }
-  return refuse(
-      *theirs, "HISTORY_NOT_ADOPTED",
-      "This database has the history of " + theirs->tool + " (" + theirs->table +
-          "), and Syzygy's history is empty, so every migration would be applied again. To import it, run: " +
-          (theirs->readable ? migration::suggest(migration::suggested::kHistoryAdopt, flags) : adopt_at("ID")) +
-          " (if that table belongs to another application: " + adopt_at("zero") + ").");
+  if (table == snapshot.foreign.end())
+    table = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::refuses);
+  if (table == snapshot.foreign.end()) return std::nullopt;
+  return foreign_table_error(*table, "HISTORY_NOT_ADOPTED", unadopted_message(*table, flags));
 }
 
 std::optional<Error> refuses_other_schema(const std::string& place, const db::TargetOptions& options,

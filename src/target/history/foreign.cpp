@@ -103,6 +103,17 @@ bool is_at(std::string table, const migration::ProjectSchemas& schemas) {
   return table == schemas.first + "." + schemas.history;
 }
 
+// Whether a table that holds one version has a value that needs no run of its own tool to explain it.
+bool is_explained_version(const ForeignHistory& kept, const ForeignVersion& expected,
+                          const std::vector<KnownStep>& directory, const std::set<std::string>& applied_keys) {
+  if (kept.versions.empty()) return !expected.possible || !expected.version;
+  const std::string recorded = step_key(StepId{kept.versions.back()});
+  if (expected.possible && recorded == expected.version) return true;
+  // The table is not updated while the applied steps have a gap.
+  if (applied_keys.contains(recorded)) return !expected.possible;
+  return find(directory, StepId{recorded}) == nullptr;  // a newer image's
+}
+
 }  // namespace
 
 db::Query foreign_candidates(const db::Driver& db) {
@@ -243,15 +254,9 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
   Drift drift;
   bool stays_in_a_gap = false;
   if (kept.cumulative) {
-    const ForeignVersion expected_version = foreign_version(directory, applied);
-    stays_in_a_gap = !expected_version.possible;
-    const std::optional<std::string> recorded =
-        kept.versions.empty() ? std::nullopt : std::optional(step_key(StepId{kept.versions.back()}));
-    if (expected_version.possible && recorded == expected_version.version) return drift;
-    const bool in_own_history = recorded && ours.contains(*recorded);
-    if (recorded && !in_own_history && find(directory, StepId{*recorded}) == nullptr) return drift;  // a newer image's
-    // The table was not updated while the applied steps had a gap.
-    if (!expected_version.possible && (in_own_history || !recorded)) return drift;
+    const ForeignVersion expected = foreign_version(directory, applied);
+    if (is_explained_version(kept, expected, directory, ours)) return drift;
+    stays_in_a_gap = !expected.possible;
   }
   const RecordedVersions recorded(kept, directory);
   const ForeignTool* tool = foreign_tool(kept.tool);

@@ -27,30 +27,52 @@ bool is_block(std::string_view statement) {
       .is("DO");
 }
 
+// A token with its neighbours. Beyond either end of the list there are semicolons.
+struct TokenAt {
+  const std::vector<migration::Lexeme>& tokens;
+  std::size_t index;
+
+  [[nodiscard]] const migration::Lexeme& before(std::size_t n) const { return index >= n ? tokens[index - n] : kEdge; }
+  [[nodiscard]] const migration::Lexeme& after() const { return index + 1 < tokens.size() ? tokens[index + 1] : kEdge; }
+
+  static inline const migration::Lexeme kEdge{migration::LexemeKind::kSemicolon, 0, ";"};
+};
+
+bool is_writing_keyword(const migration::Lexeme& token) {
+  constexpr std::array kKeywords = {"INSERT", "UPDATE", "DELETE", "MERGE", "COPY", "TRUNCATE"};
+  return std::ranges::any_of(kKeywords, [&](const char* keyword) { return token.is(keyword); });
+}
+
+// As opposed to a multiplication or count(*).
+bool is_selecting_star(const TokenAt& at) {
+  return at.before(1).text == "." || at.before(1).is("SELECT") || at.before(1).is("RETURNING") ||
+         at.after().is("FROM") || at.after().is("INTO") || at.after().text == ",";
+}
+
+void add_identifier(const TokenAt& at, Mentions& mentions) {
+  const migration::Lexeme& token = at.tokens[at.index];
+  const std::string name = migration::name_of(migration::Dialect::kPostgres, token);
+  mentions.relations.insert(name);
+  mentions.columns.insert({"", name});
+  if (at.after().kind == migration::LexemeKind::kOpen) mentions.routines.insert(name);
+  if (at.after().text == ".") mentions.schemas.insert(name);
+  if (is_writing_keyword(token)) mentions.writes = true;
+  // An INSERT without a column list depends on every column.
+  const bool after_target = at.before(2).is("INTO") || (at.before(2).text == "." && at.before(4).is("INTO"));
+  if (after_target && (token.is("VALUES") || token.is("SELECT"))) mentions.columns.insert({"", ""});
+}
+
 // Reads `code`, and the strings in it down to `depth` levels.
 void add_words(std::string_view code, int depth, Mentions& mentions) {
   std::vector<migration::Lexeme> tokens;
   migration::Lexer lexer(migration::Dialect::kPostgres, code);
   while (const auto token = lexer.next_visible()) tokens.push_back(*token);
-  const migration::Lexeme none{migration::LexemeKind::kSemicolon, 0, ";"};
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     const migration::Lexeme& token = tokens[i];
-    const auto back = [&](std::size_t n) -> const migration::Lexeme& { return i >= n ? tokens[i - n] : none; };
-    const migration::Lexeme& next = i + 1 < tokens.size() ? tokens[i + 1] : none;
     if (is_identifier(token)) {
-      const std::string name = migration::name_of(migration::Dialect::kPostgres, token);
-      mentions.relations.insert(name);
-      mentions.columns.insert({"", name});
-      if (next.kind == migration::LexemeKind::kOpen) mentions.routines.insert(name);
-      if (next.text == ".") mentions.schemas.insert(name);
-      mentions.writes = mentions.writes || token.is("INSERT") || token.is("UPDATE") || token.is("DELETE") ||
-                        token.is("MERGE") || token.is("COPY") || token.is("TRUNCATE");
-      const bool after_target = back(2).is("INTO") || (back(2).text == "." && back(4).is("INTO"));
-      if (after_target && (token.is("VALUES") || token.is("SELECT"))) mentions.columns.insert({"", ""});
+      add_identifier({tokens, i}, mentions);
     } else if (token.text == "*") {
-      const bool selects = back(1).text == "." || back(1).is("SELECT") || back(1).is("RETURNING") || next.is("FROM") ||
-                           next.is("INTO") || next.text == ",";
-      if (selects) mentions.columns.insert({"", ""});
+      if (is_selecting_star({tokens, i})) mentions.columns.insert({"", ""});
     } else if (depth > 0 &&
                (token.kind == migration::LexemeKind::kString || token.kind == migration::LexemeKind::kUnterminated)) {
       const std::size_t quote = token.text.find_first_of("'\"*$");
@@ -76,6 +98,8 @@ class MentionReader {
     });
     statement.walk([this](std::string_view key, const migration::JsonValue& node) {
       read_columns(key, node);
+      read_writes(key, node);
+      read_stars(node);
       return true;
     });
     for (const auto& [alias, relation] : relations_) {
@@ -92,29 +116,9 @@ class MentionReader {
  private:
   void read_names(std::string_view key, const migration::JsonValue& node) {
     if (node.contains("relname")) {
-      const std::string schema = migration::postgres::text(node, "schemaname");
-      const std::string name = migration::postgres::text(node, "relname");
-      const std::string alias = migration::postgres::text(migration::postgres::child(node, "alias"), "aliasname");
-      if (!schema.empty()) mentions_.schemas.insert(schema);
-      if (key == "rel") {  // INTO, or CREATE TABLE AS
-        mentions_.created.insert(name);
-      } else if (is_system_name(schema, name)) {
-        catalog_table_ = true;
-      } else {
-        relations_.emplace(alias.empty() ? name : alias, name);
-        if (migration::postgres::child(node, "alias").contains("colnames")) mentions_.columns.insert({name, ""});
-      }
+      read_relation(key, node);
     } else if (node.contains("funcname") || node.contains("names")) {
-      const bool routine = node.contains("funcname");
-      const migration::ObjectName name =
-          migration::postgres::qualified(migration::postgres::list(node, routine ? "funcname" : "names"), {});
-      if (!name.schema.empty()) mentions_.schemas.insert(name.schema);
-      if (!is_system_name(name.schema, name.name)) {
-        (routine ? mentions_.routines : mentions_.relations).insert(name.name);
-        user_routine_ = user_routine_ || (routine && !migration::volatility_of(name.name));
-      } else if (routine) {
-        catalog_routine_ = true;
-      }
+      read_routine_or_type(node);
     } else if (key == "alias") {
       mentions_.labels.insert(migration::postgres::text(node, "aliasname"));
       mentions_.computed = mentions_.computed || node.contains("colnames");
@@ -128,15 +132,55 @@ class MentionReader {
     if (key == "CommonTableExpr" || (key.starts_with("Range") && key != "RangeVar")) mentions_.computed = true;
   }
 
+  void read_relation(std::string_view key, const migration::JsonValue& node) {
+    const std::string schema = migration::postgres::text(node, "schemaname");
+    const std::string name = migration::postgres::text(node, "relname");
+    const std::string alias = migration::postgres::text(migration::postgres::child(node, "alias"), "aliasname");
+    if (!schema.empty()) mentions_.schemas.insert(schema);
+    if (key == "rel") {  // INTO, or CREATE TABLE AS
+      mentions_.created.insert(name);
+    } else if (is_system_name(schema, name)) {
+      catalog_table_ = true;
+    } else {
+      relations_.emplace(alias.empty() ? name : alias, name);
+      if (migration::postgres::child(node, "alias").contains("colnames")) mentions_.columns.insert({name, ""});
+    }
+  }
+
+  void read_routine_or_type(const migration::JsonValue& node) {
+    const bool routine = node.contains("funcname");
+    const migration::ObjectName name =
+        migration::postgres::qualified(migration::postgres::list(node, routine ? "funcname" : "names"), {});
+    if (!name.schema.empty()) mentions_.schemas.insert(name.schema);
+    if (!is_system_name(name.schema, name.name)) {
+      (routine ? mentions_.routines : mentions_.relations).insert(name.name);
+      user_routine_ = user_routine_ || (routine && !migration::volatility_of(name.name));
+    } else if (routine) {
+      catalog_routine_ = true;
+    }
+  }
+
   void read_columns(std::string_view key, const migration::JsonValue& node) {
-    const std::string target = migration::postgres::text(migration::postgres::child(node, "relation"), "relname");
     if (key == "ColumnRef") {
       read_reference(migration::postgres::list(node, "fields"));
     } else if (key == "SelectStmt" || key == "larg" || key == "rarg") {
       for (const migration::JsonValue& item : migration::postgres::list(node, "targetList")) {
         mentions_.labels.insert(migration::postgres::text(migration::postgres::child(item, "ResTarget"), "name"));
       }
-    } else if (key == "InsertStmt") {
+    } else if (key == "IndexElem" && node.contains("name")) {
+      mentions_.columns.insert({"", migration::postgres::text(node, "name")});
+    } else if (key == "JoinExpr") {
+      if (migration::postgres::flag(node, "isNatural")) add_all_columns(node);
+      add_listed("", migration::postgres::list(node, "usingClause"));
+    } else if (key == "A_Indirection") {  // (f(x)).field
+      add_listed("", migration::postgres::list(node, "indirection"));
+      mentions_.computed = true;
+    }
+  }
+
+  void read_writes(std::string_view key, const migration::JsonValue& node) {
+    const std::string target = target_of(node);
+    if (key == "InsertStmt") {
       if (!node.contains("cols") && node.contains("selectStmt")) mentions_.columns.insert({target, ""});
       add_assigned(target, migration::postgres::list(node, "cols"));
       add_assigned(target,
@@ -149,23 +193,24 @@ class MentionReader {
     } else if (key == "CopyStmt" && !target.empty()) {
       if (!node.contains("attlist")) mentions_.columns.insert({target, ""});
       add_listed(target, migration::postgres::list(node, "attlist"));
-    } else if (key == "IndexElem" && node.contains("name")) {
-      mentions_.columns.insert({"", migration::postgres::text(node, "name")});
-    } else if (key == "JoinExpr") {
-      if (migration::postgres::flag(node, "isNatural")) add_all_columns(node);
-      add_listed("", migration::postgres::list(node, "usingClause"));
-    } else if (key == "A_Indirection") {  // (f(x)).field
-      add_listed("", migration::postgres::list(node, "indirection"));
-      mentions_.computed = true;
-    }
-    if (has_bare_star(migration::postgres::list(node, "targetList")) ||
-        has_bare_star(migration::postgres::list(node, "returningList"))) {
-      if (!target.empty()) mentions_.columns.insert({target, ""});
-      add_all_columns(migration::postgres::list(node, "fromClause"));
-      add_all_columns(migration::postgres::list(node, "usingClause"));
     }
     mentions_.writes = mentions_.writes || key == "InsertStmt" || key == "UpdateStmt" || key == "DeleteStmt" ||
                        key == "MergeStmt" || key == "TruncateStmt" || migration::postgres::flag(node, "is_from");
+  }
+
+  // SELECT * and RETURNING *.
+  void read_stars(const migration::JsonValue& node) {
+    if (has_bare_star(migration::postgres::list(node, "targetList")) ||
+        has_bare_star(migration::postgres::list(node, "returningList"))) {
+      if (const std::string target = target_of(node); !target.empty()) mentions_.columns.insert({target, ""});
+      add_all_columns(migration::postgres::list(node, "fromClause"));
+      add_all_columns(migration::postgres::list(node, "usingClause"));
+    }
+  }
+
+  // The table that a statement changes; empty if the node is no such statement.
+  static std::string target_of(const migration::JsonValue& node) {
+    return migration::postgres::text(migration::postgres::child(node, "relation"), "relname");
   }
 
   void read_reference(const migration::JsonValue& fields) {

@@ -163,13 +163,24 @@ class PostgresSession::ExchangeMonitor {
 
   // Why the session is lost; "" while it is not.
   std::string check() {
-    const PostgresLimits& limits = session_.limits_;
+    if (session_.limits_.quit.stop_requested() && !quit_) quit_ = Steady::now();
     const Duration silent = since(last_reply_at_);
-    if (limits.quit.stop_requested() && !quit_) quit_ = Steady::now();
-    if (wait_ == nullptr) {
-      const bool quits = quit_ && since(std::max(*quit_, last_reply_at_)) > limits.quit_max;
-      return quits || silent > limits.answer_max ? no_answer(silent) : "";
-    }
+    return wait_ == nullptr ? check_immediate(silent) : check_long_wait(silent);
+  }
+  void note_reply() {
+    last_reply_at_ = Steady::now();
+    unreachable_.reset();
+  }
+
+ private:
+  // An answer is due at once.
+  [[nodiscard]] std::string check_immediate(Duration silent) const {
+    const PostgresLimits& limits = session_.limits_;
+    const bool quits = quit_ && since(std::max(*quit_, last_reply_at_)) > limits.quit_max;
+    return quits || silent > limits.answer_max ? no_answer(silent) : "";
+  }
+
+  std::string check_long_wait(Duration silent) {
     const auto verdict = wait_->on_turn ? wait_->on_turn(silent) : LongWait::Verdict::kUnknown;
     if (verdict == LongWait::Verdict::kLost) {
       return "the server is not running the statement, and nothing has arrived on its connection for " +
@@ -179,23 +190,23 @@ class PostgresSession::ExchangeMonitor {
     if (verdict == LongWait::Verdict::kYield) session_.yielded_ = true;
 
     const bool abandons = wait_->abandon_after.has_value();
-    if (wait_->options.stop.stop_requested() || (abandons ? quit_.has_value() : session_.yielded_)) {
-      if (!stopped_) stopped_ = Steady::now();
-      if (!abandons) cancellation_.ask(session_.connection_.get());
-      if (since(*stopped_) <= limits.stop_max) return "";
-      if (abandons) return not_confirmed();
-      return "the server was asked to stop the statement, and has not answered for " + seconds(limits.stop_max);
-    }
+    if (wait_->options.stop.stop_requested() || (abandons ? quit_.has_value() : session_.yielded_))
+      return check_stopping(abandons);
     if (abandons && since(began_) > *wait_->abandon_after) return not_confirmed();
     if (since(began_) > report_at_) probe();
-    return unreachable_ && since(*unreachable_) > limits.unreachable_max ? no_answer(silent) : "";
-  }
-  void note_reply() {
-    last_reply_at_ = Steady::now();
-    unreachable_.reset();
+    return unreachable_ && since(*unreachable_) > session_.limits_.unreachable_max ? no_answer(silent) : "";
   }
 
- private:
+  // Cancels the statement, unless it is one that can only be abandoned.
+  std::string check_stopping(bool abandons) {
+    const Duration stop_max = session_.limits_.stop_max;
+    if (!stopped_) stopped_ = Steady::now();
+    if (!abandons) cancellation_.ask(session_.connection_.get());
+    if (since(*stopped_) <= stop_max) return "";
+    if (abandons) return not_confirmed();
+    return "the server was asked to stop the statement, and has not answered for " + seconds(stop_max);
+  }
+
   static std::string seconds(Duration time) { return std::to_string((time.count() + 500) / 1'000) + " s"; }
   static std::string no_answer(Duration silent) {
     return "the server has not answered for " + seconds(silent) + " (it may be frozen, overloaded or unreachable)";

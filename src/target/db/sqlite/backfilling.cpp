@@ -57,6 +57,39 @@ void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
   if (tokens[i].is(deletes ? "DELETE" : "UPDATE")) facts.triggers.push_back({row[0], row[1], !tokens[i + 1].is("OF")});
 }
 
+// SQLite's primary keys may contain NULL.
+Sql<bool> has_null_values(Connection& db, const std::string& table, const std::vector<std::string>& key) {
+  std::string any;
+  for (const std::string& column : key) any += (any.empty() ? "" : " or ") + quoted_identifier(column) + " is null";
+  const auto rows = db.query("select 1 from " + table + " where " + any + " limit 1");
+  if (!rows) return std::unexpected(rows.error());
+  return !rows->empty();
+}
+
+// The keys that a cursor can follow, the primary key first. `indexes` are the rows of kUniqueIndexesQuery.
+Sql<std::vector<std::vector<std::string>>> cursor_keys(Connection& db, const std::string& table,
+                                                       const std::vector<std::string>& primary, bool by_rowid,
+                                                       const Rows& indexes) {
+  std::vector<std::vector<std::string>> keys;
+  if (!primary.empty()) {
+    const auto nulls = has_null_values(db, table, primary);
+    if (!nulls) return std::unexpected(nulls.error());
+    if (!*nulls) keys.push_back(primary);
+  }
+  std::map<std::string, std::vector<std::string>> unique;
+  for (const Row& row : indexes) unique[row[0]].push_back(row[1]);
+  for (const Row& row : indexes) {
+    if (row[2] == "0") unique.erase(row[0]);
+  }
+  for (auto& [index, columns] : unique) keys.push_back(std::move(columns));
+  for (std::size_t i = keys.size(); i > (by_rowid ? 1U : 0U); --i) {  // a rowid is always an integer
+    const auto inexact = has_real_values(db, table, keys[i - 1]);
+    if (!inexact) return std::unexpected(inexact.error());
+    if (*inexact) keys.erase(keys.begin() + static_cast<std::ptrdiff_t>(i - 1));
+  }
+  return keys;
+}
+
 }  // namespace
 
 Sql<std::string> SqliteBackfilling::current_settings() { return std::string(); }
@@ -80,36 +113,17 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const migr
   TableFacts facts;
   if ((*all)[1].empty()) facts.obstacle = TableFacts::Obstacle::kNotATable;
 
-  // SQLite's primary keys may contain NULL.
   std::vector<std::string> primary;
-  std::string with_null;
-  for (const Row& row : (*all)[2]) {
-    primary.push_back(row[0]);
-    with_null += (with_null.empty() ? "" : " or ") + quoted_identifier(row[0]) + " is null";
-  }
+  for (const Row& row : (*all)[2]) primary.push_back(row[0]);
   const auto is_set = [&](const std::string& column) { return statement.assigned.contains(column); };
   for (const Row& row : (*all)[6]) {
     const bool changes = row[0].empty() ? std::ranges::any_of(primary, is_set) : is_set(row[0]);
     if (statement.deletes || changes) facts.cascades_to.insert(row[1]);
   }
-  if (!primary.empty()) {
-    const auto nulls = db_.query("select 1 from " + statement.table_sql + " where " + with_null + " limit 1");
-    if (!nulls) return std::unexpected(nulls.error());
-    if (nulls->empty()) facts.keys.push_back(std::move(primary));
-  }
-  std::map<std::string, std::vector<std::string>> unique;
-  for (const Row& row : (*all)[3]) unique[row[0]].push_back(row[1]);
-  for (const Row& row : (*all)[3]) {
-    if (row[2] == "0") unique.erase(row[0]);
-  }
-  for (auto& [index, columns] : unique) facts.keys.push_back(std::move(columns));
-  // Without an index of its own, the primary key is the rowid, which is always an integer.
-  const bool by_rowid = !(*all)[2].empty() && (*all)[7].empty();
-  for (std::size_t i = facts.keys.size(); i > (by_rowid ? 1U : 0U); --i) {
-    const auto inexact = has_real_values(db_, statement.table_sql, facts.keys[i - 1]);
-    if (!inexact) return std::unexpected(inexact.error());
-    if (*inexact) facts.keys.erase(facts.keys.begin() + static_cast<std::ptrdiff_t>(i - 1));
-  }
+  // Without an index of its own, the primary key is the rowid.
+  auto keys = cursor_keys(db_, statement.table_sql, primary, !primary.empty() && (*all)[7].empty(), (*all)[3]);
+  if (!keys) return std::unexpected(keys.error());
+  facts.keys = std::move(*keys);
 
   for (const Row& row : (*all)[4]) add_sqlite_trigger(row, statement.deletes, facts);
   for (const Row& row : (*all)[5]) facts.checked_late.insert(row[0]);
