@@ -69,6 +69,28 @@ int show_verification(const Settings& settings, const access::ChainCheck& chain,
   return wrong.empty() ? kExitOk : kExitFindings;
 }
 
+void print_audit_entries(const Settings& s, const AuditArgs& args, const std::vector<v1::Deed>& entries) {
+  std::map<std::uint64_t, const v1::Deed*> answers;
+  for (const v1::Deed& entry : entries) {
+    if (entry.answers() != 0) answers[entry.answers()] = &entry;
+  }
+  for (const v1::Deed& entry : entries) {
+    if (!s.target.empty() && entry.target() != s.target) continue;
+    if (entry.at().seconds() < args.since_seconds) continue;
+    if (s.output == "json") {
+      fmt::print("{}\n", to_json(entry));
+      continue;
+    }
+    if (entry.answers() != 0) continue;
+    const auto answer = answers.find(entry.sequence());
+    fmt::print("{:>6}  {}  {:<11} {}  {}{}{}{}\n", entry.sequence(), time_text(entry.at()), legible(entry.what()),
+               legible(entry.target()), audit_entry_author(entry),
+               entry.detail().empty() ? "" : "; " + legible(entry.detail()),
+               entry.reason().empty() ? "" : "; reason: " + legible(entry.reason()),
+               audit_entry_end(entry, answer == answers.end() ? nullptr : answer->second));
+  }
+}
+
 }  // namespace
 
 int run_command(const Context& context, const AuditArgs& args) {
@@ -95,25 +117,7 @@ int run_command(const Context& context, const AuditArgs& args) {
     break;
   }
   if (args.verify) return show_verification(s, chain, wrong);
-  std::map<std::uint64_t, const v1::Deed*> answers;
-  for (const v1::Deed& entry : entries) {
-    if (entry.answers() != 0) answers[entry.answers()] = &entry;
-  }
-  for (const v1::Deed& entry : entries) {
-    if (!s.target.empty() && entry.target() != s.target) continue;
-    if (entry.at().seconds() < args.since_seconds) continue;
-    if (s.output == "json") {
-      fmt::print("{}\n", to_json(entry));
-      continue;
-    }
-    if (entry.answers() != 0) continue;
-    const auto answer = answers.find(entry.sequence());
-    fmt::print("{:>6}  {}  {:<11} {}  {}{}{}{}\n", entry.sequence(), time_text(entry.at()), legible(entry.what()),
-               legible(entry.target()), audit_entry_author(entry),
-               entry.detail().empty() ? "" : "; " + legible(entry.detail()),
-               entry.reason().empty() ? "" : "; reason: " + legible(entry.reason()),
-               audit_entry_end(entry, answer == answers.end() ? nullptr : answer->second));
-  }
+  print_audit_entries(s, args, entries);
   if (!wrong.empty())
     context.reporter.info("the audit log is broken: " + wrong + "; check it with syzygy audit --verify");
   return kExitOk;

@@ -23,6 +23,55 @@ std::string instant_text(Instant at) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(at.ms / 1'000)));
 }
 
+void print_history_json(const std::vector<history::HistoryEntry>& entries,
+                        const std::vector<history::AuditEntry>& audit, const history::Snapshot& snapshot) {
+  const std::string stays = applier::kept_table_stays(snapshot);
+  boost::json::array steps, acts, incomplete;
+  for (const auto& backfill : snapshot.backfills) incomplete.push_back(backfill_json(backfill));
+  for (const auto& e : entries) {
+    steps.push_back(
+        boost::json::object{{"id", e.id.value},
+                            {"direction", to_string(e.direction)},
+                            {"stage", e.stage ? boost::json::value(to_string(*e.stage)) : boost::json::value(nullptr)},
+                            {"content", e.content},
+                            {"who", e.who},
+                            {"at_ms", e.at.ms},
+                            {"took_ms", e.took.count()},
+                            {"round", e.round.value},
+                            {"token", e.token.value},
+                            {"reverted", e.reverted},
+                            {"adopted", e.adopted}});
+  }
+  for (const auto& a : audit) {
+    acts.push_back(boost::json::object{{"what", a.what},
+                                       {"step", a.step.value},
+                                       {"detail", a.detail},
+                                       {"who", a.who},
+                                       {"reason", a.reason},
+                                       {"at_ms", a.at.ms},
+                                       {"token", a.token.value}});
+  }
+  fmt::print("{}\n",
+             boost::json::serialize(boost::json::object{
+                 {"history", steps}, {"audit", acts}, {"kept_table", stays}, {"incomplete_backfills", incomplete}}));
+}
+
+void print_history_text(const std::vector<history::HistoryEntry>& entries,
+                        const std::vector<history::AuditEntry>& audit, const history::Snapshot& snapshot) {
+  const std::string stays = applier::kept_table_stays(snapshot);
+  for (const auto& e : entries) {
+    fmt::print("{}  {:<5} {:<20} {:<12} {:>9}  token {:<4} {}{}{}\n", instant_text(e.at), to_string(e.direction),
+               e.id.value, e.stage ? to_string(*e.stage) : "-", duration_text(e.took), e.token.value, e.who,
+               e.reverted ? "  (reverted since)" : "", e.adopted ? "  (adopted)" : "");
+  }
+  for (const auto& backfill : snapshot.backfills) fmt::print("incomplete backfill {}\n", backfill_line(backfill));
+  for (const auto& a : audit) {
+    fmt::print("{}  {}{}{} by {}: {}{}{}\n", instant_text(a.at), a.what, a.step.value.empty() ? "" : " ", a.step.value,
+               a.who, a.detail, a.detail.empty() || a.reason.empty() ? "" : "; reason: ", a.reason);
+  }
+  if (!stays.empty()) fmt::print("{}\n", stays);
+}
+
 int of_database(const Context& context) {
   auto target = applier::open_target(context.settings.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error());
@@ -32,50 +81,12 @@ int of_database(const Context& context) {
   if (!audit) return fail(context, kExitDatabase, audit.error());
   const auto snapshot = (*target)->snapshot();
   if (!snapshot) return fail(context, kExitDatabase, snapshot.error());
-  const std::string stays = applier::kept_table_stays(*snapshot);
   if (context.settings.output == "json") {
-    boost::json::array steps, acts, incomplete;
-    for (const auto& backfill : snapshot->backfills) incomplete.push_back(backfill_json(backfill));
-    for (const auto& e : *history) {
-      steps.push_back(boost::json::object{
-          {"id", e.id.value},
-          {"direction", to_string(e.direction)},
-          {"stage", e.stage ? boost::json::value(to_string(*e.stage)) : boost::json::value(nullptr)},
-          {"content", e.content},
-          {"who", e.who},
-          {"at_ms", e.at.ms},
-          {"took_ms", e.took.count()},
-          {"round", e.round.value},
-          {"token", e.token.value},
-          {"reverted", e.reverted},
-          {"adopted", e.adopted}});
-    }
-    for (const auto& a : *audit) {
-      acts.push_back(boost::json::object{{"what", a.what},
-                                         {"step", a.step.value},
-                                         {"detail", a.detail},
-                                         {"who", a.who},
-                                         {"reason", a.reason},
-                                         {"at_ms", a.at.ms},
-                                         {"token", a.token.value}});
-    }
-    fmt::print("{}\n",
-               boost::json::serialize(boost::json::object{
-                   {"history", steps}, {"audit", acts}, {"kept_table", stays}, {"incomplete_backfills", incomplete}}));
+    print_history_json(*history, *audit, *snapshot);
     return kExitOk;
   }
   if (history->empty()) fmt::print("{}: Syzygy has not applied any migrations\n", (*target)->describe());
-  for (const auto& e : *history) {
-    fmt::print("{}  {:<5} {:<20} {:<12} {:>9}  token {:<4} {}{}{}\n", instant_text(e.at), to_string(e.direction),
-               e.id.value, e.stage ? to_string(*e.stage) : "-", duration_text(e.took), e.token.value, e.who,
-               e.reverted ? "  (reverted since)" : "", e.adopted ? "  (adopted)" : "");
-  }
-  for (const auto& backfill : snapshot->backfills) fmt::print("incomplete backfill {}\n", backfill_line(backfill));
-  for (const auto& a : *audit) {
-    fmt::print("{}  {}{}{} by {}: {}{}{}\n", instant_text(a.at), a.what, a.step.value.empty() ? "" : " ", a.step.value,
-               a.who, a.detail, a.detail.empty() || a.reason.empty() ? "" : "; reason: ", a.reason);
-  }
-  if (!stays.empty()) fmt::print("{}\n", stays);
+  print_history_text(*history, *audit, *snapshot);
   return kExitOk;
 }
 

@@ -165,6 +165,71 @@ std::string resolve_as_failed(const Settings& settings) {
                             {"--attest-stopped", "--as", "failed"});
 }
 
+int check_resolve_flags(const Context& context, const ResolveArgs& args) {
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  if (const int code = require(context, s.reason, "--reason", "verified that the index is built")) return code;
+  if (s.database.empty() && !args.attest_database_gone && !args.attest_stopped) {
+    return fail(context, kExitUsage,
+                "pass --database to read the round's outcome from it, or --attest-database-gone if it no longer "
+                "exists. For a command without a database, check how it ended, then run: " +
+                    resolve_as_failed(s) + " (or --as succeeded)");
+  }
+  return kExitOk;
+}
+
+int fail_in_database(const Context& context, const Error& error) {
+  return fail(context, error.reason.starts_with("DATABASE_") ? kExitDatabase : exit_code(error), error.message);
+}
+
+v1::ResolveRequest begin_request(const Settings& settings, const v1::Round& round, std::uint64_t revision) {
+  v1::ResolveRequest begin;
+  *begin.mutable_request() = fresh_request();
+  begin.set_target(settings.target);
+  begin.set_round_id(round.id());
+  begin.set_revision(revision);
+  begin.set_actor(actor_of(settings));
+  begin.set_reason(settings.reason);
+  begin.set_phase(v1::ResolveRequest::PHASE_BEGIN);
+  return begin;
+}
+
+v1::ResolveRequest finish_request(const v1::ResolveRequest& begin, std::uint64_t token, const ResolveArgs& args) {
+  v1::ResolveRequest finish = begin;
+  finish.mutable_request()->set_sequence(begin.request().sequence() + 1);
+  finish.set_phase(v1::ResolveRequest::PHASE_FINISH);
+  finish.set_token(token);
+  finish.set_attest_stopped(args.attest_stopped);
+  finish.set_attest_database_gone(args.attest_database_gone);
+  if (args.verdict == "succeeded") finish.set_verdict(v1::ROUND_STATE_SUCCEEDED);
+  if (args.verdict == "failed") finish.set_verdict(v1::ROUND_STATE_FAILED);
+  return finish;
+}
+
+// Puts the outcome that the database has recorded into `finish`, or else records the operator's verdict in the
+// database. `target` is null without --database. Returns an exit code.
+int determine_outcome(const Context& context, const ResolveArgs& args, applier::Target* target, const v1::Round& round,
+                      v1::ResolveRequest& finish) {
+  if (target != nullptr) {
+    const auto claimed = claim_and_read(context, *target, round.id(), finish);
+    if (!claimed) return fail_in_database(context, claimed.error());
+  }
+  if (finish.has_found()) return kExitOk;
+  if (args.verdict.empty() || !(args.attest_stopped || args.attest_database_gone)) {
+    return fail(context, kExitUsage,
+                "the round's outcome is not recorded in the database. Inspect the database and make sure that the lost "
+                "run's processes and sessions have stopped, then run: " +
+                    resolve_as_failed(context.settings) + " (or --as succeeded, if the run completed)");
+  }
+  if (target == nullptr) return kExitOk;
+  // Before the daemon unblocks the target, so that the next applier already sees the decision.
+  const Plan plan = from_proto(TargetName{context.settings.target}, round.plan());
+  const auto written = finish.verdict() == v1::ROUND_STATE_SUCCEEDED
+                           ? record_interrupted(context, *target, plan, finish)
+                           : settle_begun(context, *target, plan, finish);
+  return written ? kExitOk : fail_in_database(context, written.error());
+}
+
 bool in_a_round(const v1::Target& target, const std::string& incarnation) {
   return std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
     return std::ranges::any_of(round.members(),
@@ -219,14 +284,7 @@ int run_command(const Context& context, const LeaveArgs& args) {
 
 int run_command(const Context& context, const ResolveArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
-  if (const int code = require(context, s.reason, "--reason", "verified that the index is built")) return code;
-  if (s.database.empty() && !args.attest_database_gone && !args.attest_stopped) {
-    return fail(context, kExitUsage,
-                "pass --database to read the round's outcome from it, or --attest-database-gone if it no longer "
-                "exists. For a command without a database, check how it ended, then run: " +
-                    resolve_as_failed(s) + " (or --as succeeded)");
-  }
+  if (const int code = check_resolve_flags(context, args)) return code;
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
@@ -240,57 +298,20 @@ int run_command(const Context& context, const ResolveArgs& args) {
                 "no round of " + s.target + " is INDETERMINATE; see " +
                     migration::suggest(migration::suggested::kStatus, command_flags(s)));
 
-  const auto refused = [&](const Error& error) {
-    return fail(context, error.reason.starts_with("DATABASE_") ? kExitDatabase : exit_code(error), error.message);
-  };
   std::unique_ptr<applier::Target> target;
   if (!s.database.empty()) {
     auto opened = applier::open_target(s.database, target_options(context));
-    if (!opened) return refused(opened.error());
+    if (!opened) return fail_in_database(context, opened.error());
     target = std::move(*opened);
-    if (auto own = check_binding(context, *target, seen->target()); !own) return refused(own.error());
+    if (auto own = check_binding(context, *target, seen->target()); !own) return fail_in_database(context, own.error());
   }
 
-  v1::ResolveRequest begin;
-  *begin.mutable_request() = fresh_request();
-  begin.set_target(s.target);
-  begin.set_round_id(round->id());
-  begin.set_revision(args.revision != 0 ? args.revision : seen->target().revision());
-  begin.set_actor(actor_of(s));
-  begin.set_reason(s.reason);
-  begin.set_phase(v1::ResolveRequest::PHASE_BEGIN);
+  const v1::ResolveRequest begin =
+      begin_request(s, *round, args.revision != 0 ? args.revision : seen->target().revision());
   const auto begun = client->resolve(begin, bound(context));
   if (!begun) return fail(context, begun.error());
-
-  v1::ResolveRequest finish = begin;
-  finish.mutable_request()->set_sequence(begin.request().sequence() + 1);
-  finish.set_phase(v1::ResolveRequest::PHASE_FINISH);
-  finish.set_token(begun->token());
-  finish.set_attest_stopped(args.attest_stopped);
-  finish.set_attest_database_gone(args.attest_database_gone);
-  finish.set_verdict(args.verdict == "succeeded" ? v1::ROUND_STATE_SUCCEEDED
-                     : args.verdict == "failed"  ? v1::ROUND_STATE_FAILED
-                                                 : v1::ROUND_STATE_UNSPECIFIED);
-  if (target != nullptr) {
-    if (auto claimed = claim_and_read(context, *target, round->id(), finish); !claimed) return refused(claimed.error());
-  }
-  const bool attested = args.attest_stopped || args.attest_database_gone;
-  if (!finish.has_found() && (args.verdict.empty() || !attested)) {
-    return fail(context, kExitUsage,
-                "the round's outcome is not recorded in the database. Inspect the database and make sure that the lost "
-                "run's processes and sessions have stopped, then run: " +
-                    resolve_as_failed(s) +
-                    " (or "
-                    "--as succeeded, if the run completed)");
-  }
-  if (target != nullptr && !finish.has_found()) {
-    // Before the daemon unblocks the target, so that the next applier already sees the decision.
-    const Plan plan = from_proto(TargetName{s.target}, round->plan());
-    const auto written = finish.verdict() == v1::ROUND_STATE_SUCCEEDED
-                             ? record_interrupted(context, *target, plan, finish)
-                             : settle_begun(context, *target, plan, finish);
-    if (!written) return refused(written.error());
-  }
+  v1::ResolveRequest finish = finish_request(begin, begun->token(), args);
+  if (const int failed = determine_outcome(context, args, target.get(), *round, finish)) return failed;
   const auto answer = client->resolve(finish, bound(context));
   if (!answer) return fail(context, answer.error());
   if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {

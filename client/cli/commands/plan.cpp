@@ -54,17 +54,91 @@ json::object as_json(const migration::HeldBack& back) {
 
 int refuse(const Context& context, const Error& error) { return fail(context, plan_exit_code(error), error); }
 
-// Treats the migrations in the git revision as applied.
-Result<std::vector<migration::AppliedStep>> applied_on(const Settings& settings, const PlanArgs& args,
-                                                       const std::vector<migration::Migration>& migrations) {
-  auto changed = changed_since(settings.dir, args.since);
-  if (!changed) return std::unexpected(changed.error());
+// Without a history: the migrations in the git revision of --since, or for --revert-to the whole directory.
+Result<std::vector<migration::AppliedStep>> assumed_applied(const Settings& settings, const PlanArgs& args,
+                                                            const std::vector<migration::Migration>& migrations) {
   std::vector<migration::AppliedStep> applied;
+  if (args.since.empty() && settings.revert_to.empty()) return applied;
+  const auto changed = args.since.empty() ? std::set<std::string>{} : changed_since(settings.dir, args.since);
+  if (!changed) return std::unexpected(changed.error());
   for (const migration::Migration& migration : migrations) {
     const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
     if (!changed->contains(name)) applied.push_back({migration.id, migration.up.content, std::nullopt});
   }
   return applied;
+}
+
+void print_plan_json(const Settings& settings, const migration::MigrationPlan& plan, const std::string& hash) {
+  json::array steps;
+  json::array held;
+  json::array unknown;
+  json::array waiting;
+  for (const migration::WaitingStep& one : plan.waiting) {
+    waiting.push_back(json::object{{"id", one.id.value}, {"backfill", one.backfill.value}, {"why", one.why}});
+  }
+  for (const migration::PlannedStep& step : plan.steps) steps.push_back(as_json(step));
+  for (const migration::HeldBack& back : plan.held_back) held.push_back(as_json(back));
+  for (const StepId& id : plan.not_in_directory) unknown.emplace_back(id.value);
+  fmt::print("{}\n", json::serialize(json::object{{"target", settings.target},
+                                                  {"stage", to_string(plan.plan.stage)},
+                                                  {"why_all", why_all_stages(settings, plan)},
+                                                  {"plan_hash", hash},
+                                                  {"steps", steps},
+                                                  {"held_back", held},
+                                                  {"waiting", waiting},
+                                                  {"not_in_directory", unknown}}));
+}
+
+void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
+  std::size_t width = 24;
+  const auto named = [](const migration::PlannedStep& step) {
+    return shown(step.step.id.value + (step.name.empty() ? "" : "_" + step.name));
+  };
+  for (const migration::PlannedStep& step : steps)
+    width = std::min<std::size_t>(60, std::max(width, named(step).size()));
+  for (const migration::PlannedStep& step : steps) {
+    fmt::print("  {:<5} {:<{}} {:<12} {:<21}  {}\n", to_string(step.step.direction), named(step), width,
+               to_string(step.decision.stage), how_it_runs(step), shown(step.decision.why));
+  }
+}
+
+// In these two, `settings` has the directory of the command line.
+int plan_from_database(const Context& context, const Settings& settings) {
+  auto opened = Migrations::open({settings, context.reporter, context.stop, context.quit});
+  if (!opened) return refuse(context, opened.error());
+  auto current = opened->read_plan();
+  if (!current) return refuse(context, current.error());
+  preview_release(context, opened->directory(), current->plan);
+  const int code = show_plan(context, opened->describe(), current->plan);
+  if (settings.target.empty() && settings.output == "text" && !current->plan.steps.empty()) {
+    context.reporter.info("the plan hash needs --target, the name that the clusters share");
+  }
+  return code;
+}
+
+int plan_from_files(const Context& context, const Settings& settings, const PlanArgs& args) {
+  const migration::PlanRequest request = plan_request(settings);
+  std::vector<std::string> notes;
+  const migration::SourceOptions source = source_options(settings, &notes);
+  auto listing = migration::list_directory(settings.dir, source);
+  const auto migrations = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
+  const std::string format = listing ? migration::project_of(*listing, source).format : "";
+  listing = migration::Listing{};  // its texts may be large
+  for (const std::string& note : notes) context.reporter.info(note);
+  if (!migrations) return refuse(context, migrations.error());
+  for (const std::string& why : migration::unmatched(settings.stages, *migrations)) context.reporter.warn(why);
+  const auto applied = assumed_applied(settings, args, *migrations);
+  if (!applied) return fail(context, kExitUsage, applied.error().message);
+  auto plan = migration::make_plan(*migrations, *applied, request);
+  if (!plan) {
+    plan.error().message = migration::in_words_of(format, plan.error().message);
+    return refuse(context, plan.error());
+  }
+  if (!args.since.empty()) preview_release(context, *migrations, *plan);
+  const std::string where = !args.since.empty()           ? "migrations added since " + args.since
+                            : !settings.revert_to.empty() ? "as if all were applied (no --database)"
+                                                          : "as on an empty database (no --database)";
+  return show_plan(context, where, *plan);
 }
 
 }  // namespace
@@ -84,24 +158,7 @@ int show_plan(const Context& context, const std::string& where, const migration:
   const std::string& target = context.settings.target;
   const std::string hash = plan.plan.steps.empty() || target.empty() ? "" : plan_hash(plan.plan).value;
   if (context.settings.output == "json") {
-    json::array steps;
-    json::array held;
-    json::array unknown;
-    json::array waiting;
-    for (const migration::WaitingStep& one : plan.waiting) {
-      waiting.push_back(json::object{{"id", one.id.value}, {"backfill", one.backfill.value}, {"why", one.why}});
-    }
-    for (const migration::PlannedStep& step : plan.steps) steps.push_back(as_json(step));
-    for (const migration::HeldBack& back : plan.held_back) held.push_back(as_json(back));
-    for (const StepId& id : plan.not_in_directory) unknown.emplace_back(id.value);
-    fmt::print("{}\n", json::serialize(json::object{{"target", target},
-                                                    {"stage", to_string(plan.plan.stage)},
-                                                    {"why_all", why_all_stages(context.settings, plan)},
-                                                    {"plan_hash", hash},
-                                                    {"steps", steps},
-                                                    {"held_back", held},
-                                                    {"waiting", waiting},
-                                                    {"not_in_directory", unknown}}));
+    print_plan_json(context.settings, plan, hash);
     return kExitOk;
   }
   fmt::print("{}{}, stage {}\n", target.empty() ? "" : target + " on ", shown(where), to_string(plan.plan.stage));
@@ -110,16 +167,7 @@ int show_plan(const Context& context, const std::string& where, const migration:
     fmt::print("{}\n",
                plan.held_back.empty() && plan.waiting.empty() ? "nothing is pending" : "nothing to run in this stage");
   }
-  std::size_t width = 24;
-  const auto named = [](const migration::PlannedStep& step) {
-    return shown(step.step.id.value + (step.name.empty() ? "" : "_" + step.name));
-  };
-  for (const migration::PlannedStep& step : plan.steps)
-    width = std::min<std::size_t>(60, std::max(width, named(step).size()));
-  for (const migration::PlannedStep& step : plan.steps) {
-    fmt::print("  {:<5} {:<{}} {:<12} {:<21}  {}\n", to_string(step.step.direction), named(step), width,
-               to_string(step.decision.stage), how_it_runs(step), shown(step.decision.why));
-  }
+  print_plan_steps(plan.steps);
   for (const migration::HeldBack& back : plan.held_back)
     fmt::print("  deferred {}: {}\n", shown(back.id.value), shown(back.why));
   for (const migration::WaitingStep& one : plan.waiting) {
@@ -151,49 +199,7 @@ int run_command(const Context& context, const PlanArgs& args) {
                 "--since and --database are mutually exclusive: both determine which migrations count as applied; pass "
                 "only one");
   }
-  if (!settings.database.empty()) {
-    auto opened = Migrations::open({settings, context.reporter, context.stop, context.quit});
-    if (!opened) return refuse(context, opened.error());
-    auto current = opened->read_plan();
-    if (!current) return refuse(context, current.error());
-    preview_release(context, opened->directory(), current->plan);
-    const int code = show_plan(context, opened->describe(), current->plan);
-    if (settings.target.empty() && settings.output == "text" && !current->plan.steps.empty()) {
-      context.reporter.info("the plan hash needs --target, the name that the clusters share");
-    }
-    return code;
-  }
-  const migration::PlanRequest request = plan_request(settings);
-  std::vector<std::string> notes;
-  const migration::SourceOptions source = source_options(settings, &notes);
-  auto listing = migration::list_directory(settings.dir, source);
-  const auto migrations = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
-  const std::string format = listing ? migration::project_of(*listing, source).format : "";
-  listing = migration::Listing{};  // its texts may be large
-  for (const std::string& note : notes) context.reporter.info(note);
-  if (!migrations) return refuse(context, migrations.error());
-  for (const std::string& why : migration::unmatched(settings.stages, *migrations)) context.reporter.warn(why);
-  std::vector<migration::AppliedStep> applied;
-  if (!args.since.empty()) {
-    auto on_revision = applied_on(settings, args, *migrations);
-    if (!on_revision) return fail(context, kExitUsage, on_revision.error().message);
-    applied = std::move(*on_revision);
-  } else if (!settings.revert_to.empty()) {
-    // Without a history, assume that the whole directory is applied.
-    for (const migration::Migration& migration : *migrations) {
-      applied.push_back({migration.id, migration.up.content, std::nullopt});
-    }
-  }
-  auto plan = migration::make_plan(*migrations, applied, request);
-  if (!plan) {
-    plan.error().message = migration::in_words_of(format, plan.error().message);
-    return refuse(context, plan.error());
-  }
-  if (!args.since.empty()) preview_release(context, *migrations, *plan);
-  const std::string where = !args.since.empty()           ? "migrations added since " + args.since
-                            : !settings.revert_to.empty() ? "as if all were applied (no --database)"
-                                                          : "as on an empty database (no --database)";
-  return show_plan(context, where, *plan);
+  return settings.database.empty() ? plan_from_files(context, settings, args) : plan_from_database(context, settings);
 }
 
 }  // namespace syzygy::cli

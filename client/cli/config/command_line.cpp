@@ -110,6 +110,50 @@ std::string read_file(const std::string& config, Commands& commands, const std::
   return {};
 }
 
+// Sets the flags that the command line gives. Returns the help or the error, if the program ends with one.
+std::optional<Ends> read_arguments(CLI::App& app, int argc, const char* const* argv) {
+  std::vector<const char*> words(argv, argv + argc);
+  if (const std::string wrong = resolve_command(app, words); !wrong.empty()) return Ends{2, wrong};
+  try {
+    app.parse(argc, words.data());
+  } catch (const CLI::CallForHelp&) {
+    return Ends{0, short_help(app)};
+  } catch (const CLI::CallForAllHelp&) {
+    return Ends{0, full_help(app)};
+  } catch (const CLI::ParseError& error) {
+    std::ostringstream out, err;
+    const bool asked = error.get_exit_code() == 0;
+    app.exit(error, out, err);
+    if (asked) return Ends{0, out.str()};
+    // Print the error, which may contain control characters, and then the help command.
+    const std::string text = err.str();
+    const std::string wrong = text.substr(0, std::min(text.rfind("\nRun with "), text.find_last_not_of('\n') + 1));
+    std::string chosen;
+    for (auto within = app.get_subcommands(); !within.empty(); within = within.front()->get_subcommands()) {
+      chosen += (chosen.empty() ? "" : " ") + within.front()->get_name();
+    }
+    return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
+  }
+  return std::nullopt;
+}
+
+// Checks the settings from all sources together, and fills in those that follow from others. Returns what is wrong.
+std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
+                              const std::function<const char*(const std::string&)>& environment) {
+  if (const std::string& after = s.stages.after;
+      !after.empty() && std::isdigit(static_cast<unsigned char>(after.front())) == 0) {
+    return "stages_after is \"" + shown(after) + "\", and must be the number of a migration, such as 0042";
+  }
+  // Suggested commands contain this placeholder, and it must not end up in the audit log.
+  if (const std::string_view reason = address::trimmed(s.reason); reason == "..." || reason == "…") {
+    return "--reason \"...\" is a placeholder; replace it with the reason for this action";
+  }
+  if (!s.ca_file.empty()) s.tls = true;
+  if (std::string wrong = resolve_local(flags, s, arguments, environment); !wrong.empty()) return wrong;
+  if (std::string wrong = resolve_deployment(flags, s, arguments); !wrong.empty()) return wrong;
+  return not_text(s, arguments);
+}
+
 std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
                                      const std::function<const char*(const std::string&)>& environment, Settings& s) {
   CLI::App app{"syzygy: Coordinate zero-downtime schema migrations across clusters", "syzygy"};
@@ -137,31 +181,10 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     if (!flags.has("--regions")) flags.list("--regions", s.regions, "")->group("");
   }
 
-  std::vector<const char*> words(argv, argv + argc);
-  if (const std::string wrong = resolve_command(app, words); !wrong.empty()) return Ends{2, wrong};
-  std::string chosen;
-  try {
-    app.parse(argc, words.data());
-  } catch (const CLI::CallForHelp&) {
-    return Ends{0, short_help(app)};
-  } catch (const CLI::CallForAllHelp&) {
-    return Ends{0, full_help(app)};
-  } catch (const CLI::ParseError& error) {
-    std::ostringstream out, err;
-    const bool asked = error.get_exit_code() == 0;
-    app.exit(error, out, err);
-    if (asked) return Ends{0, out.str()};
-    // Print the error, which may contain control characters, and then the help command.
-    const std::string text = err.str();
-    const std::string wrong = text.substr(0, std::min(text.rfind("\nRun with "), text.find_last_not_of('\n') + 1));
-    for (auto within = app.get_subcommands(); !within.empty(); within = within.front()->get_subcommands()) {
-      chosen += (chosen.empty() ? "" : " ") + within.front()->get_name();
-    }
-    return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
-  }
+  if (auto ends = read_arguments(app, argc, argv)) return std::move(*ends);
   const CLI::App* picked = app.get_subcommands().front();
   s.command = picked->get_name();
-  chosen = s.command;
+  std::string chosen = s.command;
   if (const auto nested = picked->get_subcommands(); !nested.empty()) {
     s.subcommand = nested.front()->get_name();
     chosen += " " + s.subcommand;
@@ -173,22 +196,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
   if (const std::string wrong = read_file(config, commands, chosen, s); !wrong.empty())
     return Ends{2, "syzygy: " + wrong};
-  if (const std::string& after = s.stages.after;
-      !after.empty() && std::isdigit(static_cast<unsigned char>(after.front())) == 0) {
-    return Ends{2, "syzygy: stages_after is \"" + shown(after) +
-                       "\", and must be the number of a migration, such as 0042" + help_hint(chosen)};
-  }
-  // Suggested commands contain this placeholder, and it must not end up in the audit log.
-  if (const std::string_view reason = address::trimmed(s.reason); reason == "..." || reason == "…") {
-    return Ends{
-        2, "syzygy: --reason \"...\" is a placeholder; replace it with the reason for this action" + help_hint(chosen)};
-  }
-  if (!s.ca_file.empty()) s.tls = true;
-  if (const std::string wrong = resolve_local(flags, s, arguments, environment); !wrong.empty())
-    return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
-  if (const std::string wrong = resolve_deployment(flags, s, arguments); !wrong.empty())
-    return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
-  if (const std::string wrong = not_text(s, arguments); !wrong.empty())
+  if (const std::string wrong = complete_settings(flags, s, arguments, environment); !wrong.empty())
     return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
   return Invocation{std::move(s), std::move(arguments)};
 }

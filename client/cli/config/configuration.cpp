@@ -68,55 +68,67 @@ std::string read_function_stages(const toml::node& node, std::map<std::string, S
   return {};
 }
 
+std::string invalid_stage(const std::string& key) {
+  return "[stages] " + key + " in syzygy.toml must be \"pre_deploy\" or \"post_deploy\"";
+}
+
+// [stages.override] or [stages.fallback], as `key` says: ID or "*" = stage.
+std::string read_stages_by_id(const std::string& key, const toml::node& node, std::map<std::string, Stage>& by_id,
+                              std::optional<Stage>& for_all) {
+  const toml::table* table = node.as_table();
+  if (table == nullptr)
+    return "[stages." + key + "] in syzygy.toml is not a table; write it as a section of key = value lines";
+  for (const auto& [id, text] : *table) {
+    if (id.str() == "stages_after")
+      return "stages_after is under [stages." + key + "] in syzygy.toml; move it to the first line";
+    const auto stage = stage_of(text);
+    if (!stage) return invalid_stage(key + "." + std::string(id.str()));
+    if (id.str() == "*") {
+      for_all = stage;
+    } else {
+      by_id[std::string(id.str())] = *stage;
+    }
+  }
+  return {};
+}
+
+std::string read_stage_groups(const toml::node& node, std::vector<migration::StageGroup>& groups) {
+  const toml::table* table = node.as_table();
+  if (table == nullptr) return "[stages] group in syzygy.toml is not a table; write [stages.group.NAME]";
+  for (const auto& [name, group] : *table) {
+    if (std::string why = read_stage_group(std::string(name.str()), group, groups.emplace_back()); !why.empty())
+      return why;
+  }
+  return {};
+}
+
+std::string read_stage_key(const std::string& key, const toml::node& value, migration::StageRules& rules) {
+  if (key == "function") return read_function_stages(value, rules.functions);
+  if (key == "override") return read_stages_by_id(key, value, rules.overrides, rules.override_all);
+  if (key == "fallback") return read_stages_by_id(key, value, rules.fallbacks, rules.fallback_all);
+  if (key == "group") return read_stage_groups(value, rules.groups);
+  if (key != "new_constraint" && key != "data") {
+    return "[stages] " + key +
+           " in syzygy.toml is not known; valid keys are override, fallback, group, new_constraint, data, function";
+  }
+  const auto stage = stage_of(value);
+  if (!stage) return invalid_stage(key);
+  if (key == "data") {
+    rules.data = stage;
+  } else {
+    rules.new_constraint = *stage;
+  }
+  return {};
+}
+
 // [stages] of syzygy.toml: new_constraint, data, and the tables function, override, fallback and group.NAME.
 std::string read_stages(const toml::table& file, migration::StageRules& rules) {
   const toml::node* node = file.get("stages");
   if (node == nullptr) return {};
   const toml::table* stages = node->as_table();
   if (stages == nullptr) return "[stages] in syzygy.toml is not a table; write it as a section of key = value lines";
-  const auto wrong = [](const std::string& key) {
-    return "[stages] " + key + " in syzygy.toml must be \"pre_deploy\" or \"post_deploy\"";
-  };
-  for (const auto& [key_node, value] : *stages) {
-    const std::string key(key_node.str());
-    if (key == "new_constraint") {
-      const auto stage = stage_of(value);
-      if (!stage) return wrong(key);
-      rules.new_constraint = *stage;
-    } else if (key == "data") {
-      rules.data = stage_of(value);
-      if (!rules.data) return wrong(key);
-    } else if (key == "function") {
-      if (std::string why = read_function_stages(value, rules.functions); !why.empty()) return why;
-    } else if (key == "override" || key == "fallback") {
-      const toml::table* table = value.as_table();
-      if (table == nullptr)
-        return "[stages." + key + "] in syzygy.toml is not a table; write it as a section of key = value lines";
-      for (const auto& [id, text] : *table) {
-        if (id.str() == "stages_after") {
-          return "stages_after is under [stages." + key + "] in syzygy.toml; move it to the first line";
-        }
-        const auto stage = stage_of(text);
-        if (!stage) return wrong(key + "." + std::string(id.str()));
-        if (id.str() == "*") {
-          (key == "override" ? rules.override_all : rules.fallback_all) = stage;
-        } else {
-          (key == "override" ? rules.overrides : rules.fallbacks)[std::string(id.str())] = *stage;
-        }
-      }
-    } else if (key == "group") {
-      const toml::table* groups = value.as_table();
-      if (groups == nullptr) return "[stages] group in syzygy.toml is not a table; write [stages.group.NAME]";
-      for (const auto& [name, group] : *groups) {
-        if (std::string why = read_stage_group(std::string(name.str()), group, rules.groups.emplace_back());
-            !why.empty()) {
-          return why;
-        }
-      }
-    } else {
-      return "[stages] " + key +
-             " in syzygy.toml is not known; valid keys are override, fallback, group, new_constraint, data, function";
-    }
+  for (const auto& [key, value] : *stages) {
+    if (std::string why = read_stage_key(std::string(key.str()), value, rules); !why.empty()) return why;
   }
   return {};
 }

@@ -98,26 +98,22 @@ Result<std::vector<migration::AppliedStep>> applied_in(const Context& context) {
   return history::applied_steps(*snapshot);
 }
 
-}  // namespace
-
-int run_command(const Context& context, const LintArgs& args) {
+// The parser allocates and frees blocks for every statement; do not return them to the system each time.
+void keep_freed_memory() {
 #ifdef __GLIBC__
-  // The parser allocates and frees blocks for every statement; do not return them to the system each time.
   ::mallopt(M_TRIM_THRESHOLD, 256 << 20);
   ::mallopt(M_TOP_PAD, 16 << 20);
   ::mallopt(M_MMAP_THRESHOLD, 32 << 20);  // glibc's maximum
   ::mallopt(M_MXFAST, 0);
 #endif
-  const Settings& settings = context.settings;
-  const auto scope = scope_of(settings, args);
-  if (!scope) return refuse(context, scope.error().message);
-  const std::string& directory = scope->directory;
+}
+
+Result<migration::LintOptions> lint_options_of(const Settings& settings, const LintArgs& args) {
   migration::LintOptions options;
-  options.dialect = settings.dialect == "sqlite"       ? migration::Dialect::kSqlite
-                    : settings.dialect == "postgresql" ? migration::Dialect::kPostgres
-                                                       : dialect_of(settings.database);
+  options.dialect = dialect_of(settings);
   options.stages = settings.stages;
   options.one_phase = args.one_phase;
+  options.one_plan = !args.since.empty() || !settings.database.empty();
   options.quality = args.quality;
   options.fingerprints = settings.output != "text" || !args.baseline.empty() || !args.write_baseline.empty();
   if (args.server_version) {
@@ -125,70 +121,85 @@ int run_command(const Context& context, const LintArgs& args) {
     options.server_known = true;
   }
   auto chosen = chosen_severities(settings, args.severity);
-  if (!chosen) return refuse(context, chosen.error().message);
+  if (!chosen) return std::unexpected(chosen.error());
   options.severities = std::move(*chosen);
+  return options;
+}
+
+// The files that the arguments select.
+struct FileSelection {
+  const Scope& scope;
+  const LintArgs& args;
+  std::optional<std::set<std::string>> changed = {};  // by --since, relative to the directory
+
+  [[nodiscard]] bool contains(const std::string& path) const {
+    if (matches(args.exclude, path) || (!args.include.empty() && !matches(args.include, path))) return false;
+    if (!scope.files.empty() && !scope.files.contains(canonical(path))) return false;
+    return !changed || changed->contains(fs::path(path).lexically_relative(scope.directory).string());
+  }
+};
+
+// Deselects the migrations that --database has applied, and lets the rules see its catalog, which is kept in
+// `catalogue`.
+Result<void> consult_database(const Context& context, std::vector<migration::Migration>& migrations,
+                              std::vector<bool>& selected, Catalogue& catalogue, migration::LintOptions& options) {
+  const auto applied = applied_in(context);
+  if (!applied) return std::unexpected(applied.error());
+  migration::match_history(migrations, *applied);
+  for (std::size_t i = 0; i < migrations.size(); ++i) {
+    const auto is_this = [&](const migration::AppliedStep& step) { return same_id(step.id, migrations[i].id); };
+    selected[i] = selected[i] && std::ranges::none_of(*applied, is_this);
+  }
+  if (options.dialect != migration::Dialect::kPostgres) return {};
+  auto read = read_catalogue(context.settings.database, context.settings.password_command);
+  if (!read) return std::unexpected(read.error());
+  catalogue = std::move(*read);
+  options.catalogue = &catalogue.schema;
+  options.server = catalogue.server;
+  options.server_known = true;
+  return {};
+}
+
+}  // namespace
+
+int run_command(const Context& context, const LintArgs& args) {
+  keep_freed_memory();
+  const Settings& settings = context.settings;
+  const auto scope = scope_of(settings, args);
+  if (!scope) return refuse(context, scope.error().message);
+  const std::string& directory = scope->directory;
+  auto options = lint_options_of(settings, args);
+  if (!options) return refuse(context, options.error().message);
 
   const auto current = std::make_shared<Result<LintedDirectory>>(read_leniently(directory, source_options(settings)));
-  cli::keep(current);  // like the report below: freeing them would take 5% of the run time
-  const Result<LintedDirectory>& listing = *current;
+  keep(current);  // like the report below: freeing them would take 5% of the run time
+  Result<LintedDirectory>& listing = *current;
   if (!listing) return refuse(context, listing.error().message);
-  const std::vector<migration::Migration>& migrations = listing->migrations;
+  std::vector<migration::Migration>& migrations = listing->migrations;
 
-  std::vector<bool> selected(migrations.size(), true);
-  const auto keep = [&](auto&& wanted) {
-    for (std::size_t i = 0; i < migrations.size(); ++i) selected[i] = selected[i] && wanted(migrations[i]);
-  };
-  if (!scope->files.empty()) {
-    keep([&](const migration::Migration& migration) { return scope->files.contains(canonical(migration.up.path)); });
-  }
-  if (!args.include.empty()) {
-    keep([&](const migration::Migration& migration) { return matches(args.include, migration.up.path); });
-  }
-  keep([&](const migration::Migration& migration) { return !matches(args.exclude, migration.up.path); });
-  std::optional<std::set<std::string>> changed;
+  FileSelection files{*scope, args};
   if (!args.since.empty()) {
     auto since = changed_since(directory, args.since);
     if (!since) return refuse(context, since.error().message);
-    changed = std::move(*since);
-    keep([&](const migration::Migration& migration) {
-      return changed->contains(fs::path(migration.up.path).lexically_relative(directory).string());
-    });
-    options.one_plan = true;
+    files.changed = std::move(*since);
   }
+  std::vector<bool> selected;
+  for (const migration::Migration& migration : migrations) selected.push_back(files.contains(migration.up.path));
   Catalogue catalogue;
   if (!settings.database.empty()) {
-    const auto applied = applied_in(context);
-    if (!applied) return refuse(context, applied.error().message);
-    migration::match_history((*current)->migrations, *applied);
-    keep([&](const migration::Migration& migration) {
-      return std::ranges::none_of(*applied,
-                                  [&](const migration::AppliedStep& step) { return same_id(step.id, migration.id); });
-    });
-    options.one_plan = true;
-    if (options.dialect == migration::Dialect::kPostgres) {
-      auto read = read_catalogue(settings.database, settings.password_command);
-      if (!read) return refuse(context, read.error().message);
-      catalogue = std::move(*read);
-      options.catalogue = &catalogue.schema;
-      options.server = catalogue.server;
-      options.server_known = true;
-    }
+    const auto consulted = consult_database(context, migrations, selected, catalogue, *options);
+    if (!consulted) return refuse(context, consulted.error().message);
   }
 
-  options.unseen = !listing->refused.empty();
-  const auto reported = std::make_shared<migration::LintReport>(migration::lint(migrations, selected, options));
-  cli::keep(reported);
-  migration::LintReport& report = *reported;
+  options->unseen = !listing->refused.empty();
+  const auto report = std::make_shared<migration::LintReport>(migration::lint(migrations, selected, *options));
+  keep(report);
   for (const Error& error : listing->refused) {
-    auto finding = migration::refused_file(error, options);
-    if (!finding || matches(args.exclude, finding->file)) continue;
-    if (!args.include.empty() && !matches(args.include, finding->file)) continue;
-    if (!scope->files.empty() && !scope->files.contains(canonical(finding->file))) continue;
-    if (changed && !changed->contains(fs::path(finding->file).lexically_relative(directory).string())) continue;
-    report.findings.push_back(std::move(*finding));
+    auto finding = migration::refused_file(error, *options);
+    if (finding && files.contains(finding->file)) report->findings.push_back(std::move(*finding));
   }
-  const Presentation presentation = adapt_to_format(listing->format, migrations, selected, report);
-  return report_findings(context, report, presentation,
+  const Presentation presentation = adapt_to_format(listing->format, migrations, selected, *report);
+  return report_findings(context, *report, presentation,
                          {directory, args.baseline, args.write_baseline, args.warnings_as_errors});
 }
 

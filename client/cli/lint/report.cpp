@@ -22,6 +22,35 @@ void name_by_repository(std::vector<migration::Finding>& findings, const std::st
   }
 }
 
+// Hides the findings that are ignored or `known`, and counts each kind.
+void count_findings(const migration::LintReport& report, const Fingerprints& known, LintView& view) {
+  for (std::size_t i = 0; i < report.findings.size(); ++i) {
+    const migration::Finding& finding = report.findings[i];
+    view.shown[i] = !finding.ignored_because && !known.contains(finding.fingerprint);
+    auto& count = finding.ignored_because                             ? view.counts.ignored
+                  : !view.shown[i]                                    ? view.counts.known
+                  : finding.severity == migration::Severity::kError   ? view.counts.errors
+                  : finding.severity == migration::Severity::kWarning ? view.counts.warnings
+                                                                      : view.counts.notes;
+    ++count;
+  }
+}
+
+int save_baseline(const Context& context, const migration::LintReport& report, const LintCounts& counts,
+                  const std::string& path) {
+  end_on_signal(false);
+  std::ofstream file(path, std::ios::trunc);
+  if (!(file << baseline_of(report)).flush()) {
+    return fail(context, kExitUsage,
+                "cannot write baseline " + path + "; check that its directory exists and is writable");
+  }
+  const auto recorded = counts.errors + counts.warnings + counts.known;
+  if (context.settings.output == "json") print_result(context.settings, {{"baseline_findings", recorded}}, "");
+  context.reporter.info("wrote " + std::to_string(recorded) + " findings to " + path + "; pass --baseline " + path +
+                        " from now on");
+  return kExitOk;
+}
+
 }  // namespace
 
 int report_findings(const Context& context, migration::LintReport& report, const Presentation& presentation,
@@ -34,30 +63,8 @@ int report_findings(const Context& context, migration::LintReport& report, const
     if (!read) return fail(context, kExitUsage, read.error().message);
     known = std::move(*read);
   }
-  for (std::size_t i = 0; i < report.findings.size(); ++i) {
-    const migration::Finding& finding = report.findings[i];
-    view.shown[i] = !finding.ignored_because && !known.contains(finding.fingerprint);
-    auto& count = finding.ignored_because                             ? view.counts.ignored
-                  : !view.shown[i]                                    ? view.counts.known
-                  : finding.severity == migration::Severity::kError   ? view.counts.errors
-                  : finding.severity == migration::Severity::kWarning ? view.counts.warnings
-                                                                      : view.counts.notes;
-    ++count;
-  }
-  if (!options.write_baseline.empty()) {
-    end_on_signal(false);
-    std::ofstream file(options.write_baseline, std::ios::trunc);
-    if (!(file << baseline_of(report)).flush()) {
-      return fail(
-          context, kExitUsage,
-          "cannot write baseline " + options.write_baseline + "; check that its directory exists and is writable");
-    }
-    const auto recorded = view.counts.errors + view.counts.warnings + view.counts.known;
-    if (settings.output == "json") print_result(settings, {{"baseline_findings", recorded}}, "");
-    context.reporter.info("wrote " + std::to_string(recorded) + " findings to " + options.write_baseline +
-                          "; pass --baseline " + options.write_baseline + " from now on");
-    return kExitOk;
-  }
+  count_findings(report, known, view);
+  if (!options.write_baseline.empty()) return save_baseline(context, report, view.counts, options.write_baseline);
   if (settings.output != "text" && settings.output != "json") name_by_repository(report.findings, options.directory);
   if (settings.output == "sarif" && view.counts.errors + view.counts.warnings + view.counts.notes > kCodeScanningMax) {
     context.reporter.warn(

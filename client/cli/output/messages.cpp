@@ -66,6 +66,99 @@ std::string gathering_line(const v1::Target& target, const v1::Round& round) {
   return line;
 }
 
+// " (the event's text)", if it has one.
+std::string in_parentheses(const v1::Event& event) {
+  const std::string text = safe(event.text());
+  return text.empty() ? "" : " (" + text + ")";
+}
+
+std::string by_actor(const v1::Event& event) { return event.actor().empty() ? "" : ", by " + safe(event.actor()); }
+
+// Each of the three returns nullopt for an event of another kind.
+std::optional<std::string> party_event_line(const v1::Event& event) {
+  const std::string party = safe(event.party());
+  const std::string text = safe(event.text());
+  switch (event.kind()) {
+    case v1::EVENT_KIND_PARTY_JOINED:
+      return party + " joined";
+    case v1::EVENT_KIND_PARTY_REPLACED:
+      return text.empty() ? party + " was replaced by a newer process of the same party" : text;
+    case v1::EVENT_KIND_PARTY_LAPSED:
+      return party + " stopped responding" + in_parentheses(event);
+    case v1::EVENT_KIND_PARTY_REVIVED:
+      return party + " is responding again";
+    case v1::EVENT_KIND_PARTY_LEFT:
+      return party + " left" + in_parentheses(event);
+    case v1::EVENT_KIND_PARTY_VISITED:
+      return party + " ran with nothing pending" + in_parentheses(event);
+    case v1::EVENT_KIND_APPLIER_GRANTED:
+      return fmt::format("{} was elected{}, token {}", party,
+                         event.text() == "settle" ? " to determine the outcome" : "", event.token());
+    case v1::EVENT_KIND_APPLIER_DECLINED:
+      return party + " declined" + in_parentheses(event);
+    case v1::EVENT_KIND_STEP_PROGRESS:
+      return text.empty() ? "" : party + ": " + text;
+    case v1::EVENT_KIND_EXCUSED:
+      return party + " was excused by " + safe(event.actor()) + in_parentheses(event);
+    case v1::EVENT_KIND_EXCUSE_ENDED:
+      return party + " is no longer excused" +
+             (event.actor().empty() ? "" : ", by " + safe(event.actor()) + in_parentheses(event));
+    case v1::EVENT_KIND_VOTE_STANDS:
+      return party + (event.round_id().empty() ? " " : " stopped waiting: ") + text;  // no round: nothing was pending
+    default:
+      return std::nullopt;
+  }
+}
+
+std::optional<std::string> release_event_line(const v1::Event& event) {
+  const std::string party = safe(event.party());
+  const std::string text = safe(event.text());
+  switch (event.kind()) {
+    case v1::EVENT_KIND_RELEASE_CAME:
+      return "release " + text + " started in " + party;
+    case v1::EVENT_KIND_RELEASE_GONE:
+      return "the last instance of release " + text + " in " + party + " has stopped";
+    case v1::EVENT_KIND_RELEASE_SILENT:
+      return "instances of release " + text + " in " + party + " stopped reporting and may still be running";
+    case v1::EVENT_KIND_RELEASE_HEARD:
+      return "instances of release " + text + " in " + party + " are reporting again";
+    default:
+      return std::nullopt;
+  }
+}
+
+std::optional<std::string> target_event_line(const v1::Event& event) {
+  const std::string text = safe(event.text());
+  switch (event.kind()) {
+    case v1::EVENT_KIND_BOUND:
+      return "bound " + text + by_actor(event);
+    case v1::EVENT_KIND_SEVERED:
+      return "aborted by " + safe(event.actor()) + in_parentheses(event);
+    case v1::EVENT_KIND_PIN_SET:
+      return "the pinned quorum changed: " + text;
+    case v1::EVENT_KIND_DIVERGED:
+      return "parties disagree: " + text;
+    case v1::EVENT_KIND_CONVERGED:
+      return "the parties no longer disagree";
+    case v1::EVENT_KIND_RESOLUTION_BEGUN:
+      return safe(event.actor()) + " is resolving the round" + in_parentheses(event);
+    case v1::EVENT_KIND_EVIDENCE:
+      return text;
+    case v1::EVENT_KIND_GRACE_GIVEN:
+      return "leases were extended" + in_parentheses(event);
+    case v1::EVENT_KIND_RESYNC_BEGUN:
+      return "the target is resynchronising" + in_parentheses(event);
+    case v1::EVENT_KIND_RESYNC_ENDED:
+      return "the target has resynchronised";
+    case v1::EVENT_KIND_GATE_SET:
+      return text + by_actor(event);
+    case v1::EVENT_KIND_ROUND_MOVED:
+      return state_text(event.state_from()) + " -> " + state_text(event.state_to()) + in_parentheses(event);
+    default:
+      return std::nullopt;
+  }
+}
+
 }  // namespace
 
 std::string joined(const std::vector<std::string>& names) {
@@ -166,70 +259,10 @@ std::string round_line(const v1::Target& target, const v1::Round& round) {
 }
 
 std::string event_line(const v1::Event& event, const v1::Target&) {
-  const std::string party = safe(event.party());
-  std::string text = safe(event.text());
-  const auto because = [&] { return text.empty() ? std::string() : " (" + text + ")"; };
-  switch (event.kind()) {
-    case v1::EVENT_KIND_PARTY_JOINED:
-      return party + " joined";
-    case v1::EVENT_KIND_PARTY_REPLACED:
-      return text.empty() ? party + " was replaced by a newer process of the same party" : text;
-    case v1::EVENT_KIND_PARTY_LAPSED:
-      return party + " stopped responding" + because();
-    case v1::EVENT_KIND_PARTY_REVIVED:
-      return party + " is responding again";
-    case v1::EVENT_KIND_PARTY_LEFT:
-      return party + " left" + because();
-    case v1::EVENT_KIND_PARTY_VISITED:
-      return party + " ran with nothing pending" + because();
-    case v1::EVENT_KIND_APPLIER_GRANTED:
-      return fmt::format("{} was elected{}, token {}", party,
-                         event.text() == "settle" ? " to determine the outcome" : "", event.token());
-    case v1::EVENT_KIND_APPLIER_DECLINED:
-      return party + " declined" + because();
-    case v1::EVENT_KIND_STEP_PROGRESS:
-      return text.empty() ? "" : party + ": " + text;
-    case v1::EVENT_KIND_BOUND:
-      return "bound " + text + (event.actor().empty() ? "" : ", by " + safe(event.actor()));
-    case v1::EVENT_KIND_SEVERED:
-      return "aborted by " + safe(event.actor()) + because();
-    case v1::EVENT_KIND_PIN_SET:
-      return "the pinned quorum changed: " + text;
-    case v1::EVENT_KIND_EXCUSED:
-      return party + " was excused by " + safe(event.actor()) + because();
-    case v1::EVENT_KIND_EXCUSE_ENDED:
-      return party + " is no longer excused" + (event.actor().empty() ? "" : ", by " + safe(event.actor()) + because());
-    case v1::EVENT_KIND_DIVERGED:
-      return "parties disagree: " + text;
-    case v1::EVENT_KIND_CONVERGED:
-      return "the parties no longer disagree";
-    case v1::EVENT_KIND_RESOLUTION_BEGUN:
-      return safe(event.actor()) + " is resolving the round" + because();
-    case v1::EVENT_KIND_EVIDENCE:
-      return text;
-    case v1::EVENT_KIND_GRACE_GIVEN:
-      return "leases were extended" + because();
-    case v1::EVENT_KIND_RESYNC_BEGUN:
-      return "the target is resynchronising" + because();
-    case v1::EVENT_KIND_RESYNC_ENDED:
-      return "the target has resynchronised";
-    case v1::EVENT_KIND_VOTE_STANDS:
-      return party + (event.round_id().empty() ? " " : " stopped waiting: ") + text;  // no round: nothing was pending
-    case v1::EVENT_KIND_RELEASE_CAME:
-      return "release " + text + " started in " + party;
-    case v1::EVENT_KIND_RELEASE_GONE:
-      return "the last instance of release " + text + " in " + party + " has stopped";
-    case v1::EVENT_KIND_RELEASE_SILENT:
-      return "instances of release " + text + " in " + party + " stopped reporting and may still be running";
-    case v1::EVENT_KIND_RELEASE_HEARD:
-      return "instances of release " + text + " in " + party + " are reporting again";
-    case v1::EVENT_KIND_GATE_SET:
-      return text + (event.actor().empty() ? "" : ", by " + safe(event.actor()));
-    case v1::EVENT_KIND_ROUND_MOVED:
-      return state_text(event.state_from()) + " -> " + state_text(event.state_to()) + because();
-    default:
-      return {};
+  for (const auto line_of : {party_event_line, release_event_line, target_event_line}) {
+    if (auto line = line_of(event)) return std::move(*line);
   }
+  return {};
 }
 
 std::string resync_line(const v1::Resync& resync) {
