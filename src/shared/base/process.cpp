@@ -1,6 +1,7 @@
 #include "base/process.h"
 
 #include <fcntl.h>
+#include <grp.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -46,14 +47,14 @@ std::vector<char*> pointers_to(std::vector<std::string>& strings) {
   return pointers;
 }
 
-std::vector<std::string> environment_with(const std::vector<std::pair<std::string, std::string>>& added) {
+std::vector<std::string> environment_of(const ProcessOptions& options) {
   std::map<std::string_view, std::string_view> all;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
+  for (char** entry = environ; options.inherits_environment && *entry != nullptr; ++entry) {
     const std::string_view text(*entry);
     if (const std::size_t equals = text.find('='); equals != std::string_view::npos)
       all[text.substr(0, equals)] = text.substr(equals + 1);
   }
-  for (const auto& [name, value] : added) all[name] = value;
+  for (const auto& [name, value] : options.environment) all[name] = value;
   std::vector<std::string> entries;
   for (const auto& [name, value] : all) entries.push_back(std::string(name).append("=").append(value));
   return entries;
@@ -85,14 +86,21 @@ bool redirect_to_null(int fd) {
   return true;
 }
 
+bool switch_to(const Account& account) {
+  return ::setgroups(0, nullptr) == 0 && ::setgid(account.group) == 0 && ::setuid(account.user) == 0;
+}
+
 // False: errno says why.
 bool prepare_child(const ProcessOptions& options, std::optional<int> output, pid_t parent) {
   if (options.isolation == ProcessIsolation::kGroup) ::setpgid(0, 0);
   if (options.isolation == ProcessIsolation::kSession) ::setsid();
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (::getppid() != parent) ::_exit(126);  // the parent died before prctl()
+  if (!options.directory.empty() && ::chdir(options.directory.c_str()) != 0) return false;
+  if (options.account && !switch_to(*options.account)) return false;
+  ::prctl(PR_SET_PDEATHSIG, options.death_signal);  // only now, because a change of user clears it
+  if (::getppid() != parent) ::_exit(126);          // the parent died before prctl()
   restore_signals(options.isolation != ProcessIsolation::kSession);
   if (output && ::dup2(*output, STDOUT_FILENO) < 0) return false;
+  if (options.errors_to_output && ::dup2(STDOUT_FILENO, STDERR_FILENO) < 0) return false;
   if (options.null_input && !redirect_to_null(STDIN_FILENO)) return false;
   return !options.null_errors || redirect_to_null(STDERR_FILENO);
 }
@@ -150,7 +158,7 @@ std::expected<int, std::error_code> start_process(const std::vector<std::string>
                                                   const ProcessOptions& options, std::optional<int> output) {
   // Everything that allocates happens before the fork: other threads may hold the allocator's lock at that moment.
   std::vector<std::string> arguments = command;
-  std::vector<std::string> variables = environment_with(options.environment);
+  std::vector<std::string> variables = environment_of(options);
   const std::vector<char*> argv = pointers_to(arguments);
   const std::vector<char*> envp = pointers_to(variables);
   std::array<int, 2> ends{};

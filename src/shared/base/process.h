@@ -5,6 +5,7 @@
 // signal blocked.
 #pragma once
 
+#include <csignal>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -26,11 +27,21 @@ enum class ProcessIsolation : std::uint8_t {
   kSession,  // also no controlling terminal, so a prompt fails at once; signals that are ignored here are not there
 };
 
+struct Account {
+  std::uint32_t user = 0;
+  std::uint32_t group = 0;
+};
+
 struct ProcessOptions {
   std::vector<std::pair<std::string, std::string>> environment = {};  // added to this process's, replacing by name
   ProcessIsolation isolation = ProcessIsolation::kNone;
-  bool null_input = false;   // standard input is /dev/null
-  bool null_errors = false;  // so is standard error
+  bool null_input = false;                        // standard input is /dev/null
+  bool null_errors = false;                       // so is standard error
+  bool errors_to_output = false;                  // standard error goes where standard output does
+  bool inherits_environment = true;               // otherwise it has only `environment`
+  std::string directory = {};                     // the working directory; empty: this process's
+  std::optional<Account> account = std::nullopt;  // without supplementary groups. REQUIRES: this process is root
+  int death_signal = SIGKILL;                     // sent when the starting thread ends
 };
 
 // Runs `command`, whose first word is looked up in PATH. Returns the process ID, which the caller must reap. If
