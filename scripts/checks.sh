@@ -23,6 +23,7 @@ sim          | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet        | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 split        | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 backfill     | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
+drift        | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 1000)
 faults       | both       | every fault at every round trip between the applier and the database
 formats      | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
 django       | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
@@ -129,6 +130,11 @@ check_split() {
 check_backfill() {
   prepare_programs dev
   in_venv -m tests.e2e.backfill_oracle --cases "${SYZYGY_BACKFILL_CASES:-2000}" --seed "$SYZYGY_SEED"
+}
+
+check_drift() {
+  prepare_programs dev
+  SYZYGY_DRIFT_CASES=${SYZYGY_DRIFT_CASES:-1000} in_venv -m unittest -v tests.e2e.schema.test_{drift_oracle,drift,schema_file,down,temporary_server}
 }
 
 # The cases mostly wait for leases and timeouts.

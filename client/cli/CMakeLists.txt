@@ -2,7 +2,7 @@
 # Parsing of flags, syzygy.toml and the lint baseline. Does not depend on gRPC or a database.
 syzygy_library(syzygy_cli_settings
   config/command_line.cpp config/configuration.cpp config/flags.cpp config/flags_of_files.cpp config/flags_of_operators.cpp config/flags_of_runs.cpp
-  config/flags_of_backfills.cpp config/flags_of_local.cpp
+  config/flags_of_backfills.cpp config/flags_of_local.cpp config/flags_of_schemas.cpp
   lint/baseline.cpp config/deployment.cpp config/help.cpp config/project_root.cpp)
 target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE syzygy_address CLI11::CLI11 tomlplusplus::tomlplusplus)
 
@@ -19,6 +19,7 @@ syzygy_library(syzygy_cli
   commands/workload.cpp output/usage_report.cpp run/usage_veto.cpp
   commands/backfill.cpp output/backfill_report.cpp run/backfill_wait.cpp
   commands/verify.cpp lint/report.cpp
+  commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp
   run/release_verdict.cpp run/accepted.cpp run/step_gate.cpp
@@ -28,6 +29,6 @@ syzygy_library(syzygy_cli
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)
-target_link_libraries(syzygy_cli PUBLIC syzygy_workload syzygy_verify PRIVATE syzygy_round)
+target_link_libraries(syzygy_cli PUBLIC syzygy_workload syzygy_verify syzygy_schema PRIVATE syzygy_round)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli)

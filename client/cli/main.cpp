@@ -69,9 +69,10 @@ bool only_shows(const syzygy::cli::Invocation& invocation) {
   using namespace syzygy::cli;
   const Settings& s = invocation.settings;
   static const std::set<std::string> kAlways{"status", "audit", "doctor",     "lint", "explain", "split",
-                                             "plan",   "check", "can-deploy", "list", "verify"};
+                                             "plan",   "check", "can-deploy", "list", "verify",  "drift"};
   if (const auto* args = std::get_if<MigrateArgs>(&invocation.arguments)) return args->plan_only;
   if (const auto* args = std::get_if<GuardArgs>(&invocation.arguments)) return s.subcommand.empty() || args->print_only;
+  if (const auto* args = std::get_if<SchemaArgs>(&invocation.arguments)) return !args->write;
   if (s.command == "history") return s.subcommand.empty();
   if (s.command == "presence") return s.subcommand.empty() || s.subcommand == "list";
   if (s.command == "workload") return true;

@@ -1,7 +1,8 @@
 """No #include goes against the arrows, and src/coordinator/round stays pure: no clock, random number, thread, Asio, input or output.
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
-base <- migration <- db <- history <- applier <- client/cli;  db <- workload <- verify <- client/cli
+base <- migration <- db <- history <- applier <- client/cli;  db <- {workload, scratch} <- verify <- client/cli
+{applier, scratch} <- schema <- client/cli
 access <- {api, client/cli};  round <- client/cli.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 arrows_test.py REPOSITORY
@@ -27,7 +28,9 @@ MAY_INCLUDE = {
     "src/target/history": {"history", "db", "migration", "base"},
     "src/target/applier": {"applier", "history", "db", "migration", "address", "base"},
     "src/target/workload": {"workload", "db", "migration", "base"},
-    "src/target/verify": {"verify", "workload", "db", "migration", "base"},
+    "src/target/scratch": {"scratch", "db", "migration", "address", "base"},
+    "src/target/verify": {"verify", "scratch", "workload", "db", "migration", "base"},
+    "src/target/schema": {"schema", "scratch", "applier", "history", "db", "migration", "address", "base"},
     "src/coordinator/engine": {"engine", "round", "store", "base"},
     "src/coordinator/api": {"api", "access", "engine", "round", "base"},
     "src/coordinator/notify": {"notify", "access", "address", "api", "engine", "round", "store", "base"},
@@ -42,6 +45,8 @@ MAY_INCLUDE = {
         "applier",
         "workload",
         "verify",
+        "scratch",
+        "schema",
         "history",
         "db",
         "migration",
@@ -116,7 +121,9 @@ PROGRAMS = {
         "src/target/history",
         "src/target/applier",
         "src/target/workload",
+        "src/target/scratch",
         "src/target/verify",
+        "src/target/schema",
         "client",
     ),
     "syzygyd": (

@@ -29,6 +29,7 @@ import client_rows
 import distance_row
 import load_rows
 import round_rows
+import schema_row
 import stall_row
 import verify_row
 from figures import Bench, Failed
@@ -52,6 +53,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "backfill": lambda: backfill_row.backfill(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
+        "drift": lambda: schema_row.drift(bench),
         "idle": lambda: load_rows.idle(bench),
         "presences": lambda: load_rows.presences(bench),
         "replicas barrier 3": lambda: round_rows.replicated_barrier(bench, 3, 200),

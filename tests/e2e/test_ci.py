@@ -22,6 +22,8 @@ GITHUB = os.path.join(ROOT, "deploy", "ci", "github.yml")
 GITLAB = os.path.join(ROOT, "deploy", "ci", "gitlab.yml")
 GITHUB_DEPLOY = os.path.join(ROOT, "deploy", "ci", "github-deploy.yml")
 GITLAB_DEPLOY = os.path.join(ROOT, "deploy", "ci", "gitlab-deploy.yml")
+GITHUB_SCHEMA = os.path.join(ROOT, "deploy", "ci", "github-schema.yml")
+GITLAB_SCHEMA = os.path.join(ROOT, "deploy", "ci", "gitlab-schema.yml")
 RELEASE = os.path.join(ROOT, ".github", "workflows", "release.yml")
 PULL_REQUEST = os.path.join(ROOT, ".github", "workflows", "pull-request.yml")
 CHECKS = os.path.join(ROOT, ".github", "workflows", "checks.yml")
@@ -36,8 +38,8 @@ def load(path: str) -> Dict[Any, Any]:
 
 
 def scripts() -> List[str]:
-    steps = [step for path in (GITHUB, GITHUB_DEPLOY) for job in load(path)["jobs"].values() for step in job["steps"]]
-    jobs = [job for path in (GITLAB, GITLAB_DEPLOY) for job in load(path).values()]
+    steps = [step for path in (GITHUB, GITHUB_DEPLOY, GITHUB_SCHEMA) for job in load(path)["jobs"].values() for step in job["steps"]]
+    jobs = [job for path in (GITLAB, GITLAB_DEPLOY, GITLAB_SCHEMA) for job in load(path).values()]
     return [step["run"] for step in steps if "run" in step] + [line for job in jobs for line in job.get("script", [])]
 
 
@@ -50,8 +52,8 @@ def python(*arguments: str, cwd: str = ROOT, **env: str) -> "subprocess.Complete
 class CiTest(unittest.TestCase):
     def test_schemas(self) -> None:
         for schema, paths in (
-            ("vendor.github-workflows", [GITHUB, GITHUB_DEPLOY, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
-            ("vendor.gitlab-ci", [GITLAB, GITLAB_DEPLOY]),
+            ("vendor.github-workflows", [GITHUB, GITHUB_DEPLOY, GITHUB_SCHEMA, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
+            ("vendor.gitlab-ci", [GITLAB, GITLAB_DEPLOY, GITLAB_SCHEMA]),
         ):
             done = python("check_jsonschema", "--builtin-schema", schema, *paths)
             self.assertEqual(done.returncode, 0, done.stdout)
@@ -69,7 +71,7 @@ class CiTest(unittest.TestCase):
                 self.assertLessEqual(
                     {word for word in words if word.startswith("--")}, flags_in(help_of(os.environ["SYZYGY"], words[0])), script
                 )
-        self.assertEqual(sorted(used), ["check"] * 3 + ["lint"] + ["migrate"] * 5)
+        self.assertEqual(sorted(used), ["check"] * 5 + ["drift"] * 2 + ["lint"] + ["migrate"] * 5 + ["verify"] * 2)
 
     def test_a_scheduled_run_only_migrates_after_the_deployment(self) -> None:
         workflow = load(GITHUB_DEPLOY)

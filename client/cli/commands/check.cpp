@@ -16,6 +16,9 @@
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/migration_summary.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/process_exit.h"
+#include "client/cli/run/replay_setup.h"
+#include "client/cli/run/schema_file.h"
 #include "migration/rules/verdict.h"
 #include "migration/source/detect.h"
 #include "migration/source/formats.h"
@@ -217,6 +220,16 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   return kExitOk;
 }
 
+// A migration that fails in the temporary database is the branch's problem; a missing server is not.
+int check_schema(const Context& context, CheckReport& report) {
+  end_on_signal(false);
+  const auto problem = check_schema_file(context);
+  end_on_signal(true);
+  if (!problem && !problem.error().metadata.contains("line")) return fail_replay(context, problem.error());
+  if (!problem || *problem) report.problems.push_back(problem ? **problem : problem_of(problem.error()));
+  return kExitOk;
+}
+
 }  // namespace
 
 int run_command(const Context& context, const CheckArgs& args) {
@@ -232,6 +245,8 @@ int run_command(const Context& context, const CheckArgs& args) {
   report.directory = settings.dir;
   report.strict = args.strict;
   if (const int code = check_branch(context, settings, args, report)) return code;
+  const Context resolved{settings, context.reporter, context.stop, context.quit};
+  if (const int code = report.problems.empty() ? check_schema(resolved, report) : 0) return code;
   const bool fails_strictly = strict_failures(report) > 0;
   const bool ships = report.problems.empty();
   const std::string text = render_check(std::move(report), settings.output);

@@ -47,6 +47,8 @@ int run_command(const Context& context, const SplitArgs& args);
 int run_command(const Context& context, const PlanArgs& args);
 int run_command(const Context& context, const CheckArgs& args);
 int run_command(const Context& context, const VerifyArgs& args);
+int run_command(const Context& context, const SchemaArgs& args);
+int run_command(const Context& context, const DriftArgs& args);
 int run_command(const Context& context, const ExplainArgs& args);
 int run_command(const Context& context, const DoctorArgs& args);
 int run_command(const Context& context, const AuditArgs& args);

@@ -1,4 +1,5 @@
-// syzygy verify: checks a workload against the pending migrations on a scratch server, and reports like lint.
+// syzygy verify: checks a workload against the pending migrations, or proves their down migrations, in a temporary
+// database. It reports like lint.
 #include "verify/verify.h"
 
 #include <fmt/format.h>
@@ -6,20 +7,24 @@
 #include <algorithm>
 #include <array>
 #include <boost/json.hpp>
+#include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <optional>
 #include <utility>
 
-#include "address/address.h"
 #include "base/escaping.h"
 #include "base/text_decoding.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/lint/git.h"
 #include "client/cli/lint/report.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/result.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
-#include "migration/source/formats.h"
+#include "client/cli/run/replay_setup.h"
 #include "migration/sql/builtins.h"
+#include "schema/down.h"
 #include "verify/findings.h"
 #include "workload/mentions.h"
 
@@ -48,46 +53,60 @@ Result<migration::PlannedStep> read_schema_file(const std::string& path) {
   return verify::read_dump(std::move(*text), path);
 }
 
-Result<std::vector<std::string>> applied_for_verification(const VerifyArgs& args, const workload::Workload& workload,
-                                                          const std::vector<migration::Migration>& directory) {
-  if (!args.from.empty()) return verify::ids_up_to(directory, args.from);
-  if (workload.history_known) return workload.applied;
+// The migrations that this branch does not add.
+Result<std::vector<std::string>> merged_ids(const std::string& path, const schema::Directory& directory) {
+  const auto base = default_base(path);
+  auto files = base ? branch_files(path, *base) : std::unexpected(base.error());
+  if (!files) {
+    return failure(ErrorCode::kInvalidArgument, "HISTORY_UNKNOWN",
+                   "git cannot tell which migrations are new, because it finds no default branch. Pass the id of the "
+                   "last applied one with --from, or --from zero to check all");
+  }
+  std::vector<std::string> ids;
+  for (const migration::Migration& one : directory) {
+    const std::string name = std::filesystem::path(one.up.path).lexically_relative(path).string();
+    if (!files->added.contains(name)) ids.push_back(one.id.value);
+  }
+  return ids;
+}
+
+struct VerificationInput {
+  ProjectFiles files;
+  std::optional<workload::Workload> workload = std::nullopt;
+  std::vector<std::string> applied = {};
+  std::optional<migration::PlannedStep> dump = std::nullopt;
+};
+
+Result<std::vector<std::string>> applied_for_verification(const Settings& settings, const VerifyArgs& args,
+                                                          const VerificationInput& input) {
+  if (!args.from.empty()) return verify::ids_up_to(input.files.directory, args.from);
+  if (!input.workload) return merged_ids(settings.dir, input.files.directory);
+  if (input.workload->history_known) return input.workload->applied;
   return failure(ErrorCode::kInvalidArgument, "HISTORY_UNKNOWN",
                  shown(args.workload) +
                      " does not list the applied migrations. Pass the id of the last one with --from, or --from zero "
                      "if none is applied");
 }
 
-struct VerificationInput {
-  workload::Workload workload;
-  verify::Steps steps;
-  migration::ProjectSchemas schemas;
-};
-
 Result<VerificationInput> read_verification_input(const Context& context, const VerifyArgs& args) {
-  auto workload = workload::read_workload(args.workload);
-  if (!workload) return std::unexpected(workload.error());
-  std::vector<std::string> notes;
-  const migration::SourceOptions source = source_options(context.settings, &notes);
-  const auto listing = migration::list_directory(context.settings.dir, source);
-  if (!listing) return std::unexpected(listing.error());
-  auto directory = migration::read_listing(*listing, source);
-  for (const std::string& note : notes) context.reporter.info(note);
-  if (!directory) return std::unexpected(directory.error());
-  const auto applied = applied_for_verification(args, *workload, *directory);
+  VerificationInput input;
+  if (!args.workload.empty()) {
+    auto workload = workload::read_workload(args.workload);
+    if (!workload) return std::unexpected(workload.error());
+    input.workload = std::move(*workload);
+  }
+  auto files = read_project(context);
+  if (!files) return std::unexpected(files.error());
+  input.files = std::move(*files);
+  auto applied = applied_for_verification(context.settings, args, input);
   if (!applied) return std::unexpected(applied.error());
-  std::optional<migration::PlannedStep> dump;
+  input.applied = std::move(*applied);
   if (!args.schema.empty()) {
-    auto read = read_schema_file(args.schema);
-    if (!read) return std::unexpected(read.error());
-    dump = std::move(*read);
+    auto dump = read_schema_file(args.schema);
+    if (!dump) return std::unexpected(dump.error());
+    input.dump = std::move(*dump);
   }
-  auto steps = verify::choose_steps(std::move(*directory), *applied, std::move(dump), plan_request(context.settings));
-  if (!steps) return std::unexpected(steps.error());
-  if (const std::size_t left_out = verify::leave_out_migrations(*steps, *workload); left_out > 0) {
-    context.reporter.info(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
-  }
-  return VerificationInput{std::move(*workload), std::move(*steps), migration::project_of(*listing, source).schemas};
+  return input;
 }
 
 boost::json::object query_fields(const workload::WorkloadStatement& statement) {
@@ -121,8 +140,6 @@ Presentation presentation_of(const verify::Verification& verification, const wor
                              const migration::LintReport& report) {
   const std::size_t unchecked = report.statements - verification.checked;
   Presentation presentation;
-  presentation.command = "verify";
-  presentation.rules = verify::verification_rules();
   presentation.coverage = fmt::format("{} statement{} checked, {} unchecked", verification.checked,
                                       verification.checked == 1 ? "" : "s", unchecked);
   boost::json::array queries;
@@ -160,60 +177,114 @@ void print_unchecked(const Context& context, const verify::Verification& verific
   }
 }
 
+// What the workload and the down migrations have shown so far.
+struct VerifyResult {
+  migration::LintReport report;
+  Presentation presentation;
+  std::uint64_t call_coverage = 100;
+};
+
+schema::ReplayOptions verification_options(const Context& context, const VerificationInput& input) {
+  schema::ReplayOptions options = replay_options(context, input.files);
+  options.scratch.password_command = context.settings.password_command;
+  if (input.workload) options.scratch.version.major = input.workload->server_version / 10'000;
+  return options;
+}
+
+Result<void> add_workload(const Context& context, const VerifyArgs& args, VerificationInput& input,
+                          VerifyResult& result) {
+  workload::Workload& workload = *input.workload;
+  const auto steps = verify::choose_steps(input.files.directory, input.applied, input.dump, replay_request(context));
+  if (!steps) return std::unexpected(steps.error());
+  if (const std::size_t left_out = verify::leave_out_migrations(*steps, workload); left_out > 0) {
+    context.reporter.info(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
+  }
+  const auto verification = verify::verify_workload(*steps, workload, verification_options(context, input).scratch);
+  if (!verification) return std::unexpected(verification.error());
+  result.report = verify::report_of(*verification, *steps, workload, args.workload);
+  result.presentation = presentation_of(*verification, workload, result.report);
+  result.call_coverage = call_coverage(*verification, workload);
+  print_unchecked(context, *verification, workload);
+  if (verification->checked > 0) return {};
+  return std::unexpected(
+      plain_error("nothing was verified: " + result.presentation.coverage +
+                  ". Check that the workload comes from this application's database, that --from names the last "
+                  "applied migration, and that --scratch has the application's search_path"));
+}
+
+Result<void> add_downs(const Context& context, VerificationInput& input, VerifyResult& result) {
+  schema::Directory& directory = input.files.directory;
+  std::vector<migration::AppliedStep> history;
+  for (const std::string& id : input.applied) history.push_back({StepId{id}, "", std::nullopt});
+  migration::match_history(directory, history);
+  const migration::PlanRequest request = replay_request(context);
+  const auto current = input.dump ? schema::Steps{} : schema::steps_of_history(directory, history, request);
+  const auto pending = current ? schema::pending_steps(directory, history, request) : std::unexpected(current.error());
+  if (!pending) return std::unexpected(pending.error());
+  schema::ReplayOptions options = verification_options(context, input);
+  options.dump = input.dump;
+  const auto proof = schema::prove_downs(directory, *current, *pending, request, options);
+  if (!proof) return std::unexpected(proof.error());
+
+  for (const schema::DownProblem& problem : proof->problems) result.report.findings.push_back(finding_of(problem));
+  result.report.migrations = pending->size();
+  Presentation& presentation = result.presentation;
+  presentation.coverage += fmt::format("{}{} down migration{} checked, {} without one", input.workload ? ", " : "",
+                                       proof->checked, proof->checked == 1 ? "" : "s", proof->without_down);
+  presentation.fields["downsChecked"] = proof->checked;
+  presentation.fields["withoutDown"] = proof->without_down;
+  presentation.finding_fields.resize(result.report.findings.size());
+  return {};
+}
+
+int report_verification(const Context& context, const VerifyArgs& args, VerifyResult& result) {
+  const Settings& settings = context.settings;
+  std::vector<const migration::Rule*> rules;
+  if (!args.workload.empty()) std::ranges::copy(verify::verification_rules(), std::back_inserter(rules));
+  if (args.down) std::ranges::copy(schema::down_rules(), std::back_inserter(rules));
+  result.presentation.command = "verify";
+  result.presentation.rules = rules;
+  // The other formats have no place for these.
+  if ((settings.output != "text" && settings.output != "json") || !args.write_baseline.empty()) {
+    for (const std::string& assumption : result.report.assumptions) context.reporter.info("assumed: " + assumption);
+    context.reporter.info(result.presentation.coverage);
+  }
+  const int code = report_findings(context, result.report, result.presentation,
+                                   {settings.dir, args.baseline, args.write_baseline, args.warnings_as_errors});
+  if (code != kExitOk || result.call_coverage >= args.min_coverage || !args.write_baseline.empty()) return code;
+  // The report is the only output, so that JSON stays one document.
+  context.reporter.info(fmt::format(
+      "error: only {0}% of the calls were checked, and --min-coverage is {1}. If the unchecked statements name "
+      "existing "
+      "tables, add the application's ?search_path= to --scratch, or pass --schema. If they are outdated, remove their "
+      "entries and export again. To accept this, pass --min-coverage {0}",
+      result.call_coverage, args.min_coverage));
+  return kExitUsage;
+}
+
 }  // namespace
 
 int run_command(const Context& context, const VerifyArgs& args) {
-  const Settings& settings = context.settings;
-  if (const int code = require(context, settings.dir, "--dir", "migrations")) return code;
-  if (const int code = require(context, args.workload, "--workload", "workload.json")) return code;
-  if (const int code = require(context, args.scratch, "--scratch", "postgresql://postgres@localhost/postgres"))
-    return code;
-  if (address::kind_of(args.scratch) != address::Kind::kPostgres) {
-    return fail(context, kExitUsage, "--scratch is not a PostgreSQL URL. Use postgresql://user@host:5432/database");
+  if (const int code = require(context, context.settings.dir, "--dir", "migrations")) return code;
+  if (const int code = args.down ? 0 : require(context, args.workload, "--workload", "workload.json")) return code;
+  if (dialect_of(context.settings) == migration::Dialect::kSqlite && !(args.workload.empty() && args.schema.empty())) {
+    return fail(context, kExitUsage, "--workload and --schema need PostgreSQL. For SQLite, pass only --down");
   }
   end_on_signal(true);
-  const auto input = read_verification_input(context, args);
+  auto input = read_verification_input(context, args);
   if (!input) return fail(context, kExitUsage, input.error());
 
   end_on_signal(false);  // the temporary database must be removed first
-  const verify::ScratchOptions scratch{args.scratch, settings.password_command, input->schemas, context.quit,
-                                       [&](const std::string& line) { context.reporter.warn(shown(line)); }};
-  const auto verification = verify::verify_workload(input->steps, input->workload, scratch);
+  VerifyResult result;
+  auto done = input->workload ? add_workload(context, args, *input, result) : Result<void>{};
+  if (done && args.down) done = add_downs(context, *input, result);
   end_on_signal(true);
   if (context.stop.signal() != 0) {
     return fail(context, kExitSignalBase + context.stop.signal(), "interrupted by a signal; nothing was verified");
   }
-  if (!verification) {
-    Error error = verification.error();
-    error.message = shown(error.message);  // it quotes the server
-    return fail(context, kExitUsage, error);
-  }
-
-  migration::LintReport report = verify::report_of(*verification, input->steps, input->workload, args.workload);
-  const Presentation presentation = presentation_of(*verification, input->workload, report);
-  print_unchecked(context, *verification, input->workload);
-  if (verification->checked == 0) {
-    return fail(context, kExitUsage,
-                "nothing was verified: " + presentation.coverage +
-                    ". Check that the workload comes from this application's database, that --from names the last "
-                    "applied migration, and that --scratch has the application's search_path");
-  }
-  // The other formats have no place for these.
-  if ((settings.output != "text" && settings.output != "json") || !args.write_baseline.empty()) {
-    for (const std::string& assumption : report.assumptions) context.reporter.info("assumed: " + assumption);
-    context.reporter.info(presentation.coverage);
-  }
-  const int code = report_findings(context, report, presentation,
-                                   {settings.dir, args.baseline, args.write_baseline, args.warnings_as_errors});
-  const std::uint64_t coverage = call_coverage(*verification, input->workload);
-  if (code != kExitOk || coverage >= args.min_coverage || !args.write_baseline.empty()) return code;
-  // The report is the only output, so that JSON stays one document.
-  context.reporter.info(fmt::format(
-      "error: only {}% of the calls were checked, and --min-coverage is {}. If the unchecked statements name existing "
-      "tables, add the application's ?search_path= to --scratch, or pass --schema. If they are outdated, remove their "
-      "entries and export again. To accept this, pass --min-coverage {}",
-      coverage, args.min_coverage, coverage));
-  return kExitUsage;
+  if (done) return report_verification(context, args, result);
+  done.error().message = shown(done.error().message);  // it quotes the server
+  return fail(context, kExitUsage, done.error());
 }
 
 }  // namespace syzygy::cli

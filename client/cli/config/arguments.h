@@ -181,13 +181,21 @@ struct LintArgs {
 
 struct VerifyArgs {
   std::string workload;
-  std::string scratch;
   std::string from;
   std::string schema;
   std::string baseline;
   std::string write_baseline;
   bool warnings_as_errors = false;
   std::uint32_t min_coverage = 90;  // percent of the calls
+  bool down = false;
+};
+
+struct SchemaArgs {
+  bool write = false;
+};
+
+struct DriftArgs {
+  std::vector<std::string> ignore;  // patterns
 };
 
 struct ExplainArgs {
@@ -221,9 +229,10 @@ struct CheckArgs {
 };
 
 // The alternative identifies the command.
-using Arguments = std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs,
-                               PresenceArgs, SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs,
-                               SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs,
-                               ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs, BackfillArgs, RunArgs>;
+using Arguments =
+    std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs,
+                 SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs, SeverArgs, LeaveArgs,
+                 ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs,
+                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs>;
 
 }  // namespace syzygy::cli

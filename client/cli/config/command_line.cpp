@@ -171,6 +171,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   group_new_commands(app, "Operator commands");
   declare_local(app, commands, s);
   declare_files(app, commands, s);
+  declare_schemas(app, commands, s);
   group_new_commands(app, "Development commands");
   add_examples(app);
 

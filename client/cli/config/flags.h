@@ -122,6 +122,7 @@ void declare_runs(CLI::App& app, Commands& commands, Settings& s);       // migr
 void declare_operators(CLI::App& app, Commands& commands, Settings& s);  // status, target, history, ...
 void declare_files(CLI::App& app, Commands& commands, Settings& s);      // lint, explain, plan, split, check
 void declare_local(CLI::App& app, Commands& commands, Settings& s);      // init, new, list, redo
+void declare_schemas(CLI::App& app, Commands& commands, Settings& s);    // schema, drift
 
 // Completes the settings of a command that can run without a daemon, once every source has been read. Returns an
 // error, or an empty string.
@@ -143,6 +144,8 @@ void add_replicas(Flags& flags, Settings& s);
 void add_directory(Flags& flags, Settings& s);
 void add_dialect(Flags& flags, Settings& s);
 void add_stages(Flags& flags, Settings& s);
+void add_scratch(Flags& flags, Settings& s);
+void add_schema_file(Flags& flags, Settings& s);  // and --scratch
 void add_actor(Flags& flags, Settings& s);
 void add_decision(Flags& flags, Settings& s);  // for operator actions: reason, actor, daemon and output
 // --pre-deploy and --post-deploy, with this command's help texts.

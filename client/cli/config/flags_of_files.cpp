@@ -40,18 +40,22 @@ Exit codes: 0 clean, 1 findings, 2 usage or other error.)");
 
 void declare_verify(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<VerifyArgs>("verify");
-  auto [sub, flags] =
-      add_command(commands, app, "verify", "Check the application's real queries against the pending migrations");
+  auto [sub, flags] = add_command(
+      commands, app, "verify",
+      "Check the application's real queries against the pending migrations, or prove their down migrations");
   flags->text("--workload", args.workload, "The file that syzygy workload export wrote, or a .sql file of queries");
-  flags->text("--scratch", args.scratch,
-              "URL of a superuser on a disposable PostgreSQL server, for a temporary database");
+  flags->yes("--down", args.down, "Prove each pending down migration: up, down, compare the schemas, and up again");
+  add_scratch(*flags, s);
   flags->command("--password-command", s.password_command,
                  "Shell command that prints the password for --scratch. Not read from syzygy.toml");
-  flags->text("--from", args.from, "The last applied migration; zero if there is none [the workload's history]");
+  flags->text("--from", args.from,
+              "The last applied migration; zero if there is none [the workload's history, else the last on the default "
+              "branch]");
   flags->text("--schema", args.schema,
               "Build the current schema from this output of pg_dump --schema-only, not from the migrations");
   add_directory(*flags, s);
   add_stages(*flags, s);
+  add_dialect(*flags, s);
   flags->text("--baseline", args.baseline, "Ignore the findings listed in this file");
   flags->text("--write-baseline", args.write_baseline, "Write all findings to this file, and exit 0");
   flags->yes("--warnings-as-errors", args.warnings_as_errors, "Exit 1 for warnings too");
@@ -60,7 +64,8 @@ void declare_verify(CLI::App& app, Commands& commands, Settings& s) {
   add_findings_output(*flags, s);
   sub->footer(R"(Examples:
   syzygy verify --dir migrations --workload workload.json --scratch postgresql://postgres@localhost/postgres
-  syzygy verify --dir migrations --workload queries.sql --from 0041 --scratch postgresql://postgres@localhost/postgres
+  syzygy verify --dir migrations --workload queries.sql --from 0041
+  syzygy verify --dir migrations --down
 
 The queries are prepared and explained, never executed. The temporary database and its roles are removed afterwards.
 Exit codes: 0 clean, 1 findings, 2 too few calls could be checked, usage or other error.)");
@@ -142,6 +147,7 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   add_stages(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);
+  add_schema_file(*flags, s);
   flags->one_of("--output", s.output, "text, json, github or markdown", {"text", "json", "github", "markdown"})
       ->capture_default_str();
   sub->footer(R"(Examples:

@@ -9,7 +9,7 @@ namespace {
 // application happens to set would change what the command does.
 bool reads_database_url(const Settings& s) {
   if (s.command == "history") return !s.subcommand.empty() || s.target.empty();
-  return s.local || s.command == "list" || s.command == "backfill";
+  return s.local || s.command == "list" || s.command == "backfill" || s.command == "drift";
 }
 
 // A project that lists its regions has chosen DATABASE_URL for its deployments too, unless it passes --database "".
@@ -92,7 +92,9 @@ Exit codes: 0 created; 2 usage, or the files cannot be written; 65 invalid name,
 Without --database, DATABASE_URL is used. Exit codes: 0 success; 2 usage; 65 invalid migrations; 66 database error.)");
 
   commands.arguments_of<RedoArgs>("redo");
-  add_project("redo", "Revert the last migration of a development database, and apply it again")->footer(R"(Example:
+  CLI::App* redo = add_project("redo", "Revert the last migration of a development database, and apply it again");
+  add_schema_file(commands.flags.at("redo"), s);
+  redo->footer(R"(Example:
   syzygy redo --database sqlite:app.db --dir migrations
 
 Without --database, DATABASE_URL is used. The file may have changed since it was applied.

@@ -21,6 +21,8 @@ struct NeedsDirectory {
   bool operator()(const ListArgs&) const { return true; }
   bool operator()(const RedoArgs&) const { return true; }
   bool operator()(const VerifyArgs&) const { return true; }
+  bool operator()(const SchemaArgs&) const { return true; }
+  bool operator()(const DriftArgs&) const { return true; }
   bool operator()(const WaitArgs& args) const { return args.plan_hash.empty() && args.steps_file.empty(); }
   bool operator()(const CanDeployArgs& args) const { return s.release.empty() || args.directory_given; }
   bool operator()(const LintArgs& args) const { return args.paths.empty(); }

@@ -81,6 +81,10 @@ struct Settings {
   migration::StageRules stages;
   std::vector<std::pair<std::string, std::string>> lint_severities;  // [lint.severity] of syzygy.toml
 
+  // Replaying the migrations in a temporary database.
+  std::string scratch;  // a URL; empty: start a temporary server
+  std::string schema_file;
+
   // For the audit log.
   std::string reason;
   std::string actor;

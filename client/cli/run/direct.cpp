@@ -15,6 +15,7 @@
 #include "client/cli/run/driver.h"
 #include "client/cli/run/local_database.h"
 #include "client/cli/run/release_verdict.h"
+#include "client/cli/run/schema_file.h"
 #include "migration/plan/single_step.h"
 #include "migration/plan/stage_order.h"
 
@@ -259,7 +260,9 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
   do {
     ended = DirectRun(context, migrations, args, planner).run();
   } while (backfills.runs_again(ended));
-  return finish(ended, context.reporter, context.settings);
+  const int code = finish(ended, context.reporter, context.settings);
+  if (code == kExitOk && context.settings.local) refresh_schema_file(context);
+  return code;
 }
 
 int run_direct(const Context& context, Migrations& migrations, const MigrateArgs& args) {

@@ -79,7 +79,7 @@ std::string explain_command(std::string_view text, std::size_t parameters) {
 
 }  // namespace
 
-Checker::Checker(ScratchDatabase& database, const SearchPaths& search_paths)
+Checker::Checker(scratch::ScratchDatabase& database, const SearchPaths& search_paths)
     : database_(database),
       search_paths_(search_paths),
       session_(*database.session),

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "db/postgres/session.h"
+#include "scratch/scratch.h"
 #include "verify/observation.h"
 #include "verify/repair.h"
-#include "verify/scratch.h"
 #include "workload/renames.h"
 #include "workload/workload.h"
 
@@ -43,7 +43,7 @@ using SearchPaths = std::map<std::string, std::string>;
 class Checker {
  public:
   // Begins the checks. The schema must not change before end().
-  Checker(ScratchDatabase& database, const SearchPaths& search_paths);
+  Checker(scratch::ScratchDatabase& database, const SearchPaths& search_paths);
   db::Sql<void> end();
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
 
@@ -85,7 +85,7 @@ class Checker {
   db::Rows query(std::string_view sql, const std::vector<std::string>& params);
   Refusal refusal_of(const db::SqlError& error, const db::Replies& replies);
 
-  ScratchDatabase& database_;
+  scratch::ScratchDatabase& database_;
   const SearchPaths& search_paths_;
   db::PostgresSession& session_;
   bool nested_;  // in a migration's transaction

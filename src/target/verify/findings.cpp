@@ -149,13 +149,13 @@ migration::Finding finding_of(const Regression& regression, const workload::Work
 }
 
 // Other skipped statements are listed as assumptions.
-bool is_finding(const Skipped& skipped, const Steps& steps) {
+bool is_finding(const scratch::Skipped& skipped, const Steps& steps) {
   const std::less<> before{};
   return skipped.may_change_schema && !before(skipped.step, steps.pending.data()) &&
          before(skipped.step, steps.pending.data() + steps.pending.size());
 }
 
-migration::Finding finding_of(const Skipped& skipped) {
+migration::Finding finding_of(const scratch::Skipped& skipped) {
   const migration::Statement& statement = skipped.step->statements[skipped.index];
   migration::Finding finding;
   finding.rule = &kSkippedStatement;
@@ -196,7 +196,7 @@ std::vector<std::string> assumptions_of(const Verification& verification, const 
     assumed.push_back(shown(step.file) +
                       " runs before the deployment, because it has no stage (set one with -- syzygy:stage)");
   }
-  for (const Skipped& skipped : verification.skipped) {
+  for (const scratch::Skipped& skipped : verification.skipped) {
     if (is_finding(skipped, steps)) continue;
     const std::string where = migration::at(skipped.step->file, skipped.step->statements[skipped.index].place);
     assumed.push_back("no query depends on " + shown(where) + ", which was skipped because " + skipped.why);
@@ -247,7 +247,7 @@ migration::LintReport report_of(const Verification& verification, const Steps& s
           "role.";
     }
   }
-  for (const Skipped& skipped : verification.skipped) {
+  for (const scratch::Skipped& skipped : verification.skipped) {
     if (is_finding(skipped, steps)) report.findings.push_back(finding_of(skipped));
   }
   report.assumptions = assumptions_of(verification, steps, workload);

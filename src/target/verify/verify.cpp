@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "migration/sql/lexer.h"
+#include "scratch/migrator.h"
 #include "verify/checker.h"
-#include "verify/migrator.h"
 
 namespace syzygy::verify {
 namespace {
@@ -70,7 +70,7 @@ std::pair<Culprit, std::size_t> last_statement(Phase phase) {
 
 class Verifier {
  public:
-  Verifier(Scratch& scratch, const Steps& steps, const workload::Workload& workload, std::stop_token stop)
+  Verifier(scratch::Scratch& scratch, const Steps& steps, const workload::Workload& workload, std::stop_token stop)
       : scratch_(scratch), steps_(steps), workload_(workload), stop_(std::move(stop)) {}
 
   Result<Verification> run() {
@@ -93,7 +93,7 @@ class Verifier {
 
   // The role that migrates production, if a dump shows it. REQUIRES: run() has succeeded.
   std::optional<std::string> history_owner() {
-    const auto owner = run_script(*database_.session, database_.reset_settings + "; " + kHistoryOwner, stop_);
+    const auto owner = scratch::run_script(*database_.session, database_.reset_settings + "; " + kHistoryOwner, stop_);
     return owner && !owner->empty() ? std::optional(owner->front().front()) : std::nullopt;
   }
 
@@ -130,7 +130,7 @@ class Verifier {
     return result;
   }
 
-  Result<void> apply_pending(const migration::PlannedStep& step, const Migrator::AfterStatement& after = {}) {
+  Result<void> apply_pending(const migration::PlannedStep& step, const scratch::Migrator::AfterStatement& after = {}) {
     return advised(migrator_->apply(step, after),
                    "Fix the migration, or check that it is not already applied (--from)");
   }
@@ -140,11 +140,11 @@ class Verifier {
   Result<void> check_each(Items& items, const Check& check) {
     Checker checker(database_, workload_.search_paths);
     for (auto& item : items) {
-      if (stop_.stop_requested()) return stopped();
+      if (stop_.stop_requested()) return scratch::stopped();
       if (checker.failed()) break;
       check(checker, item);
     }
-    if (const auto ended = checker.end(); !ended) return scratch_failure("check the workload", ended.error());
+    if (const auto ended = checker.end(); !ended) return scratch::scratch_failure("check the workload", ended.error());
     return {};
   }
 
@@ -260,12 +260,12 @@ class Verifier {
     });
   }
 
-  Scratch& scratch_;
+  scratch::Scratch& scratch_;
   const Steps& steps_;
   const workload::Workload& workload_;
   std::stop_token stop_;
-  ScratchDatabase database_;
-  std::optional<Migrator> migrator_;
+  scratch::ScratchDatabase database_;
+  std::optional<scratch::Migrator> migrator_;
   IndexDefinitions indexes_;        // of the current schema
   std::vector<Recorded> recorded_;  // grouped by role
   std::set<std::pair<const Recorded*, Problem::Kind>> reported_;
@@ -275,7 +275,7 @@ class Verifier {
 
 // What the superuser creates is not accessible to the roles of a dump. The role that really migrates is tried only
 // second, because the dump lacks its attributes and memberships, without which its migrations may fail.
-Result<Verification> verify_on(Scratch& scratch, const Steps& steps, const workload::Workload& workload,
+Result<Verification> verify_on(scratch::Scratch& scratch, const Steps& steps, const workload::Workload& workload,
                                const std::stop_token& stop) {
   std::optional<Verifier> verifier(std::in_place, scratch, steps, workload, stop);
   auto first = verifier->run();
@@ -292,13 +292,11 @@ Result<Verification> verify_on(Scratch& scratch, const Steps& steps, const workl
 }  // namespace
 
 Result<Verification> verify_workload(const Steps& steps, const workload::Workload& workload,
-                                     const ScratchOptions& options) {
-  auto scratch = Scratch::open(options);
+                                     const scratch::ScratchOptions& options) {
+  auto scratch = scratch::Scratch::open(options);
   if (!scratch) return std::unexpected(scratch.error());
   auto verification = verify_on(*scratch, steps, workload, options.quit);
-  if (const auto removed = scratch->remove(); !removed) {
-    options.warn("the temporary database and roles remain until the next verification: " + removed.error().message);
-  }
+  scratch->remove();
   return verification;
 }
 

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "verify/migrator.h"
+#include "scratch/migrator.h"
+#include "scratch/scratch.h"
 #include "verify/observation.h"
-#include "verify/scratch.h"
 #include "verify/steps.h"
 #include "workload/workload.h"
 
@@ -39,13 +39,13 @@ struct Verification {
   std::size_t checked = 0;
   std::size_t without_privileges = 0;  // of those: checked as the superuser, because their role was denied
   std::size_t without_plan = 0;        // of those: only prepared
-  std::vector<Skipped> skipped;
+  std::vector<scratch::Skipped> skipped;
   int server_version = 0;
   std::string migrated_as = {};  // the owner of the dump's history, if the pending migrations ran as that role
 };
 
 // Errors: those of Scratch and Migrator.
 Result<Verification> verify_workload(const Steps& steps, const workload::Workload& workload,
-                                     const ScratchOptions& options);
+                                     const scratch::ScratchOptions& options);
 
 }  // namespace syzygy::verify

@@ -96,6 +96,11 @@ class Postgres:
         """A connection that commits each statement by itself."""
         return psycopg.connect(host="127.0.0.1", port=self.port, user="postgres", dbname=database, autocommit=True)
 
+    @staticmethod
+    def program(name: str) -> str:
+        """The path of another program of its version."""
+        return os.path.join(_binaries(), name)
+
     def create_database(self, name: str) -> None:
         with self.connect("postgres") as connection:
             connection.execute(psycopg.sql.SQL("CREATE DATABASE {}").format(psycopg.sql.Identifier(name)))

@@ -1,11 +1,11 @@
-#include "verify/server_guard.h"
+#include "scratch/server_guard.h"
 
 #include <fmt/format.h>
 
 #include "db/quote.h"
-#include "verify/scratch.h"
+#include "scratch/scratch.h"
 
-namespace syzygy::verify {
+namespace syzygy::scratch {
 namespace {
 
 // {0} is the comment of the run's own roles. The callable functions are SECURITY DEFINER, because a migration may have
@@ -111,4 +111,4 @@ db::Sql<bool> run_confined(db::PostgresSession& session, std::string_view statem
   return confined;
 }
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::scratch

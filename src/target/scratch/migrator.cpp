@@ -1,6 +1,7 @@
-#include "verify/migrator.h"
+#include "scratch/migrator.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -11,14 +12,14 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
-#include "verify/isolation.h"
-#include "verify/server_guard.h"
+#include "scratch/isolation.h"
+#include "scratch/server_guard.h"
 
-namespace syzygy::verify {
+namespace syzygy::scratch {
 namespace {
 
 constexpr const char* kReachesOutside = "it would affect the scratch server outside the temporary database";
-constexpr const char* kCommitsItself = "it commits its own transactions, so its effects cannot be confined";
+constexpr const char* kCommitsItself = "it commits its own transactions, so it runs only without --scratch";
 
 bool is_one_of(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
@@ -132,6 +133,18 @@ bool lacks_an_object(const db::Sql<bool>& result) {
 
 }  // namespace
 
+std::unexpected<Error> migration_failure(const migration::PlannedStep& step, std::optional<std::size_t> index,
+                                         const db::SqlError& error) {
+  const std::string where = index ? migration::at(step.file, step.statements[*index].place) : step.file;
+  if (error.kind == db::SqlError::Kind::kCancelled || error.kind == db::SqlError::Kind::kLost) {
+    return scratch_failure("run " + where, error);
+  }
+  std::map<std::string, std::string> metadata{{"file", step.file}, {"cause", error.message}};
+  if (index) metadata["line"] = std::to_string(step.statements[*index].place.line);
+  return failure(ErrorCode::kFailedPrecondition, "MIGRATION_FAILED",
+                 where + " failed in the temporary database: " + error.message, std::move(metadata));
+}
+
 Result<void> Migrator::load_dump(const migration::PlannedStep& dump) { return run_step(dump, "", {}); }
 
 Result<void> Migrator::apply(const migration::PlannedStep& step, const AfterStatement& after) {
@@ -147,13 +160,6 @@ Result<void> Migrator::create_role(const std::string& role) {
 Result<void> Migrator::run_step(const migration::PlannedStep& step, const std::string& begin,
                                 const AfterStatement& after) {
   db::PostgresSession& session = *database_.session;
-  const auto failed = [&](const std::string& where, const db::SqlError& error) {
-    if (error.kind == db::SqlError::Kind::kCancelled || error.kind == db::SqlError::Kind::kLost) {
-      return scratch_failure("run " + where, error);
-    }
-    return failure(ErrorCode::kFailedPrecondition, "MIGRATION_FAILED",
-                   where + " failed in the temporary database: " + error.message);
-  };
   auto done = run_script(session, database_.reset_settings + "; discard temp; deallocate all" + begin, stop_);
   if (done && step.step.atomic) done = run_script(session, "begin");
   if (!done) return scratch_failure("begin " + step.file, done.error());
@@ -161,13 +167,13 @@ Result<void> Migrator::run_step(const migration::PlannedStep& step, const std::s
     if (stop_.stop_requested()) return stopped();
     const migration::Statement& statement = step.statements[i];
     const auto why_skipped = run_statement(statement.text, step.analyses[i]);
-    if (!why_skipped) return failed(migration::at(step.file, statement.place), why_skipped.error());
+    if (!why_skipped) return migration_failure(step, i, why_skipped.error());
     if (!why_skipped->empty()) skipped_.push_back({&step, i, *why_skipped, may_change_schema(statement.text)});
     if (!after) continue;
     if (auto looked = after(i); !looked) return looked;
   }
   if (session.in_transaction()) done = run_script(session, "commit", stop_);
-  if (!done) return failed(step.file, done.error());
+  if (!done) return migration_failure(step, std::nullopt, done.error());
   return {};
 }
 
@@ -206,7 +212,7 @@ db::Sql<std::string> Migrator::run_statement(const std::string& text, const migr
       analysis.actions[0].object.kind == migration::ObjectKind::kRole)
     return "";
   if (state == "3D000") return kReachesOutside;  // it names another database
-  if (state == "2D000" && !session.in_transaction()) return kCommitsItself;
+  if (state == "2D000" && !session.in_transaction()) return database_.has_own_server ? run_directly() : kCommitsItself;
   return std::unexpected(confined.error());
 }
 
@@ -225,4 +231,4 @@ db::Sql<bool> Migrator::run_with_substitutes(const std::string& text, const migr
   return moved == text ? result : run_confined(session, moved, stop_);
 }
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::scratch

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -15,9 +16,9 @@
 
 #include "base/result.h"
 #include "migration/plan/plan.h"
-#include "verify/scratch.h"
+#include "scratch/scratch.h"
 
-namespace syzygy::verify {
+namespace syzygy::scratch {
 
 struct Skipped {
   const migration::PlannedStep* step = nullptr;
@@ -26,6 +27,11 @@ struct Skipped {
   bool may_change_schema = false;  // it is not only about roles, the server or rows
 };
 
+// MIGRATION_FAILED, with the metadata "file", "cause" and, unless it was the COMMIT that failed, "line". If the
+// database did not refuse the statement, the error of scratch_failure().
+std::unexpected<Error> migration_failure(const migration::PlannedStep& step, std::optional<std::size_t> index,
+                                         const db::SqlError& error);
+
 class Migrator {
  public:
   // Called with the index of each statement that has run, inside the step's transaction.
@@ -33,7 +39,7 @@ class Migrator {
 
   Migrator(ScratchDatabase& database, std::stop_token stop) : database_(database), stop_(std::move(stop)) {}
 
-  // Errors of the three: MIGRATION_FAILED, with the file and line; those of scratch_failure().
+  // Errors of the three: those of migration_failure() and scratch_failure().
   Result<void> load_dump(const migration::PlannedStep& dump);  // as the superuser
   Result<void> apply(const migration::PlannedStep& step, const AfterStatement& after = {});
   Result<void> create_role(const std::string& role);  // unless it exists
@@ -52,4 +58,4 @@ class Migrator {
   std::vector<Skipped> skipped_;
 };
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::scratch

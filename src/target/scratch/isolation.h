@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy::verify {
+namespace syzygy::scratch {
 
 // The SQLSTATE of an attempt to use something that is disabled.
 inline constexpr std::string_view kIsolatedState = "SZ001";
@@ -16,4 +16,4 @@ inline constexpr std::string_view kIsolatedState = "SZ001";
 // SQL for a superuser, in a new database.
 std::string isolation_script();
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::scratch

@@ -1,10 +1,10 @@
-#include "verify/isolation.h"
+#include "scratch/isolation.h"
 
 #include <fmt/format.h>
 
 #include "db/quote.h"
 
-namespace syzygy::verify {
+namespace syzygy::scratch {
 namespace {
 
 // {0} is the body of a function that fails. The catalogs are updated directly, because DDL would fire the event trigger
@@ -65,4 +65,4 @@ std::string isolation_script() {
   return fmt::format(kIsolation, db::quoted_literal(body));
 }
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::scratch

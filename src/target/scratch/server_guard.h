@@ -12,7 +12,7 @@
 
 #include "db/postgres/session.h"
 
-namespace syzygy::verify {
+namespace syzygy::scratch {
 
 // Marks the roles that a run has created. They cannot log in.
 inline constexpr std::string_view kOwnRoleComment = "temporary role of syzygy verify";
@@ -26,4 +26,4 @@ std::string create_role_call(std::string_view role);
 // False: the statement changed something outside, and was rolled back. An error leaves an open transaction usable.
 db::Sql<bool> run_confined(db::PostgresSession& session, std::string_view statement, const std::stop_token& stop);
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::scratch

@@ -1,4 +1,4 @@
-#include "verify/scratch.h"
+#include "scratch/scratch.h"
 
 #include <fmt/format.h>
 
@@ -6,15 +6,15 @@
 #include <optional>
 #include <utility>
 
+#include "address/address.h"
 #include "db/pacing.h"
 #include "db/quote.h"
-#include "verify/isolation.h"
-#include "verify/server_guard.h"
+#include "scratch/isolation.h"
+#include "scratch/server_guard.h"
 
-namespace syzygy::verify {
+namespace syzygy::scratch {
 namespace {
 
-constexpr int kServerVersionMin = 130'000;  // for DROP DATABASE ... WITH (FORCE)
 constexpr int kLockClass = 0x53'59'5A'59;   // "SYZY"
 constexpr int kLockObject = 0x56'52'46'59;  // "VRFY"
 constexpr std::string_view kDatabasePrefix = "syzygy_verify_";
@@ -34,8 +34,6 @@ std::unexpected<Error> unsuitable(const std::string& why) {
 
 }  // namespace
 
-std::unexpected<Error> stopped() { return failure(ErrorCode::kCancelled, "STOPPED", "interrupted by a signal"); }
-
 std::unexpected<Error> scratch_failure(std::string_view doing, const db::SqlError& error) {
   if (error.kind == db::SqlError::Kind::kCancelled) return stopped();
   return failure(ErrorCode::kUnavailable, "SCRATCH_FAILED",
@@ -52,24 +50,49 @@ db::Sql<db::Rows> run_script(db::PostgresSession& session, const std::string& sq
   return replies.rows.empty() ? db::Rows{} : std::move(replies.rows.back());
 }
 
-Scratch::Scratch(ScratchOptions options, db::PostgresAddress address)
-    : options_(std::move(options)), address_(std::move(address)) {}
+Scratch::Scratch(ScratchOptions options) : options_(std::move(options)) {}
 
 Result<Scratch> Scratch::open(ScratchOptions options) {
-  auto address = db::read_postgres_url(options.url, db::PostgresAddress{}.timeout, "--scratch");
-  if (!address) return std::unexpected(address.error());
-  address->password_command = options.password_command;
-  Scratch scratch(std::move(options), std::move(*address));
-  if (auto connected = scratch.connect(scratch.options_.quit); !connected) return std::unexpected(connected.error());
-  const std::string& place = scratch.address_.place;
-  if (scratch.server_version() < kServerVersionMin) return unsuitable(place + " is older than version 13");
-  const auto superuser = run_script(*scratch.admin_, "show is_superuser");
-  if (!superuser) return scratch_failure("read the user's privileges", superuser.error());
-  if (superuser->front().front() != "on") {
-    return unsuitable("the user of " + place + " is not a superuser, so it cannot act as the workload's roles");
-  }
-  if (auto locked = scratch.await_lock(); !locked) return std::unexpected(locked.error());
+  Scratch scratch(std::move(options));
+  auto done = scratch.find_server();
+  if (done) done = scratch.connect(scratch.options_.quit);
+  if (done) done = scratch.check_server();
+  if (done) done = scratch.await_lock();
+  if (!done) return std::unexpected(done.error());
   return scratch;
+}
+
+Result<void> Scratch::find_server() {
+  if (options_.url.empty()) {
+    auto server = TemporaryServer::start(options_.version, options_.quit);
+    if (!server) return std::unexpected(server.error());
+    server_ = std::move(*server);
+    address_ = server_->address();
+  } else if (address::kind_of(options_.url) != address::Kind::kPostgres) {
+    return failure(ErrorCode::kInvalidArgument, "SCRATCH_UNSUITABLE",
+                   "--scratch is not a PostgreSQL URL. Use postgresql://user@host:5432/database");
+  } else {
+    auto address = db::read_postgres_url(options_.url, db::PostgresAddress{}.timeout, "--scratch");
+    if (!address) return std::unexpected(address.error());
+    address_ = std::move(*address);
+    address_.password_command = options_.password_command;
+  }
+  address_.settings.insert(address_.settings.begin(), options_.settings.begin(), options_.settings.end());
+  return {};
+}
+
+Result<void> Scratch::check_server() {
+  const std::string& place = address_.place;
+  const int major = server_version() / 10'000;
+  if (major < kMajorVersionMin) return unsuitable(fmt::format("{} is older than version {}", place, kMajorVersionMin));
+  if (const WantedVersion& wanted = options_.version; !wanted.required_by.empty() && major != wanted.major) {
+    return unsuitable(
+        fmt::format("{} has version {}, but {} has version {}", place, major, wanted.required_by, wanted.major));
+  }
+  const auto superuser = run_script(*admin_, "show is_superuser");
+  if (!superuser) return scratch_failure("read the user's privileges", superuser.error());
+  if (superuser->front().front() == "on") return {};
+  return unsuitable("the user of " + place + " is not a superuser, so it cannot create and act as other roles");
 }
 
 Result<void> Scratch::connect(const std::stop_token& quit) {
@@ -139,7 +162,14 @@ Result<void> Scratch::drop_everything() {
   return {};
 }
 
-Result<void> Scratch::remove() {
+void Scratch::remove() {
+  if (server_ != nullptr) return;
+  if (const auto removed = remove_from_shared_server(); !removed) {
+    options_.warn("the temporary database and roles remain until the next run: " + removed.error().message);
+  }
+}
+
+Result<void> Scratch::remove_from_shared_server() {
   if (admin_->closed()) {
     if (auto connected = connect({}); !connected) return connected;
     const auto locked = try_lock();
@@ -170,6 +200,8 @@ Result<ScratchDatabase> Scratch::create_database() {
   auto session = db::PostgresSession::open(address, limits);
   if (!session) return std::unexpected(session.error());
   ScratchDatabase database = configured(std::move(*session));
+  database.has_own_server = server_ != nullptr;
+  database.address = std::move(address);
 
   // Grants on the production database cannot be replayed, so every role gets them here. Only superusers can connect.
   std::string setup =
@@ -210,4 +242,4 @@ ScratchDatabase Scratch::configured(std::unique_ptr<db::PostgresSession> session
   return database;
 }
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::scratch

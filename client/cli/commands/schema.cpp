@@ -1,0 +1,30 @@
+// syzygy schema: prints the schema that the migrations build, or writes it to the schema file.
+#include <cstdio>
+
+#include "base/escaping.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/run/replay_setup.h"
+#include "schema/schema_file.h"
+
+namespace syzygy::cli {
+
+int run_command(const Context& context, const SchemaArgs& args) {
+  const std::string& path = context.settings.schema_file;
+  if (const int code = require_directory(context)) return code;
+  if (const int code = args.write ? require(context, path, "--schema-file", "schema.txt") : 0) return code;
+  const auto file = path.empty() ? schema::SchemaFile{} : schema::read_schema_file(path);
+  if (!file) return fail_replay(context, file.error());
+  const auto text = schema_text(context, {file->major, ""});
+  if (!text) return fail_replay(context, text.error());
+  if (!args.write) {
+    std::fputs(text->c_str(), stdout);
+    return kExitOk;
+  }
+  const auto written = schema::write_schema_file(*file, *text);
+  if (!written) return fail_replay(context, written.error());
+  context.reporter.info(*written ? "updated " + shown(path) : shown(path) + " is up to date");
+  return kExitOk;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,71 @@
+#include "client/cli/output/drift_report.h"
+
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <sstream>
+
+#include "base/escaping.h"
+#include "client/cli/output/result.h"
+
+namespace syzygy::cli {
+namespace {
+
+std::string labelled_definition(std::string label, const std::optional<std::string>& definition) {
+  std::string text;
+  std::istringstream lines(shown_lines(definition.value_or("")));
+  for (std::string line; std::getline(lines, line); label.clear()) text += fmt::format("  {:<10}{}\n", label, line);
+  return text;
+}
+
+std::string drift_text(const DriftReport& report) {
+  std::string text;
+  for (const schema::Difference& one : report.drift.differences) {
+    text += fmt::format("{} {}\n", schema::change_of(one), shown(schema::subject_of(one))) +
+            labelled_definition("expected:", one.expected) + labelled_definition("actual:", one.actual);
+  }
+  for (const StepId& step : report.drift.unfinished) {
+    text += "note: migration " + shown(step.value) + " has begun and not finished; what it changes was not compared\n";
+  }
+  for (const std::string& index : report.invalid_indexes) {
+    text += "note: index " + shown(index) + " is invalid, so it counts as absent\n";
+  }
+  const std::size_t count = report.drift.differences.size();
+  const std::string history = fmt::format("its {} applied migration{}", report.applied, report.applied == 1 ? "" : "s");
+  text += count == 0 ? fmt::format("no drift: {} matches {}", report.database, history)
+                     : fmt::format("{} difference{} between {} and {}", count, count == 1 ? "" : "s", report.database,
+                                   history);
+  return report.ignored == 0 ? text : fmt::format("{} ({} ignored)", text, report.ignored);
+}
+
+boost::json::object difference_json(const schema::Difference& difference) {
+  const auto key_json = [](const schema::Key& key) {
+    return boost::json::object{{"kind", key.kind}, {"name", shown(key.name)}};
+  };
+  boost::json::object json{{"change", schema::change_of(difference)},
+                           {"subject", shown(schema::subject_of(difference))},
+                           {"object", key_json(difference.object)}};
+  if (difference.part) json["part"] = key_json(*difference.part);
+  if (difference.expected) json["expected"] = shown_lines(*difference.expected);
+  if (difference.actual) json["actual"] = shown_lines(*difference.actual);
+  return json;
+}
+
+boost::json::object drift_json(const DriftReport& report) {
+  boost::json::array differences;
+  boost::json::array unfinished;
+  boost::json::array invalid;
+  for (const schema::Difference& one : report.drift.differences) differences.push_back(difference_json(one));
+  for (const StepId& step : report.drift.unfinished) unfinished.emplace_back(shown(step.value));
+  for (const std::string& index : report.invalid_indexes) invalid.emplace_back(shown(index));
+  return {{"database", report.database}, {"applied", report.applied}, {"differences", differences},
+          {"ignored", report.ignored},   {"unfinished", unfinished},  {"invalid_indexes", invalid}};
+}
+
+}  // namespace
+
+void print_drift(const Settings& settings, const DriftReport& report) {
+  print_result(settings, drift_json(report), drift_text(report));
+}
+
+}  // namespace syzygy::cli

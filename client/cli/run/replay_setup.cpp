@@ -1,0 +1,61 @@
+#include "client/cli/run/replay_setup.h"
+
+#include <utility>
+
+#include "base/escaping.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/run/migrations.h"
+#include "history/new_table.h"
+#include "migration/source/formats.h"
+
+namespace syzygy::cli {
+
+Result<ProjectFiles> read_project(const Context& context) {
+  std::vector<std::string> notes;
+  const migration::SourceOptions source = source_options(context.settings, &notes);
+  const auto listing = migration::list_directory(context.settings.dir, source);
+  auto directory = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
+  for (const std::string& note : notes) context.reporter.info(note);
+  if (!directory) return std::unexpected(directory.error());
+  return ProjectFiles{std::move(*directory), migration::project_of(*listing, source)};
+}
+
+schema::ReplayOptions replay_options(const Context& context, const ProjectFiles& files) {
+  schema::ReplayOptions options;
+  options.dialect = dialect_of(context.settings);
+  options.scratch.url = context.settings.scratch;
+  options.scratch.schemas = files.project.schemas;
+  options.scratch.quit = context.quit;
+  options.scratch.warn = [&reporter = context.reporter](const std::string& line) { reporter.warn(shown(line)); };
+  options.tool_table = history::new_table_for(files.project, files.directory, options.dialect, false);
+  return options;
+}
+
+migration::PlanRequest replay_request(const Context& context) {
+  migration::PlanRequest request = plan_request(context.settings);
+  request.quit = context.quit;
+  return request;
+}
+
+int fail_replay(const Context& context, Error error) {
+  if (const int signal = context.stop.signal()) {
+    return fail(context, kExitSignalBase + signal, "interrupted by a signal; nothing was changed");
+  }
+  error.message = shown_lines(error.message);  // it quotes the server
+  const bool is_setup = error.reason.starts_with("SCRATCH_") || error.reason == "SCHEMA_FILE_INVALID";
+  return fail(context, is_setup ? kExitUsage : plan_exit_code(error), error);
+}
+
+Result<std::string> schema_text(const Context& context, const scratch::WantedVersion& version) {
+  const auto files = read_project(context);
+  if (!files) return std::unexpected(files.error());
+  const auto steps = schema::pending_steps(files->directory, {}, replay_request(context));
+  if (!steps) return std::unexpected(steps.error());
+  schema::ReplayOptions options = replay_options(context, *files);
+  options.scratch.version = version;
+  const auto description = schema::describe_steps(*steps, std::move(options));
+  if (!description) return std::unexpected(description.error());
+  return schema::to_text(*description);
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,33 @@
+// replay_setup.h - what the commands that replay migrations in a temporary database share: schema, drift, verify, and
+// the schema file of check and migrate --local.
+//
+// While a temporary database exists, end_on_signal() must be off, so that it is removed.
+#pragma once
+
+#include "base/result.h"
+#include "client/cli/commands/commands.h"
+#include "migration/source/project.h"
+#include "schema/replay.h"
+#include "schema/steps.h"
+
+namespace syzygy::cli {
+
+struct ProjectFiles {
+  schema::Directory directory;
+  migration::Project project;
+};
+
+// Errors: those of read_directory().
+Result<ProjectFiles> read_project(const Context& context);
+
+// --password-command is not passed on, because in most commands it belongs to --database.
+schema::ReplayOptions replay_options(const Context& context, const ProjectFiles& files);
+migration::PlanRequest replay_request(const Context& context);
+
+// Prints the error, and returns the exit code.
+int fail_replay(const Context& context, Error error);
+
+// The text of the schema that the whole directory builds. Errors: those of read_project() and describe_steps().
+Result<std::string> schema_text(const Context& context, const scratch::WantedVersion& version);
+
+}  // namespace syzygy::cli

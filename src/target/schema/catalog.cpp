@@ -1,0 +1,41 @@
+#include "schema/catalog.h"
+
+#include <algorithm>
+
+#include "migration/sql/lexer.h"
+#include "schema/sqlite_text.h"
+
+namespace syzygy::schema {
+
+ReadRows rows_from(db::Connection& connection) {
+  return [&connection](const std::vector<std::string>& statements) -> db::Sql<db::Rows> {
+    db::Sql<db::Rows> rows;
+    if (auto begun = connection.begin_read(); !begun) return std::unexpected(begun.error());
+    for (const std::string& statement : statements) {
+      if (rows) rows = connection.query(statement);
+    }
+    if (!rows) {
+      connection.rollback();
+    } else if (auto ended = connection.end_read(false); !ended) {
+      return std::unexpected(ended.error());
+    }
+    return rows;
+  };
+}
+
+void remove_tool_table(Description& description, const std::string& table) {
+  const auto first = migration::Lexer(description.dialect, table).next_visible();
+  if (!first) return;
+  if (description.dialect == migration::Dialect::kSqlite) {
+    description.objects.erase({"table", sqlite_name(migration::name_of(description.dialect, *first))});
+    return;
+  }
+  description.objects.erase({"table", table});
+  const std::string schema(first->text);
+  const auto is_inside = [prefix = schema + "."](const auto& entry) { return entry.first.name.starts_with(prefix); };
+  if (schema != "public" && std::ranges::none_of(description.objects, is_inside)) {
+    description.objects.erase({"schema", schema});
+  }
+}
+
+}  // namespace syzygy::schema

@@ -1,0 +1,173 @@
+#include "schema/drift.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "address/address.h"
+#include "db/driver.h"
+#include "db/pacing.h"
+#include "db/quote.h"
+#include "migration/sql/lexer.h"
+#include "schema/catalog.h"
+
+namespace syzygy::schema {
+namespace {
+
+constexpr int kInspectAttemptsMax = 4;
+constexpr Duration kInspectPause{250};
+
+bool same_history(const history::Snapshot& a, const history::Snapshot& b) {
+  const auto same_row = [](const history::AppliedRow& x, const history::AppliedRow& y) {
+    return x.step.id == y.step.id && x.at == y.at;
+  };
+  return std::ranges::equal(a.applied, b.applied, same_row) && a.begun == b.begun;
+}
+
+db::Sql<void> read_schema(db::Driver& database, migration::Dialect dialect, Duration lock_timeout,
+                          Inspection& inspection) {
+  const ReadRows read = rows_from(database);
+  const bool is_sqlite = dialect == migration::Dialect::kSqlite;
+  auto description = is_sqlite ? read_sqlite_catalog(read) : read_postgres_catalog(read, lock_timeout);
+  if (!description) return std::unexpected(description.error());
+  inspection.description = std::move(*description);
+  if (is_sqlite) return {};
+  const auto settings =
+      read({"select pg_catalog.current_setting('TimeZone'), pg_catalog.current_setting('search_path'), "
+            "pg_catalog.current_schema()"});
+  if (!settings) return std::unexpected(settings.error());
+  inspection.time_zone = settings->front()[0];
+  inspection.search_path = settings->front()[1];
+  // The role that reads need not have the search path of the one that migrates.
+  const std::optional<history::OtherSchema>& other = inspection.snapshot.other_schema;
+  inspection.working_schema = other && !other->recorded.empty() ? other->recorded : settings->front()[2];
+  return {};
+}
+
+Result<Inspection> inspect_once(applier::Target& target, db::Driver& database, migration::Dialect dialect,
+                                Duration lock_timeout) {
+  auto before = target.snapshot();
+  if (!before) return std::unexpected(before.error());
+  Inspection inspection{std::move(*before), {}};
+  const auto read = read_schema(database, dialect, lock_timeout, inspection);
+  const auto after = target.snapshot();
+  if (!after) return std::unexpected(after.error());
+  // First, because an object that is dropped while it is being printed causes an error.
+  if (!same_history(inspection.snapshot, *after)) {
+    return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
+                   target.describe() + " is being migrated. Rerun this command when that has finished");
+  }
+  if (!read) return std::unexpected(db::to_error(read.error(), database, "read the schema"));
+  return inspection;
+}
+
+bool creates_schema(const migration::PlannedStep& step, const std::string& name) {
+  return std::ranges::any_of(step.statements, [&](const migration::Statement& statement) {
+    migration::Lexer lexer(migration::Dialect::kPostgres, statement.text);
+    const auto next = [&] { return lexer.next_visible().value_or(migration::Lexeme{}); };
+    // With IF NOT EXISTS, it does no harm if the schema exists.
+    return next().is("CREATE") && next().is("SCHEMA") &&
+           migration::name_of(migration::Dialect::kPostgres, next()) == name;
+  });
+}
+
+// Makes the scratch server resolve names and times as the database does.
+void imitate(const Inspection& inspection, const Steps& steps, scratch::ScratchOptions& options) {
+  options.version = {inspection.description.major, "the database"};
+  options.settings.emplace_back("TimeZone", inspection.time_zone);
+  const std::string& schema = inspection.working_schema;
+  if (schema.empty()) return;
+  options.settings.emplace_back(
+      "search_path",
+      db::quoted_identifier(schema) + (inspection.search_path.empty() ? "" : ", ") + inspection.search_path);
+  const auto creates_it = [&](const migration::PlannedStep& step) { return creates_schema(step, schema); };
+  if (schema != "public" && std::ranges::none_of(steps, creates_it)) options.schemas.all.push_back(schema);
+}
+
+// What an unfinished step changes in any of its statements.
+class Unsettled {
+ public:
+  // `current` is the replay's schema.
+  Result<void> add(Replay& replay, const migration::PlannedStep& step, Description current) {
+    const auto done = replay.apply(step, [&]() -> Result<void> {
+      auto next = replay.describe();
+      if (!next) return std::unexpected(next.error());
+      for (const Difference& change : compare(current, *next)) {
+        subjects_.emplace(change.object, change.part);
+        if (!change.part && !(change.expected && change.actual)) whole_objects_.insert(change.object);
+      }
+      current = std::move(*next);
+      return {};
+    });
+    // It has probably failed at the same statement in the database.
+    return !done && done.error().reason == "MIGRATION_FAILED" ? Result<void>{} : done;
+  }
+
+  [[nodiscard]] bool contains(const Difference& difference) const {
+    return whole_objects_.contains(difference.object) || subjects_.contains({difference.object, difference.part});
+  }
+
+ private:
+  std::set<std::pair<Key, std::optional<Key>>> subjects_;
+  std::set<Key> whole_objects_;  // created or dropped
+};
+
+// A backfill changes only rows, and may take weeks.
+Result<Steps> unfinished_steps(const history::Snapshot& snapshot, const Directory& directory,
+                               const migration::PlanRequest& request) {
+  Steps steps;
+  for (const history::BegunStep& begun : snapshot.begun) {
+    const auto is_it = [&](const history::BackfillRecord& backfill) { return same_id(backfill.step.id, begun.id); };
+    const migration::Migration* file = migration::find_migration(directory, begun.id);
+    if (file == nullptr || std::ranges::any_of(snapshot.backfills, is_it)) continue;
+    auto step = single_step(*file, begun.direction, request);
+    if (!step) return std::unexpected(step.error());
+    steps.push_back(std::move(*step));
+  }
+  return steps;
+}
+
+}  // namespace
+
+Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options) {
+  const bool is_sqlite = address::kind_of(url) == address::Kind::kSqlite;
+  const auto dialect = is_sqlite ? migration::Dialect::kSqlite : migration::Dialect::kPostgres;
+  const auto database = is_sqlite ? db::sqlite_driver(url, options) : db::postgres_driver(url, options);
+  if (!database) return std::unexpected(database.error());
+  if (auto connected = (*database)->connect(); !connected) return std::unexpected(connected.error());
+  for (int attempt = 1;; ++attempt) {
+    auto inspection = inspect_once(target, **database, dialect, options.lock_timeout);
+    if (inspection || inspection.error().reason != "DATABASE_BUSY" || attempt == kInspectAttemptsMax) return inspection;
+    if (!db::pause(kInspectPause, options.quit)) return scratch::stopped();
+  }
+}
+
+Result<Drift> find_drift(Inspection inspection, const Directory& directory,
+                         const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request,
+                         ReplayOptions options) {
+  const auto steps = steps_of_history(directory, applied, request);
+  if (!steps) return std::unexpected(steps.error());
+  const auto unfinished = unfinished_steps(inspection.snapshot, directory, request);
+  if (!unfinished) return std::unexpected(unfinished.error());
+  imitate(inspection, *steps, options.scratch);
+  const auto replay = Replay::open(std::move(options));
+  if (!replay) return std::unexpected(replay.error());
+  if (auto built = (*replay)->apply_all(*steps); !built) return std::unexpected(built.error());
+  auto expected = (*replay)->describe();
+  if (!expected) return std::unexpected(expected.error());
+
+  for (const history::ForeignHistory& tool : inspection.snapshot.foreign) {
+    remove_tool_table(*expected, tool.table);
+    remove_tool_table(inspection.description, tool.table);
+  }
+  Drift drift{compare(*expected, inspection.description), {}};
+  Unsettled unsettled;
+  for (const migration::PlannedStep& step : *unfinished) {
+    if (auto added = unsettled.add(**replay, step, *expected); !added) return std::unexpected(added.error());
+    drift.unfinished.push_back(step.step.id);
+  }
+  std::erase_if(drift.differences, [&](const Difference& difference) { return unsettled.contains(difference); });
+  return drift;
+}
+
+}  // namespace syzygy::schema

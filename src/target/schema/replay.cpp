@@ -1,0 +1,186 @@
+#include "schema/replay.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+
+#include "db/driver.h"
+#include "db/quote.h"
+#include "migration/sql/lexer.h"
+#include "schema/catalog.h"
+#include "scratch/migrator.h"
+#include "scratch/temporary_directory.h"
+
+namespace syzygy::schema {
+namespace {
+
+std::unexpected<Error> skipped_statement(const migration::PlannedStep& step, std::size_t index,
+                                         const std::string& why) {
+  const migration::Place& place = step.statements[index].place;
+  return failure(ErrorCode::kFailedPrecondition, "STATEMENT_SKIPPED",
+                 migration::at(step.file, place) +
+                     " may change the schema, but cannot run in the temporary database, " + "because " + why +
+                     ". To do without it, remove it from the file, and run syzygy history accept where that is applied",
+                 {{"file", step.file}, {"line", std::to_string(place.line)}});
+}
+
+class PostgresReplay final : public Replay {
+ public:
+  PostgresReplay(scratch::Scratch server, ReplayOptions options)
+      : server_(std::move(server)), options_(std::move(options)) {}
+  ~PostgresReplay() override { server_.remove(); }
+
+  Result<void> reset() override {
+    database_ = {};
+    auto database = server_.create_database();
+    if (!database) return std::unexpected(database.error());
+    database_ = std::move(*database);
+    if (options_.dump) return scratch::Migrator(database_, options_.scratch.quit).load_dump(*options_.dump);
+    // Migrations may grant access to Syzygy's schema.
+    std::string setup = database_.reset_settings + database_.begin_migration + "; create schema syzygy";
+    if (options_.tool_table) {
+      for (const std::string& statement : options_.tool_table->create) setup += "; " + statement;
+      setup += "; select format('%s.%I', relnamespace::regnamespace, relname) from pg_class where oid = to_regclass(" +
+               db::quoted_literal(options_.tool_table->spelled) + ")";
+    }
+    const auto created = scratch::run_script(*database_.session, setup, options_.scratch.quit);
+    if (!created) return scratch::scratch_failure("set up the temporary database", created.error());
+    tool_table_ = created->empty() ? "" : created->front().front();
+    return {};
+  }
+
+  Result<void> apply(const migration::PlannedStep& step, const AfterStatement& after) override {
+    scratch::Migrator migrator(database_, options_.scratch.quit);
+    auto done = migrator.apply(step, [&](std::size_t) { return after ? after() : Result<void>{}; });
+    // A later statement may have failed only because of it.
+    for (const scratch::Skipped& skipped : migrator.skipped()) {
+      if (skipped.may_change_schema) return skipped_statement(step, skipped.index, skipped.why);
+    }
+    return done;
+  }
+
+  Result<Description> describe() override {
+    // Inside a step, the migration's settings and transaction must survive.
+    const bool nested = database_.session->in_transaction();
+    const ReadRows read = [&](const std::vector<std::string>& statements) {
+      const std::string script =
+          fmt::format("{}; {}", nested ? "savepoint syzygy_read" : "begin read only", fmt::join(statements, "; "));
+      auto rows = scratch::run_script(*database_.session, script, options_.scratch.quit);
+      const auto ended = scratch::run_script(*database_.session, nested ? "rollback to syzygy_read" : "rollback");
+      if (rows && !ended) return ended;
+      return rows;
+    };
+    auto description = read_postgres_catalog(read, Duration{0});
+    if (!description) return scratch::scratch_failure("read the schema", description.error());
+    remove_tool_table(*description, tool_table_);
+    return std::move(*description);
+  }
+
+ private:
+  scratch::Scratch server_;
+  ReplayOptions options_;
+  scratch::ScratchDatabase database_;
+  std::string tool_table_;  // with its schema; empty: none
+};
+
+class SqliteReplay final : public Replay {
+ public:
+  explicit SqliteReplay(ReplayOptions options) : options_(std::move(options)) { run_.stop = options_.scratch.quit; }
+
+  Result<void> reset() override {
+    database_.reset();
+    auto directory = scratch::TemporaryDirectory::create();
+    if (!directory) return std::unexpected(directory.error());
+    directory_ = std::move(*directory);
+    auto database = db::sqlite_driver("sqlite:" + (directory_->path() / "scratch.db").string(), {});
+    if (!database) return std::unexpected(database.error());
+    database_ = std::move(*database);
+    if (auto connected = database_->connect(); !connected) return connected;
+    auto done = database_->begin_write();  // creates the file
+    if (options_.tool_table) {
+      for (const std::string& statement : options_.tool_table->create) {
+        if (done) done = database_->run(statement, run_);
+      }
+    }
+    if (done) done = database_->commit();
+    if (!done) return scratch::scratch_failure("set up the temporary database", done.error());
+    return {};
+  }
+
+  Result<void> apply(const migration::PlannedStep& step, const AfterStatement& after) override {
+    database_->disconnect();  // discards the PRAGMAs of the previous step, as the applier does
+    if (auto connected = database_->connect(); !connected) return connected;
+    auto done = database_->run("pragma synchronous = off", run_);
+    if (done && step.step.atomic) done = database_->begin_write();
+    if (!done) return scratch::scratch_failure("begin " + step.file, done.error());
+    for (std::size_t i = 0; i < step.statements.size(); ++i) {
+      if (auto ran = run_statement(step, i); !ran) return ran;
+      if (auto looked = after && !database_->in_transaction() ? after() : Result<void>{}; !looked) return looked;
+    }
+    if (database_->in_transaction()) done = database_->commit();
+    if (!done) return scratch::migration_failure(step, std::nullopt, done.error());
+    return {};
+  }
+
+  Result<Description> describe() override {
+    auto description = read_sqlite_catalog(rows_from(*database_));
+    if (!description) return scratch::scratch_failure("read the schema", description.error());
+    if (options_.tool_table) remove_tool_table(*description, options_.tool_table->spelled);
+    return std::move(*description);
+  }
+
+ private:
+  // ATTACH and VACUUM INTO are the statements that can write to another file.
+  Result<void> run_statement(const migration::PlannedStep& step, std::size_t index) {
+    const std::string& text = step.statements[index].text;
+    const auto first = migration::Lexer(migration::Dialect::kSqlite, text).next_visible().value_or(migration::Lexeme{});
+    if (first.is("ATTACH")) return skipped_statement(step, index, "it would open another database");
+    if (first.is("VACUUM")) return {};
+    if (auto done = database_->run(text, run_); !done) return scratch::migration_failure(step, index, done.error());
+    return {};
+  }
+
+  ReplayOptions options_;
+  db::RunOptions run_;
+  std::unique_ptr<scratch::TemporaryDirectory> directory_;
+  std::unique_ptr<db::Driver> database_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Replay>> Replay::open(ReplayOptions options) {
+  std::unique_ptr<Replay> replay;
+  if (options.dialect == migration::Dialect::kSqlite) {
+    replay = std::make_unique<SqliteReplay>(std::move(options));
+  } else if (auto server = scratch::Scratch::open(options.scratch)) {
+    replay = std::make_unique<PostgresReplay>(std::move(*server), std::move(options));
+  } else {
+    return std::unexpected(server.error());
+  }
+  if (auto empty = replay->reset(); !empty) return std::unexpected(empty.error());
+  return replay;
+}
+
+Result<void> Replay::apply_all(std::span<const migration::PlannedStep> steps) {
+  for (const migration::PlannedStep& step : steps) {
+    auto done = apply(step, {});
+    if (done) continue;
+    if (done.error().reason == "MIGRATION_FAILED") {
+      done.error().message +=
+          ". The migrations must run on an empty database. If this one needs an extension or a setting that the server "
+          "lacks, install it, or pass another server with --scratch";
+    }
+    return done;
+  }
+  return {};
+}
+
+Result<Description> describe_steps(std::span<const migration::PlannedStep> steps, ReplayOptions options) {
+  const auto replay = Replay::open(std::move(options));
+  if (!replay) return std::unexpected(replay.error());
+  if (auto applied = (*replay)->apply_all(steps); !applied) return std::unexpected(applied.error());
+  return (*replay)->describe();
+}
+
+}  // namespace syzygy::schema

@@ -1,0 +1,117 @@
+#include "schema/steps.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "migration/source/order.h"
+
+namespace syzygy::schema {
+namespace {
+
+migration::PlanRequest for_both_stages(const migration::PlanRequest& request) {
+  migration::PlanRequest asked;
+  asked.target = request.target;
+  asked.dialect = request.dialect;
+  asked.allow_out_of_order = true;  // whether that is allowed is for `migrate` to decide
+  asked.stages = request.stages;
+  asked.quit = request.quit;
+  asked.command_flags = request.command_flags;
+  return asked;
+}
+
+// "R__views@" of "R__views@5d41402abc4b"; empty for a numbered migration.
+std::string repeatable_name(const StepId& id) {
+  return migration::has_number(id) ? "" : id.value.substr(0, id.value.rfind('@') + 1);
+}
+
+std::unexpected<Error> not_in_directory(const StepId& id) {
+  return failure(ErrorCode::kFailedPrecondition, "STEP_UNKNOWN",
+                 "migration " + id.value +
+                     " is applied, but is not in this directory, so the expected schema is unknown. Run this command "
+                     "in a checkout that has it",
+                 {{"id", id.value}});
+}
+
+std::unexpected<Error> changed_since_applied(const migration::Migration& file, const migration::CommandFlags& flags) {
+  return failure(ErrorCode::kFailedPrecondition, "STEP_CHANGED",
+                 file.up.path + " has changed since it was applied, so the expected schema is unknown. Restore the " +
+                     "file, or accept the change: " +
+                     migration::suggest(migration::suggested::kHistoryAccept, flags, {file.id.value}),
+                 {{"id", file.id.value}, {"file", file.up.path}});
+}
+
+// The files of the applied migrations, with the position of each in the history.
+Result<std::map<const migration::Migration*, std::size_t>> applied_files(
+    const Directory& directory, const std::vector<migration::AppliedStep>& applied,
+    const migration::CommandFlags& flags) {
+  const migration::DirectoryOrder order(directory);
+  std::map<const migration::Migration*, std::size_t> positions;
+  std::set<std::string> later_repeatables;
+  for (std::size_t i = applied.size(); i-- > 0;) {
+    const migration::AppliedStep& step = applied[i];
+    const std::string repeatable = repeatable_name(step.id);
+    if (!repeatable.empty() && !later_repeatables.insert(repeatable).second) continue;
+    const migration::Migration* file = order.find(step.id);
+    if (file == nullptr) {
+      const bool squashed =
+          repeatable.empty() && positions.contains(directory.data()) && order.precedes(step.id, directory.front().id);
+      if (squashed) continue;
+      return not_in_directory(step.id);
+    }
+    if (!step.content.empty() && !file->up.cannot_run && !migration::same_file(step.content, file->up.content)) {
+      return changed_since_applied(*file, flags);
+    }
+    positions.emplace(file, i);
+  }
+  return positions;
+}
+
+}  // namespace
+
+Result<Steps> pending_steps(const Directory& directory, const std::vector<migration::AppliedStep>& applied,
+                            const migration::PlanRequest& request) {
+  if (directory.empty()) return Steps{};
+  auto plan = migration::make_plan(directory, applied, for_both_stages(request));
+  if (!plan) return std::unexpected(plan.error());
+  return std::move(plan->steps);
+}
+
+Result<Steps> steps_of_history(const Directory& directory, const std::vector<migration::AppliedStep>& applied,
+                               const migration::PlanRequest& request) {
+  const auto positions = applied_files(directory, applied, request.command_flags);
+  if (!positions) return std::unexpected(positions.error());
+  Directory files;
+  std::map<std::string, std::size_t> position_of_id;
+  for (const auto& [file, position] : *positions) {
+    files.push_back(*file);
+    position_of_id.emplace(file->id.value, position);
+  }
+  auto steps = pending_steps(files, {}, request);
+  if (!steps) return steps;
+  std::ranges::sort(*steps, {},
+                    [&](const migration::PlannedStep& step) { return position_of_id.at(step.step.id.value); });
+  return steps;
+}
+
+Result<migration::PlannedStep> single_step(migration::Migration migration, Direction direction,
+                                           const migration::PlanRequest& request) {
+  migration::PlanRequest asked = for_both_stages(request);
+  std::vector<migration::AppliedStep> applied;
+  if (direction == Direction::kDown) {
+    asked.revert_to = StepId{"zero"};
+    applied.push_back({migration.id, "", Stage::kPreDeploy});
+  }
+  migration.depends.reset();
+  migration.baseline = false;
+  const StepId id = migration.id;
+  auto plan = migration::make_plan({std::move(migration)}, applied, asked);
+  if (!plan) return std::unexpected(plan.error());
+  if (plan->steps.empty()) {
+    return failure(ErrorCode::kFailedPrecondition, "DOWN_MISSING", "migration " + id.value + " cannot be reverted");
+  }
+  return std::move(plan->steps.front());
+}
+
+}  // namespace syzygy::schema

@@ -1,0 +1,135 @@
+"""syzygy drift: which steps it expects, what it leaves out, and what it needs from the database."""
+
+import sqlite3
+from contextlib import closing
+
+import psycopg
+
+from tests.e2e.schema.project import POST, PRE, SchemaCase
+from tests.e2e.support.replication import Image, Server, Standby
+
+USERS = PRE + "CREATE TABLE users (id int PRIMARY KEY, name text, fax text);"
+
+
+class DriftTest(SchemaCase):
+    @classmethod
+    def start_server(cls):
+        image = Image()
+        cls.addClassCleanup(image.close)
+        return Server(image.data)
+
+    def migrated(self, *texts):
+        self.migrations(*texts)
+        self.syzygy("migrate", "--local")
+
+    def test_each_difference_is_listed_and_can_be_ignored(self):
+        self.migrated(USERS + "CREATE INDEX users_name ON users (name);")
+        self.sql(
+            "DROP INDEX users_name; ALTER TABLE users ALTER name SET NOT NULL; CREATE TABLE old_1 (a int); GRANT SELECT ON users TO app"
+        )
+        self.assertEqual(
+            self.syzygy("drift", "--ignore", "grant *", code=1).stdout,
+            "unexpected table public.old_1\n"
+            "changed column name on table public.users\n  expected: text\n  actual:   text NOT NULL\n"
+            "missing index users_name on table public.users\n  expected: USING btree (name)\n"
+            f"3 differences between PostgreSQL {self.database} at 127.0.0.1:{self.server.port} and its 1 applied migration (1 ignored)\n",
+        )
+        (self.root / "syzygy.toml").write_text('[drift]\nignore = ["table public.old_*", "index users_name", "* on table public.users"]\n')
+        self.assertEqual(self.json("drift")["ignored"], 4)
+
+    def test_deferred_and_pending_steps_are_not_drift(self):
+        self.migrated(USERS)
+        self.migrations(USERS, POST + "ALTER TABLE users DROP fax;", PRE + "CREATE TABLE orders (id int);")
+        self.syzygy("migrate", "--local", "--pre-deploy")
+        (self.root / "migrations/0004_m.sql").write_text("this is not SQL")
+        self.assertEqual(self.drift(), [])
+        self.sql("ALTER TABLE users DROP fax")
+        self.assertEqual(self.drift(), ["missing column fax on table public.users"])
+
+    def test_a_standby_and_a_role_that_reads_only_the_history(self):
+        self.migrated(USERS + "CREATE SCHEMA private; CREATE VIEW private.names AS SELECT name FROM users;")
+        self.sql("GRANT USAGE ON SCHEMA syzygy TO reader; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO reader")
+        self.sql("CREATE INDEX by_hand ON users (fax)")
+        with closing(Standby(self.server)) as standby:
+            standby.catch_up()
+            found = self.drift("--database", self.url("reader", server=standby))
+        self.assertEqual(found, ["unexpected index by_hand on table public.users"])
+
+    def test_the_owner_schema_and_time_zone_of_the_database(self):
+        self.sql("CREATE SCHEMA shop AUTHORIZATION deployer")
+        self.sql(f"GRANT CREATE ON DATABASE {self.database} TO deployer; ALTER DATABASE {self.database} SET TimeZone = 'Asia/Tokyo'")
+        self.env["DATABASE_URL"] = self.url("deployer") + "?search_path=shop"
+        self.migrated("CREATE TABLE t (at timestamptz DEFAULT '2020-01-01'); GRANT SELECT ON t TO deployer;")
+        self.assertEqual(self.drift(), [])
+        self.assertEqual(self.drift("--database", self.url()), [])
+
+    def test_the_guard_and_another_tools_history_are_left_out(self):
+        (self.root / "migrations/1_users.sql").write_text(
+            "-- +goose Up\nCREATE TABLE users (id int);\nGRANT SELECT ON goose_db_version TO app;\n"
+        )
+        self.syzygy("migrate", "--local")
+        self.syzygy("guard", "install", "--database", self.url(), "--reason", "test")
+        self.assertEqual(self.drift(), [])
+        self.assertNotIn("goose", self.syzygy("schema").stdout)
+
+    def test_what_an_unfinished_step_changes_is_not_compared(self):
+        self.migrated(USERS)
+        self.sql("INSERT INTO users VALUES (1, 'a'), (2, 'a')")
+        half = "-- syzygy:no-transaction\nCREATE TABLE half (id int);\nCREATE UNIQUE INDEX CONCURRENTLY names ON users (name);\nDROP TABLE half;"
+        self.migrations(USERS, PRE + half)
+        self.syzygy("migrate", "--local", code=80)
+        self.sql("ALTER TABLE users DROP fax")
+        with self.assertRaises(psycopg.errors.UniqueViolation):
+            self.sql("CREATE UNIQUE INDEX CONCURRENTLY leftover ON users (name)")
+        report = self.json("drift", code=1)
+        self.assertEqual([one["subject"] for one in report["differences"]], ["column fax on table public.users"])
+        self.assertEqual(report["unfinished"], ["0002"])
+        self.assertIn("public.leftover", report["invalid_indexes"])
+
+    def test_a_locked_table_is_an_error(self):
+        self.migrated(USERS + "CREATE VIEW names AS SELECT name FROM users;")
+        with self.server.connect(self.database) as holder:
+            holder.execute("BEGIN; LOCK users")
+            self.assertEqual(self.json("drift", "--lock-timeout", "10ms", code=66)["error"]["reason"], "DATABASE_BUSY")
+
+    def test_an_unknown_expectation_is_an_error_and_not_drift(self):
+        self.migrated(USERS, "SELECT 1;")
+        self.sql("UPDATE syzygy.history SET content = '' WHERE step = '0002'")  # as if it had been applied with each text below
+        skipped = "DO $$ BEGIN CREATE TABLE t (); ALTER ROLE reader SET work_mem = '1MB'; END $$;"
+        for texts, reason in (
+            ((USERS,), "STEP_UNKNOWN"),
+            ((USERS + " ", "SELECT 1;"), "STEP_CHANGED"),
+            ((USERS, "CREATE EXTENSION not_installed;"), "MIGRATION_FAILED"),
+            ((USERS, skipped), "STATEMENT_SKIPPED"),
+        ):
+            with self.subTest(reason):
+                self.migrations(*texts)
+                self.assertEqual(self.json("drift", code=65)["error"]["reason"], reason)
+
+    def test_squashed_and_repeatable_migrations(self):
+        directory = self.root / "migrations"
+        (directory / "V1__users.sql").write_text("CREATE TABLE users (id int);")
+        for column in ("1", "2"):
+            (directory / "R__view.sql").write_text(f"CREATE OR REPLACE VIEW v AS SELECT {column} AS n;")
+            self.syzygy("migrate", "--local")
+        self.assertEqual(self.drift(), [])
+        (directory / "V1__users.sql").rename(directory / "V2__squash.sql")
+        self.syzygy("history", "mark-applied", "2", "--requires", "1", "--reason", "squash")
+        self.assertEqual(self.drift(), [])
+
+    def test_sqlite(self):
+        self.use_sqlite()
+        self.migrated(
+            "CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT NOT NULL DEFAULT 'a', age INT, CHECK (age >= 0));"
+            "CREATE INDEX users_name ON users (name); CREATE VIRTUAL TABLE texts USING fts5(body);"
+        )
+        with closing(sqlite3.connect(self.root / "app.db")) as database:
+            rebuild = 'DROP TABLE users; CREATE TABLE new ("id" integer primary key, age int, -- moved\n [name] text {}, check(age>=0));'
+            rebuild += "ALTER TABLE new RENAME TO users; CREATE {} INDEX users_name ON users(name)"
+            database.executescript(rebuild.format("not null default 'a'", ""))
+            self.assertEqual(self.drift(), [])
+            database.executescript(rebuild.format("not null default 'A'", "UNIQUE") + "; DROP TABLE texts; CREATE VIEW v AS SELECT 1")
+        self.assertEqual(
+            self.drift(),
+            ["missing table texts", "changed column name on table users", "changed index users_name on table users", "unexpected view v"],
+        )
