@@ -128,7 +128,7 @@ std::optional<std::string> release_event_line(const v1::Event& event) {
 }
 
 std::optional<std::string> target_event_line(const v1::Event& event) {
-  const std::string text = safe(event.text());
+  std::string text = safe(event.text());
   switch (event.kind()) {
     case v1::EVENT_KIND_BOUND:
       return "bound " + text + by_actor(event);
