@@ -201,7 +201,9 @@ SYZYGY_FUZZ_TARGET(conditions) {
   const auto text_of = [](std::string_view condition) {
     const migration::Analysis meaning = migration::analyze_statement(
         migration::Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + std::string(condition) + "\n)");
-    return meaning.actions.size() == 1 ? meaning.actions.front().check : std::string();
+    return meaning.actions.size() == 1 && meaning.actions.front().is<migration::op::Constraint>()
+               ? meaning.actions.front().get<migration::op::Constraint>().check
+               : std::string();
   };
   const std::string stands = text_of(one);
   const std::string wanted = text_of(other);

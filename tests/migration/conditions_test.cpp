@@ -11,7 +11,10 @@ namespace syzygy::migration {
 namespace {
 
 std::string condition(const std::string& check) {
-  return analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + check + ")").actions.front().check;
+  return analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + check + ")")
+      .actions.front()
+      .get<op::Constraint>()
+      .check;
 }
 
 bool follows(const std::string& stands, const std::string& wanted) {

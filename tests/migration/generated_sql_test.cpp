@@ -89,8 +89,8 @@ TEST(GeneratedValidation, IsReadBackAndMeansAValidConstraint) {
 
   const Analysis meaning = analyze_statement(Dialect::kPostgres, text);
   EXPECT_EQ(meaning.in_transaction, InTransaction::kRefused);
-  EXPECT_THAT(meaning.actions, testing::ElementsAre(testing::Field(&Action::kind, ActionKind::kAddConstraint),
-                                                    testing::Field(&Action::kind, ActionKind::kValidateConstraint)));
+  EXPECT_THAT(meaning.actions, testing::ElementsAre(testing::Property(&Action::is<op::AddConstraint>, true),
+                                                    testing::Property(&Action::is<op::ValidateConstraint>, true)));
 }
 
 std::optional<LegacySwap> swap_in(const std::string& text) {

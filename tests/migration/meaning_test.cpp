@@ -16,6 +16,14 @@
 namespace syzygy::migration {
 namespace {
 
+// A column's or domain's type, an index's method or a routine's signature.
+std::string type_in(const Action& action) {
+  if (const auto* const column = action.as<op::ColumnType>()) return column->type;
+  if (const auto* const domain = action.as<op::CreateDomain>()) return domain->base_type;
+  if (const auto* const index = action.as<op::CreateIndex>()) return index->method;
+  return signature_of(action);
+}
+
 // "post: drops table t | pre: creates table u"
 std::string say(Dialect dialect, const char* sql) {
   static constexpr const char* kVerdicts[] = {"pre", "post", "ambiguous", "neutral"};
@@ -28,7 +36,7 @@ std::string say(Dialect dialect, const char* sql) {
     const Classification& classification = judged.actions[i].classification;
     said += (said.empty() ? "" : " | ") + std::string(kVerdicts[static_cast<int>(classification.verdict)]) + ": " +
             classification.why + (action.on.name.empty() ? "" : " [on " + describe(action.on) + "]") +
-            (action.type.empty() ? "" : " [" + action.type + "]");
+            (type_in(action).empty() ? "" : " [" + type_in(action) + "]");
   }
   return said;
 }
@@ -233,7 +241,7 @@ Action only(std::string_view sql) {
 
 TEST(PostgresDetail, DefaultsByWhatTheyDependOn) {
   const auto kind = [](std::string_view value) {
-    return only("ALTER TABLE t ADD c text DEFAULT " + std::string(value)).default_kind;
+    return only("ALTER TABLE t ADD c text DEFAULT " + std::string(value)).get<op::AddColumn>().default_kind;
   };
   EXPECT_EQ(kind("'x'::text"), DefaultKind::kConstant);
   EXPECT_EQ(kind("lower('X')"), DefaultKind::kConstant);
@@ -242,27 +250,28 @@ TEST(PostgresDetail, DefaultsByWhatTheyDependOn) {
   EXPECT_EQ(kind("gen_random_uuid()"), DefaultKind::kVolatile);
   EXPECT_EQ(kind("md5(random()::text)"), DefaultKind::kVolatile);
   EXPECT_EQ(kind("my_own()"), DefaultKind::kFunction);
-  EXPECT_EQ(only("ALTER TABLE t ADD c text").default_kind, DefaultKind::kNone);
+  EXPECT_EQ(only("ALTER TABLE t ADD c text").get<op::AddColumn>().default_kind, DefaultKind::kNone);
 }
 
 TEST(PostgresDetail, Constraints) {
   const Action foreign = only("ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (a, b) REFERENCES s.u NOT VALID");
-  EXPECT_EQ(foreign.columns, (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(foreign.get<op::AddConstraint>().columns, (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(foreign.other, (ObjectName{ObjectKind::kTable, "s", "u"}));
-  EXPECT_TRUE(foreign.not_valid);
-  EXPECT_EQ(only("ALTER TABLE t ADD CHECK (a IS NOT NULL)").only_not_null, "a");
-  EXPECT_EQ(only("ALTER TABLE t ADD CHECK (a IS NOT NULL OR b > 1)").only_not_null, "");
-  EXPECT_EQ(only("ALTER TABLE t ADD PRIMARY KEY USING INDEX i").using_index, "i");
-  EXPECT_EQ(only("CREATE INDEX i ON t (a, lower(b))").columns, (std::vector<std::string>{"a", ""}));
+  EXPECT_TRUE(foreign.get<op::AddConstraint>().not_valid);
+  EXPECT_EQ(only("ALTER TABLE t ADD CHECK (a IS NOT NULL)").get<op::AddConstraint>().only_not_null, "a");
+  EXPECT_EQ(only("ALTER TABLE t ADD CHECK (a IS NOT NULL OR b > 1)").get<op::AddConstraint>().only_not_null, "");
+  EXPECT_EQ(only("ALTER TABLE t ADD PRIMARY KEY USING INDEX i").get<op::AddConstraint>().using_index, "i");
+  EXPECT_EQ(only("CREATE INDEX i ON t (a, lower(b))").get<op::CreateIndex>().columns,
+            (std::vector<std::string>{"a", ""}));
 }
 
 TEST(PostgresDetail, WhatANewTableIsMadeOf) {
   const Action table = only("CREATE TABLE t (a int CHECK (a > 0), b json, UNIQUE (b))");
-  ASSERT_EQ(table.parts.size(), 4U);
-  EXPECT_EQ(table.parts[1].constraint, ConstraintKind::kCheck);
-  EXPECT_EQ(table.parts[2].type, "json");
-  EXPECT_EQ(table.parts[2].position, 1U);
-  EXPECT_EQ(table.parts[3].kind, ActionKind::kAddConstraint);
+  ASSERT_EQ(parts_of(table).size(), 4U);
+  EXPECT_EQ(constraint_kind(parts_of(table)[1]), ConstraintKind::kCheck);
+  EXPECT_EQ(type_in(parts_of(table)[2]), "json");
+  EXPECT_EQ(parts_of(table)[2].position, 1U);
+  EXPECT_TRUE(parts_of(table)[3].is<op::AddConstraint>());
 }
 
 TEST(PostgresDetail, NamesOfAllThatItTouches) {
@@ -299,8 +308,8 @@ TEST(PostgresDetail, WhereAnActionStands) {
   EXPECT_EQ(at("DO $$\nBEGIN\n  DELETE FROM t;\n  UPDATE t SET a = 1;\nEND $$", 1), "UPDATE t");
   const std::string_view create = "CREATE TABLE t (a int, b numeric(3,2))";
   const Analysis meaning = analyze_statement(Dialect::kPostgres, create);
-  EXPECT_EQ(create.substr(offset_of(Dialect::kPostgres, create, meaning.actions[0].parts[1]), 6), "b nume");
-  EXPECT_EQ(create.substr(offset_of(Dialect::kPostgres, create, meaning.actions[0].parts[0]), 6), "a int,");
+  EXPECT_EQ(create.substr(offset_of(Dialect::kPostgres, create, parts_of(meaning.actions[0])[1]), 6), "b nume");
+  EXPECT_EQ(create.substr(offset_of(Dialect::kPostgres, create, parts_of(meaning.actions[0])[0]), 6), "a int,");
 }
 
 // Whatever was asked for before.
@@ -311,7 +320,7 @@ TEST(PostgresDetail, ClausesBeginWhereTheyStand) {
         "DROP TABLE a, b.c, d", "DO $$\nBEGIN\n  DELETE FROM t;\n\tDROP TABLE u;\nEND $$"}) {
     const Analysis meaning = analyze_statement(Dialect::kPostgres, sql);
     std::vector<Action> actions = meaning.actions;
-    actions.insert(actions.end(), meaning.actions.front().parts.begin(), meaning.actions.front().parts.end());
+    actions.insert(actions.end(), parts_of(meaning.actions.front()).begin(), parts_of(meaning.actions.front()).end());
     ASSERT_GT(actions.size(), 1U) << sql;
     Clauses rising(Dialect::kPostgres, sql);
     Clauses falling(Dialect::kPostgres, sql);
@@ -332,7 +341,7 @@ TEST(PostgresDetail, BodiesWithinBodiesEnd) {
           (depth % 2 == 0 ? "$q" : "$r") + std::to_string(depth) + "$; END " + tag;
   }
   const Analysis meaning = analyze_statement(Dialect::kPostgres, sql);
-  EXPECT_EQ(meaning.actions.back().kind, ActionKind::kOpaque);
+  EXPECT_TRUE(meaning.actions.back().is<op::Opaque>());
 }
 
 // The parser gets several at once, and what it makes of them is what it makes of each.

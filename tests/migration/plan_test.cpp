@@ -9,6 +9,7 @@
 
 #include "base/sha256.h"
 #include "migration/plan/stage_order.h"
+#include "migration/sql/parser_version.h"
 
 namespace syzygy::migration {
 namespace {
@@ -295,6 +296,19 @@ TEST(MigrationPlan, BrokenSqlIsToldAsThat) {
   }
   EXPECT_TRUE(make_plan({migration("1", "-- syzygy:ignore not-understood because the server is newer\nFROBNICATE a")},
                         {}, request()));
+}
+
+TEST(MigrationPlan, AServerWithANewerGrammarJudgesTheSyntaxItself) {
+  const auto plans = [](const std::string& sql, int server_version) {
+    PlanRequest asked = request();
+    asked.server_version = server_version;
+    return make_plan({migration("1", sql)}, {}, asked).has_value();
+  };
+  EXPECT_TRUE(plans("FROBNICATE a", grammar_version() + 1));
+  EXPECT_FALSE(plans("FROBNICATE a", grammar_version()));
+  // It could not roll these back, or would not understand them either.
+  EXPECT_FALSE(plans("BEGIN; CREATE TABLE a (); COMMIT; FROBNICATE a", grammar_version() + 1));
+  EXPECT_FALSE(plans("CREATE TABLE `a` (id int AUTO_INCREMENT)", grammar_version() + 1));
 }
 
 TEST(MigrationPlan, AnAppliedFileThatWasRenumberedIsKnownAgain) {

@@ -185,7 +185,7 @@ TEST(PostgresParser, TooDeepIsNoVerdict) {
   std::string deep = "UPDATE t SET a = 1";
   for (int i = 0; i < 10'000; ++i) deep += "+1";
   const Analysis meaning = analyze_statement(Dialect::kPostgres, deep);
-  EXPECT_EQ(meaning.actions.at(0).kind, ActionKind::kUnknown);
+  EXPECT_TRUE(meaning.actions.at(0).is<op::Unknown>());
   EXPECT_THAT(describe_detail(meaning.actions.at(0)), HasSubstr("too deeply to analyse"));
 }
 

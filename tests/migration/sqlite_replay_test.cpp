@@ -26,33 +26,19 @@ std::vector<Analysis> replay(SqliteReplay& replay, const std::string& sql) {
   return replay.effect(*statements, std::move(meanings));
 }
 
-std::string word_of(ActionKind kind) {
-  switch (kind) {
-    case ActionKind::kDropColumn:
-      return "drops";
-    case ActionKind::kAddColumn:
-      return "adds";
-    case ActionKind::kAlterColumnType:
-      return "retypes";
-    case ActionKind::kSetNotNull:
-      return "not null";
-    case ActionKind::kDropNotNull:
-      return "null";
-    case ActionKind::kSetDefault:
-      return "default";
-    case ActionKind::kDropDefault:
-      return "no default";
-    case ActionKind::kAddConstraint:
-      return "constrains";
-    case ActionKind::kDropConstraint:
-      return "frees";
-    case ActionKind::kDrop:
-      return "drop";
-    case ActionKind::kRename:
-      return "rename";
-    default:
-      return "";
-  }
+std::string word_of(const Action& action) {
+  if (action.is<op::DropColumn>()) return "drops";
+  if (action.is<op::AddColumn>()) return "adds";
+  if (action.is<op::AlterColumnType>()) return "retypes";
+  if (action.is<op::SetNotNull>()) return "not null";
+  if (action.is<op::DropNotNull>()) return "null";
+  if (action.is<op::SetDefault>()) return "default";
+  if (action.is<op::DropDefault>()) return "no default";
+  if (action.is<op::AddConstraint>()) return "constrains";
+  if (action.is<op::DropConstraint>()) return "frees";
+  if (action.is<op::Drop>()) return "drop";
+  if (action.is<op::Rename>()) return "rename";
+  return "";
 }
 
 // The migrations of other people, before ours.
@@ -71,7 +57,7 @@ std::vector<std::string> effect_of(const std::string& sql, int others = 0) {
   std::vector<std::string> words;
   for (const Analysis& meaning : replay(all, sql)) {
     for (const Action& action : meaning.actions) {
-      if (const std::string word = word_of(action.kind); !word.empty()) {
+      if (const std::string word = word_of(action); !word.empty()) {
         words.push_back(word + (action.part.empty() ? "" : " " + action.part));
       }
     }
@@ -179,7 +165,7 @@ TEST(SqliteReplay, ARenamedColumnIsFollowedEverywhere) {
   const auto meanings = replay(all,
                                "CREATE TABLE n (id integer PRIMARY KEY, owner text REFERENCES people (badge));"
                                "INSERT INTO n SELECT * FROM pets; DROP TABLE pets; ALTER TABLE n RENAME TO pets");
-  for (const Analysis& meaning : meanings) EXPECT_EQ(word_of(meaning.actions.front().kind), "");
+  for (const Analysis& meaning : meanings) EXPECT_EQ(word_of(meaning.actions.front()), "");
 }
 
 TEST(SqliteReplay, FullTextTablesAndTheirShadowsStayTogether) {
@@ -189,7 +175,7 @@ TEST(SqliteReplay, FullTextTablesAndTheirShadowsStayTogether) {
   const auto meanings = replay(all,
                                "CREATE TABLE n (id integer, at text); DROP TABLE notes_seen;"
                                "ALTER TABLE n RENAME TO notes_seen; DROP TABLE notes");
-  EXPECT_EQ(word_of(meanings[1].actions.front().kind), "adds");
+  EXPECT_EQ(word_of(meanings[1].actions.front()), "adds");
   EXPECT_EQ(all.tables().size(), 51u);  // the other people's, and notes_seen
 }
 
@@ -199,7 +185,7 @@ TEST(SqliteReplay, WhatIsTemporaryGoesWithItsMigration) {
   for (int i = 0; i < 2; ++i) {
     const auto meanings = replay(all, "CREATE TEMP TABLE kept AS SELECT * FROM t; DROP TABLE t; CREATE TABLE t (" +
                                           std::string(kSame) + ", x" + std::to_string(i) + " text)");
-    EXPECT_EQ(word_of(meanings[1].actions.front().kind), i == 0 ? "adds" : "drops");
+    EXPECT_EQ(word_of(meanings[1].actions.front()), i == 0 ? "adds" : "drops");
   }
 }
 

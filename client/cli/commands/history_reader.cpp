@@ -37,6 +37,7 @@ Result<Outstanding> HistoryReader::outstanding() {
   history_ = applied_steps_for(directory_, *snapshot, *target_);
   migration::PlanRequest request = request_;
   request.first_deployment = snapshot->first_deployment;
+  request.server_version = snapshot->server_version;
   const auto plan = migration::make_plan(directory_, *history_, request);
   if (!plan) return std::unexpected(plan.error());
   return outstanding_in(*plan);

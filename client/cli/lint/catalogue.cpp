@@ -242,12 +242,12 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
       catalogue.schema.apply(default_of(domain, value));
   }
   for (int row = 0; row < PQntuples(grants.get()); ++row) {
-    migration::Action grant;
+    migration::op::Rights rights;
+    rights.roles = {text(grants, row, 2)};
+    rights.privileges = {text(grants, row, 3)};
+    migration::Action grant(migration::op::Grant{{}, rights});
     grant.on = {migration::ObjectKind::kTable, text(grants, row, 0), text(grants, row, 1)};
-    grant.kind = grant.on.name.empty() ? migration::ActionKind::kAlterOther : migration::ActionKind::kGrant;
-    if (grant.on.name.empty()) grant.detail = migration::ActionDetail::kDefaultPrivileges;
-    grant.roles = {text(grants, row, 2)};
-    grant.columns = {text(grants, row, 3)};
+    if (grant.on.name.empty()) grant.operation = migration::op::DefaultPrivileges{{}, rights};
     catalogue.schema.apply(grant);
   }
   return catalogue;

@@ -34,13 +34,13 @@ std::vector<migration::Purpose> take_rebuilds(std::vector<migration::Action>& ac
   std::vector<migration::Purpose> rebuilds;
   std::set<std::string> involved;
   for (const migration::Action& rename : actions) {
-    if (rename.kind != migration::ActionKind::kRename || !rename.part.empty()) continue;
+    if (!rename.is<migration::op::RenameObject>()) continue;
     const auto drops_it = [&](const migration::Action& one) {
-      return one.kind == migration::ActionKind::kDrop && one.object.name == rename.new_name;
+      return one.is<migration::op::Drop>() && one.object.name == new_name_of(rename);
     };
     if (std::ranges::none_of(actions, drops_it)) continue;
-    rebuilds.push_back({"", "rebuild table " + rename.new_name});
-    involved.insert({rename.object.name, rename.new_name});
+    rebuilds.push_back({"", "rebuild table " + new_name_of(rename)});
+    involved.insert({rename.object.name, new_name_of(rename)});
   }
   std::erase_if(actions, [&](const migration::Action& one) { return involved.contains(one.object.name); });
   return rebuilds;

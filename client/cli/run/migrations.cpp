@@ -210,6 +210,7 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   migration::PlanRequest request = request_;
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;
+  request.server_version = snapshot.server_version;
   request.backfills = history::incomplete_backfills(snapshot);
   if (migration::may_wait_for_backfill(directory_, applied, *request.backfills)) {
     auto definitions = target_->definitions();

@@ -5,6 +5,7 @@
 -- A join condition: the foreign keys `c` whose other table is locked together with the table `w.oid`.
 c.contype = 'f' and case w.partners
   when 'all' then w.oid in (c.conrelid, c.confrelid)
+  when 'referencing' then w.oid = c.confrelid
   when 'constraint' then w.oid = c.conrelid and c.conname = w.part
   when 'column' then exists (
     select from pg_catalog.pg_attribute a where a.attrelid = w.oid and a.attname = w.part

@@ -1,6 +1,7 @@
 """Which tables a PostgreSQL statement locks against the application, and when to ask for such a lock. Pure: no database, no clock.
 
-The counterpart of src/target/db/table_locks.h. It recognises statements by their first words; one that it misses still has a lock timeout.
+The counterpart of src/migration/effects, with which it shares tests/effects_vectors.txt. It recognises statements by their first words;
+one that it misses still has a lock timeout.
 """
 
 import re
@@ -27,9 +28,12 @@ _BLOCKS_WRITES = rf"(?:ADD (?:CONSTRAINT {_WORD} )?FOREIGN KEY|(?:EN|DIS)ABLE (?
 _SIMPLE = (
     (rf"CREATE (?:UNIQUE )?INDEX (?!CONCURRENTLY )(?:IF NOT EXISTS )?(?:{_WORD} )?ON (?:ONLY )?({_NAME})", SHARE),
     (rf"CREATE (?:OR REPLACE )?(?:CONSTRAINT )?TRIGGER {_WORD} .*? ON ({_NAME})", SHARE_ROW_EXCLUSIVE),
-    (rf"(?:DROP TRIGGER|(?:CREATE|ALTER|DROP) POLICY) (?:IF EXISTS )?{_WORD} ON ({_NAME})", ACCESS_EXCLUSIVE),
-    (rf"DROP (?:INDEX|VIEW|MATERIALIZED VIEW) (?!CONCURRENTLY )(?:IF EXISTS )?({_NAMES})", ACCESS_EXCLUSIVE),
+    (rf"(?:(?:ALTER|DROP) TRIGGER|(?:CREATE|ALTER|DROP) POLICY) (?:IF EXISTS )?{_WORD} ON ({_NAME})", ACCESS_EXCLUSIVE),
+    (rf"DROP (?:INDEX|VIEW|MATERIALIZED VIEW|SEQUENCE) (?!CONCURRENTLY )(?:IF EXISTS )?({_NAMES})", ACCESS_EXCLUSIVE),
     (rf"(?:CREATE OR REPLACE VIEW|REFRESH MATERIALIZED VIEW) (?!CONCURRENTLY )({_NAME})", ACCESS_EXCLUSIVE),
+    (rf"ALTER (?:MATERIALIZED )?VIEW (?:IF EXISTS )?({_NAME})", ACCESS_EXCLUSIVE),
+    (rf"ALTER SEQUENCE (?:IF EXISTS )?({_NAME}) (?:RENAME|OWNER|SET) ", ACCESS_EXCLUSIVE),
+    (rf"ALTER SEQUENCE (?:IF EXISTS )?({_NAME}) (?!RENAME |OWNER |SET )", SHARE_ROW_EXCLUSIVE),
     (rf"(?:CREATE TABLE .*? PARTITION OF|ALTER TABLE .*? ATTACH PARTITION) ({_NAME})", ACCESS_EXCLUSIVE),
 )
 

@@ -44,6 +44,17 @@ class TableLocksTest(unittest.TestCase):
         for sql, locks in LOCKS.items():
             self.assertEqual(list(table_locks(statements(sql))), locks, sql)
 
+    def test_the_vectors_that_postgresql_confirms(self):
+        with open(os.path.join(os.path.dirname(__file__), "effects_vectors.txt"), encoding="utf-8") as file:
+            lines = [line.strip() for line in file if " =>" in line]
+        self.assertGreater(len(lines), 30)
+        strength = [SHARE, SHARE_ROW_EXCLUSIVE, EXCLUSIVE, ACCESS_EXCLUSIVE].index
+        for line in lines:
+            sql = line.partition(" =>")[0]
+            locks = sorted(table_locks(statements(sql)), key=lambda lock: strength(lock.mode))
+            strongest = {lock.table.strip('"'): lock.mode for lock in locks}
+            self.assertEqual(sql + " =>" + "".join(f" {name}: {mode};" for name, mode in sorted(strongest.items())), line)
+
     def test_the_decision_vectors(self) -> None:
         with open(os.path.join(os.path.dirname(__file__), "lock_vectors.txt")) as file:
             lines = [(number, line.split()) for number, line in enumerate(file, 1) if line.strip() and line[0] != "#"]

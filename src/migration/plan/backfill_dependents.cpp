@@ -4,31 +4,27 @@
 #include <utility>
 
 #include "base/name.h"
+#include "migration/effects/effects.h"
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/references.h"
 #include "migration/sql/tokens.h"
+#include "migration/sql/visit.h"
 
 namespace syzygy::migration {
 namespace {
 
 // Whether the action evaluates expressions now, rather than only defining them.
 bool runs_code(const Action& action) {
-  const ActionKind kind = action.kind;
-  return kind == ActionKind::kInsert || kind == ActionKind::kUpdate || kind == ActionKind::kDelete ||
-         kind == ActionKind::kTruncate || kind == ActionKind::kSelect || kind == ActionKind::kOpaque ||
-         action.detail == ActionDetail::kRefresh || action.converts ||
-         (kind == ActionKind::kAddColumn && action.default_kind == DefaultKind::kFunction);
+  if (const auto* const change = action.as<op::AlterColumnType>()) return change->converts;
+  if (const auto* const column = action.as<op::AddColumn>()) return column->default_kind == DefaultKind::kFunction;
+  return action.is<op::Write, op::Truncate, op::Select, op::Opaque, op::Refresh>();
 }
 
 // SQLite's analysis does not mark CREATE TABLE ... AS, the only form of that statement that reads a relation.
 bool copies_rows(Dialect dialect, std::string_view statement, const Action& action) {
-  if (action.detail == ActionDetail::kAsQuery) return true;
-  if (action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kTable) return false;
+  if (action.is<op::AsQuery, op::SelectInto>()) return true;
+  if (!action.is<op::CreateTable>()) return false;
   return dialect == Dialect::kSqlite && !references_of(dialect, statement).read.empty();
-}
-
-bool belongs_to_table(const ObjectName& object) {
-  return object.kind == ObjectKind::kTrigger || object.kind == ObjectKind::kRule || object.kind == ObjectKind::kPolicy;
 }
 
 }  // namespace
@@ -59,7 +55,7 @@ class BackfillDependents::Conflicts {
     };
     if (std::ranges::none_of(analysis.actions, runs)) return "";
     const Reach theirs = reach_of(statement, definitions_);
-    const auto is_opaque = [](const Action& action) { return action.kind == ActionKind::kOpaque; };
+    const auto is_opaque = [](const Action& action) { return action.is<op::Opaque>(); };
     if (theirs.runs_ddl || std::ranges::any_of(analysis.actions, is_opaque)) {
       if (std::string why = by_mention(theirs); !why.empty()) return why;
     }
@@ -67,105 +63,89 @@ class BackfillDependents::Conflicts {
   }
 
  private:
+  // What an unknown action may do besides is left to by_order().
   [[nodiscard]] std::string by_schema_change(const Action& action) const {
-    switch (action.kind) {
-      case ActionKind::kDropColumn:
-        return by_column_change(action);
-      case ActionKind::kAlterColumnType:
-        return backfill_.key.empty() || std::ranges::count(backfill_.key, action.part) > 0 ? by_column_change(action)
-                                                                                           : "";
-      case ActionKind::kRename:
-        if (action.detail == ActionDetail::kConstraint || action.object.kind == ObjectKind::kIndex) return "";
-        if (!action.part.empty() && action.object.kind == ObjectKind::kTable) return by_column_change(action);
-        [[fallthrough]];
-      case ActionKind::kDrop:
-      case ActionKind::kSetSchema:
-      case ActionKind::kTruncate:
-      case ActionKind::kAttachPartition:
-      case ActionKind::kDetachPartition:
-        if (belongs_to_table(action.object) || action.object.kind == ObjectKind::kIndex) return "";
-        return by_object_change(action.object);
-      case ActionKind::kSetNotNull:
-        return by_constraint(action.object, {action.part});
-      case ActionKind::kAddConstraint:
-      case ActionKind::kValidateConstraint:
-        if (changes(action.other) && !changes(action.object)) return by_constraint(action.other, {});
-        return by_constraint(action.object, action.columns);
-      case ActionKind::kCreate:
-        if (action.constraint != ConstraintKind::kUnique) return "";
-        return by_constraint(action.on, action.check.empty() ? action.columns : std::vector<std::string>());
-      default:
-        return "";
+    const ObjectName& object = action.object;
+    if (belongs_to_table(object.kind) || (object.kind == ObjectKind::kIndex && !action.is<op::CreateIndex>()))
+      return "";
+    const Effects its = at_least(effects(action, definitions_.dialect()));
+    if (!its.removes.empty()) {
+      const bool of_column =
+          !its.removes.front().column.empty() && (object.kind == ObjectKind::kTable || action.is<op::DropColumn>());
+      return of_column ? by_column_change(action) : by_object_change(object);
     }
+    if (action.is<op::DropOwned, op::RenameEnumValue, op::Truncate, op::Attach, op::Detach>())
+      return by_object_change(object);
+    if (action.is<op::AlterColumnType>()) {
+      return backfill_.key.empty() || std::ranges::count(backfill_.key, action.part) > 0 ? by_column_change(action)
+                                                                                         : "";
+    }
+    return by_restriction(action);
   }
 
-  // Every kind is listed, so that a new one must be judged.
+  [[nodiscard]] std::string by_restriction(const Action& action) const {
+    if (action.is<op::SetNotNull>()) return by_constraint(action.object, {&action.part, 1});
+    if (action.is<op::AddConstraint, op::ValidateConstraint>()) {
+      if (changes(action.other) && !changes(action.object)) return by_constraint(action.other, {});
+      return by_constraint(action.object, columns_of(action));
+    }
+    const auto* const index = action.as<op::CreateIndex>();
+    if (index == nullptr || index->kind != ConstraintKind::kUnique) return "";
+    return by_constraint(action.on, index->check.empty() ? columns_of(action) : std::span<const std::string>());
+  }
+
   [[nodiscard]] std::string by_definition(std::string_view statement, const Action& action) const {
     const ObjectName& object = action.object;
-    switch (action.kind) {
-      case ActionKind::kCreate:
-      case ActionKind::kReplace:
-        return by_creation(statement, action);
-      case ActionKind::kDrop:
-      case ActionKind::kRename:
-        if (object.kind == ObjectKind::kOther) return "it drops or renames an object whose users are not known";
-        if (!action.on.name.empty() && !uses(action.on)) return "";
-        return belongs_to_table(object) || object.kind == ObjectKind::kIndex ? by_object_change(object) : "";
-      case ActionKind::kAddColumn:
-        // The new name may capture a reference to another table's column.
-        if (uses(object) && (ours_.all_columns || ours_.columns.contains(action.part))) return uses_text(object.name);
-        return by_new_constraints(statement, action);
-      case ActionKind::kAlterColumnType:
-        return object.kind == ObjectKind::kTable ? by_column_change(action) : by_object_change(object);
-      case ActionKind::kSetDefault:
-      case ActionKind::kDropDefault:
-        if (object.kind == ObjectKind::kDomain) return by_object_change(object);
-        if (ours_.uses_defaults || assume_worst_) return changes(object) ? uses_text(object.name) : "";
-        return action.detail == ActionDetail::kSetExpression ? by_column_change(action) : "";
-      case ActionKind::kDropColumn:
-      case ActionKind::kSetNotNull:
-      case ActionKind::kAddConstraint:
-      case ActionKind::kValidateConstraint:
-        return object.kind == ObjectKind::kTable ? "" : by_object_change(object);
-      case ActionKind::kAttachPartition:
-      case ActionKind::kDetachPartition:
-        return by_object_change(action.other);
-      case ActionKind::kDropConstraint:
-      case ActionKind::kRestrict:
-        return uses(object) ? uses_text(object.name) : uses(action.on) ? uses_text(action.on.name) : "";
-      case ActionKind::kAlterOther:
-        return by_other_change(statement, action);
-      case ActionKind::kOpaque:
-      case ActionKind::kUnknown:
-        return by_unknown_effect(action);
-      case ActionKind::kInsert:
-      case ActionKind::kUpdate:
-      case ActionKind::kDelete:
-      case ActionKind::kTruncate:
-      case ActionKind::kSelect:
-        if (action.detail != ActionDetail::kMovesSequence) return assume_worst_ ? "it reads or changes rows" : "";
-        return by_shared_object(statement);
-      case ActionKind::kSetSchema:
-      case ActionKind::kDropNotNull:
-      case ActionKind::kAddEnumValue:
-      case ActionKind::kGrant:
-      case ActionKind::kReindex:
-      case ActionKind::kMaintenance:
-      case ActionKind::kSession:
-      case ActionKind::kBegin:
-      case ActionKind::kCommit:
-      case ActionKind::kRollback:
-      case ActionKind::kSavepoint:
-        break;
-    }
-    return "";
+    const bool of_table = object.kind == ObjectKind::kTable;
+    return match(
+        action, [&](const op::Create&) { return by_creation(statement, action); },
+        [&](const InFamily<op::Drop, op::Rename> auto&) { return by_removal(action); },
+        [&](const op::AddColumn&) {
+          // The new name may capture a reference to another table's column.
+          if (uses(object) && (ours_.all_columns || ours_.columns.contains(action.part))) return uses_text(object.name);
+          return by_new_constraints(statement, action);
+        },
+        [&](const op::AlterColumnType&) { return of_table ? by_column_change(action) : by_object_change(object); },
+        [&](const InFamily<op::SetDefault, op::DropDefault> auto&) { return by_default_change(action); },
+        [&](const InFamily<op::DropColumn, op::SetNotNull, op::AddConstraint, op::ValidateConstraint> auto&) {
+          return of_table ? "" : by_object_change(object);
+        },
+        [&](const InFamily<op::Attach, op::Detach> auto&) { return by_object_change(action.other); },
+        [&](const InFamily<op::DropConstraint, op::Restrict> auto&) {
+          return uses(object) ? uses_text(object.name) : uses(action.on) ? uses_text(action.on.name) : "";
+        },
+        [&](const op::Adjust&) { return by_other_change(statement, action); },
+        [&](const InFamily<op::Opaque, op::Unknown> auto&) { return by_unknown_effect(action); },
+        [&](const InFamily<op::Write, op::Truncate, op::Select> auto&) -> std::string {
+          const auto* const select = action.as<op::Select>();
+          if (select != nullptr && select->moves_sequence) return by_shared_object(statement);
+          return assume_worst_ ? "it reads or changes rows" : "";
+        },
+        [](const InFamily<op::SetSchema, op::DropNotNull, op::AddEnumValue, op::Permit, op::Reindex, op::Maintenance,
+                          op::Session, op::Begin, op::Commit, op::Rollback, op::Savepoint> auto&) {
+          return std::string();
+        });
+  }
+
+  [[nodiscard]] std::string by_removal(const Action& action) const {
+    const ObjectName& object = action.object;
+    if (object.kind == ObjectKind::kOther) return "it drops or renames an object whose users are not known";
+    if (!action.on.name.empty() && !uses(action.on)) return "";
+    return belongs_to_table(object.kind) || object.kind == ObjectKind::kIndex ? by_object_change(object) : "";
+  }
+
+  [[nodiscard]] std::string by_default_change(const Action& action) const {
+    const ObjectName& object = action.object;
+    if (object.kind == ObjectKind::kDomain) return by_object_change(object);
+    if (ours_.uses_defaults || assume_worst_) return changes(object) ? uses_text(object.name) : "";
+    return action.is<op::SetExpression>() ? by_column_change(action) : "";
   }
 
   [[nodiscard]] std::string by_creation(std::string_view statement, const Action& action) const {
     const ObjectName& object = action.object;
-    if (belongs_to_table(object)) return changes(action.on) ? uses_text(action.on.name) : "";
-    if (action.kind == ActionKind::kReplace) return by_object_change(object);
-    if (action.detail == ActionDetail::kInherits && uses(action.other)) return uses_text(action.other.name);
+    if (belongs_to_table(object.kind)) return changes(action.on) ? uses_text(action.on.name) : "";
+    if (replaces(action)) return by_object_change(object);
+    if (action.is<op::CreateChildTable>() && uses(action.other)) return uses_text(action.other.name);
     if (assume_worst_ && copies_rows(definitions_.dialect(), statement, action)) return "it reads rows";
     // An overload, or the same name earlier in the search path, can take the place of what the backfill uses.
     const bool competes = object.kind == ObjectKind::kFunction
@@ -183,10 +163,10 @@ class BackfillDependents::Conflicts {
     const auto names_assigned = [&] {
       return intersects(ours_.assigned, references_of(definitions_.dialect(), statement).words);
     };
-    for (const Action& part : action.parts) {
-      const ObjectName& table = part.constraint == ConstraintKind::kForeignKey ? part.other : action.object;
+    for (const Action& part : parts_of(action)) {
+      const ObjectName& table = constraint_kind(part) == ConstraintKind::kForeignKey ? part.other : action.object;
       const auto change = ours_.changed.find(table.name);
-      if (part.kind == ActionKind::kAddConstraint && change != ours_.changed.end() &&
+      if (part.is<op::AddConstraint>() && change != ours_.changed.end() &&
           ((change->second.deletes && &table == &part.other) || names_assigned())) {
         return constraint_text(table);
       }
@@ -213,14 +193,11 @@ class BackfillDependents::Conflicts {
   }
 
   [[nodiscard]] std::string by_unknown_effect(const Action& action) const {
-    const ActionDetail detail = action.detail;
-    if (detail == ActionDetail::kTogglesTriggers || detail == ActionDetail::kAddsRule ||
-        detail == ActionDetail::kAltersPolicy) {
-      const ObjectName& table = action.on.name.empty() ? action.object : action.on;
+    if (action.is<op::ToggleTriggers, op::CreateRule, op::AlterPolicy>()) {
+      const ObjectName& table = action.table();
       return uses(table) ? uses_text(table.name) : "";
     }
-    const bool followed = detail == ActionDetail::kCallsFunction || detail == ActionDetail::kCallsProcedure;
-    return followed && !assume_worst_ ? "" : "its effects are unknown";
+    return action.is<op::Call>() && !assume_worst_ ? "" : "its effects are unknown";
   }
 
   // Code that changes the schema, or that cannot be read, may do anything to what it names.
@@ -277,7 +254,7 @@ class BackfillDependents::Conflicts {
   }
 
   // Without columns, or with an expression among them, the constraint may concern any column.
-  [[nodiscard]] std::string by_constraint(const ObjectName& table, const std::vector<std::string>& columns) const {
+  [[nodiscard]] std::string by_constraint(const ObjectName& table, std::span<const std::string> columns) const {
     if (!changes(table)) return "";
     if (assume_worst_) return constraint_text(table);
     const RowChanges how = ours_.changed.at(table.name);

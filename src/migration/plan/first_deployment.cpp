@@ -15,20 +15,9 @@ std::string lower(std::string_view text) {
 }
 
 // False for reads, and for effects that end with the session.
-bool changes(ActionKind kind) {
-  switch (kind) {
-    case ActionKind::kSelect:
-    case ActionKind::kSession:
-    case ActionKind::kMaintenance:
-    case ActionKind::kReindex:
-    case ActionKind::kBegin:
-    case ActionKind::kCommit:
-    case ActionKind::kRollback:
-    case ActionKind::kSavepoint:
-      return false;
-    default:
-      return true;
-  }
+bool has_lasting_effect(const Action& action) {
+  return !action.is<op::Select, op::Session, op::Maintenance, op::Reindex, op::Begin, op::Commit, op::Rollback,
+                    op::Savepoint>();
 }
 
 // Objects with their own name in a schema. A trigger or policy belongs to its table.
@@ -65,10 +54,10 @@ bool ExistingObjects::exists(const ObjectName& object, bool any_schema) const {
 }
 
 bool ExistingObjects::changed_by(const Action& action, std::string_view statement, bool any_schema) const {
-  if (action.temporary || !changes(action.kind)) return false;
-  if (action.kind == ActionKind::kOpaque || action.kind == ActionKind::kUnknown) return named_in(statement);
+  if (action.temporary || !has_lasting_effect(action)) return false;
+  if (action.is<op::Opaque, op::Unknown>()) return named_in(statement);
   if (action.object.kind == ObjectKind::kSchema) {
-    return action.kind != ActionKind::kCreate && schemas_.contains(lower(action.object.name));
+    return !creates_new(action) && schemas_.contains(lower(action.object.name));
   }
   return exists(action.object, any_schema) || exists(action.on, any_schema);
 }

@@ -6,6 +6,7 @@
 
 #include "migration/sql/lexer.h"
 #include "migration/sql/split_output.h"
+#include "migration/sql/visit.h"
 
 namespace syzygy::migration {
 namespace {
@@ -38,26 +39,14 @@ bool is_routine_or_type(ObjectKind kind) {
 
 bool is_view(ObjectKind kind) { return kind == ObjectKind::kView || kind == ObjectKind::kMaterializedView; }
 
-bool changes_object(ActionKind kind) {
-  switch (kind) {
-    case ActionKind::kInsert:
-    case ActionKind::kUpdate:
-    case ActionKind::kDelete:
-    case ActionKind::kTruncate:
-    case ActionKind::kSelect:
-    case ActionKind::kSession:
-    case ActionKind::kMaintenance:
-    case ActionKind::kReindex:
-      return false;
-    default:
-      return true;
-  }
+bool changes_object(const Action& action) {
+  return !action.is<op::Write, op::Truncate, op::Select, op::Session, op::Maintenance, op::Reindex>();
 }
 
 // Why the action's footprint cannot be derived from names; empty if it can.
 std::string why_opaque(const Action& action) {
-  if (action.kind == ActionKind::kUnknown) return describe_detail(action);
-  if (action.kind == ActionKind::kOpaque) {
+  if (action.is<op::Unknown>()) return describe_detail(action);
+  if (action.is<op::Opaque>()) {
     const bool of_table = !action.on.name.empty() || action.object.kind == ObjectKind::kTable;
     return of_table ? "" : describe_detail(action);
   }
@@ -66,7 +55,7 @@ std::string why_opaque(const Action& action) {
     case ObjectKind::kSchema:
     case ObjectKind::kRole:
     case ObjectKind::kOther:
-      if (!changes_object(action.kind)) return "";
+      if (!changes_object(action)) return "";
       return "affects " + describe(action.object) + ", whose dependents cannot be determined";
     default:
       return "";
@@ -75,9 +64,9 @@ std::string why_opaque(const Action& action) {
 
 // Whether the action creates or drops a trigger or function that split adds temporarily, or drops such a constraint.
 bool is_on_split_helper(const Action& action) {
-  if (action.kind == ActionKind::kDropConstraint) return is_split_helper(action.part);
+  if (action.is<op::DropConstraint>()) return is_split_helper(action.part);
   return (action.object.kind == ObjectKind::kTrigger || action.object.kind == ObjectKind::kFunction) &&
-         action.kind != ActionKind::kOpaque && is_split_helper(action.object.name);
+         !action.is<op::Opaque>() && is_split_helper(action.object.name);
 }
 
 class Tracks {
@@ -92,11 +81,11 @@ class Tracks {
     // A query, or code: every relation that it names.
     const bool reads = !std::ranges::all_of(analysis.actions, is_structural);
     named_.reset();
-    if (reads && !text.empty() && analysis.actions.front().kind != ActionKind::kInsert) named_ = columns_named_by(text);
+    if (reads && !text.empty() && !analysis.actions.front().is<op::Insert>()) named_ = columns_named_by(text);
     if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
     for (const Action& action : analysis.actions) follow(action);
     for (const Action& action : analysis.actions) {
-      if (action.detail == ActionDetail::kReadInBody) need(kRows, action.object);  // now, not when a routine is called
+      if (action.is<op::ReadInBody>()) need(kRows, action.object);  // now, not when a routine is called
     }
     for (const ObjectName& name : analysis.names) {
       if (is_routine_or_type(name.kind)) {
@@ -143,29 +132,10 @@ class Tracks {
  private:
   // Whether the action lists everything that it inspects, so that other names in the statement are only references.
   static bool is_structural(const Action& action) {
-    switch (action.kind) {
-      case ActionKind::kCreate:
-        return action.object.kind == ObjectKind::kIndex ||
-               (action.object.kind == ObjectKind::kTable && action.detail != ActionDetail::kAsQuery &&
-                !action.parts.empty());
-      case ActionKind::kAddColumn:
-      case ActionKind::kDropColumn:
-      case ActionKind::kAlterColumnType:
-      case ActionKind::kSetNotNull:
-      case ActionKind::kDropNotNull:
-      case ActionKind::kSetDefault:
-      case ActionKind::kDropDefault:
-      case ActionKind::kAddConstraint:
-      case ActionKind::kDropConstraint:
-      case ActionKind::kValidateConstraint:
-      case ActionKind::kDrop:
-      case ActionKind::kRename:
-      case ActionKind::kGrant:
-      case ActionKind::kRestrict:
-        return true;
-      default:
-        return action.detail == ActionDetail::kColumnComment || action.detail == ActionDetail::kReadInBody;
-    }
+    if (action.is<op::CreateTable>()) return !parts_of(action).empty();
+    return action.is<op::CreateIndex, op::ColumnType, op::DropColumn, op::SetNotNull, op::DropNotNull, op::SetDefault,
+                     op::DropDefault, op::AddConstraint, op::DropConstraint, op::ValidateConstraint, op::Drop,
+                     op::Rename, op::Permit, op::Restrict, op::CommentOnColumn, op::ReadInBody>();
   }
 
   void mark(std::vector<Footprint::Mark>& marks, Aspect aspect, const ObjectName& of, std::string_view detail) {
@@ -224,10 +194,16 @@ class Tracks {
 
   // The columns of INCLUDE, of a column privilege, or of a new column's CHECK.
   void need_parts(const ObjectName& table, const Action& action) {
-    for (const Action& part : action.parts) need_columns(table, part.columns);
+    for (const Action& part : parts_of(action)) need_columns(table, part.get<op::Constraint>().columns);
+    if (const auto* const key = action.as<op::Constraint>(); key != nullptr && !key->included.empty())
+      need_columns(table, key->included);
+    if (const auto* const rights = action.as<op::Rights>()) {
+      for (const op::ColumnPrivilege& privilege : rights->on_columns) need_columns(table, privilege.columns);
+    }
   }
 
   void follow_split(const Action& action) {
+    const auto* const update = action.as<op::Update>();
     const ObjectName& object = action.object;
     if (is_on_split_helper(action)) {
       if (object.kind == ObjectKind::kFunction) return change(kOther, object);
@@ -235,18 +211,18 @@ class Tracks {
       need(kItself, is_trigger ? action.on : object);
       return change(kPart, is_trigger ? action.on : object, is_trigger ? object.name : action.part);
     }
-    const bool is_known_code = action.detail == ActionDetail::kDynamicSql ||
-                               action.detail == ActionDetail::kCallsFunction ||
-                               action.detail == ActionDetail::kTogglesTriggers;
-    if (is_known_code || action.kind == ActionKind::kSession || action.kind == ActionKind::kMaintenance ||
-        action.kind == ActionKind::kAlterOther) {
+    const auto* const code = action.as<op::HiddenCode>();
+    const auto* const call = action.as<op::Call>();
+    const bool is_known_code = (code != nullptr && code->reason == op::HiddenCode::Reason::kDynamicSql) ||
+                               (call != nullptr && !call->is_procedure) || action.is<op::ToggleTriggers>();
+    if (is_known_code || action.is<op::Session, op::Maintenance, op::Adjust>()) {
       return need(is_routine_or_type(object.kind) ? kOther : kItself, object);
     }
-    if (action.kind != ActionKind::kUpdate) return follow(action);
+    if (update == nullptr) return follow(action);
     need(kItself, object);
     need(kTriggers, object);
-    for (const std::string& column : action.columns) change(kColumn, object, column);
-    for (const std::string& column : action.computed_from) {
+    for (const std::string& column : update->assigned) change(kColumn, object, column);
+    for (const std::string& column : update->inputs) {
       if (!column.empty()) need_values(object, column);
     }
   }
@@ -260,39 +236,39 @@ class Tracks {
     if (action.temporary) return;
     const ObjectName& object = action.object;
     if (std::string why = why_opaque(action); !why.empty()) {
-      const bool provides = action.kind == ActionKind::kCreate && object.kind != ObjectKind::kOther;
+      const bool provides = creates_new(action) && object.kind != ObjectKind::kOther;
       if (footprint.opaque.empty() || (footprint.only_provides && !provides)) footprint.opaque = std::move(why);
       footprint.only_provides = footprint.only_provides && provides;
       if (object.kind == ObjectKind::kExtension) mark_any(footprint.needs, kFreeNames);
     }
-    if (action.detail == ActionDetail::kReadInBody) {
+    if (action.is<op::ReadInBody>()) {
       need(kItself, object);
-      for (const std::string& word : action.columns) need(kColumn, object, word);
+      for (const std::string& word : action.get<op::ReadInBody>().words) need(kColumn, object, word);
       return;
     }
-    if (action.detail == ActionDetail::kDefaultPrivileges) return mark_any(footprint.changes, kFirstRights);
-    if (action.detail == ActionDetail::kColumnComment) {
+    if (action.is<op::DefaultPrivileges>()) return mark_any(footprint.changes, kFirstRights);
+    if (const auto* const comment = action.as<op::CommentOnColumn>()) {
       need(kItself, action.other);
-      need_columns(action.other, action.columns);
-      return change(kPart, action.other, "\n" + action.columns.front());
+      need_column(action.other, comment->column);
+      return change(kPart, action.other, "\n" + comment->column);
     }
-    if ((action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace) && action.on.name.empty()) {
+    if ((action.is<op::Create>()) && action.on.name.empty()) {
       mark_any(footprint.needs, kFirstRights);
     }
     if (is_routine_or_type(object.kind)) {
       need(kOther, object);
       if (object.kind != ObjectKind::kFunction) need(kItself, object);  // a table also defines a row type
       if (takes_away(action)) mark_any(footprint.changes, kFreeNames);
-      if (changes_object(action.kind)) change(kOther, object);
-      if (action.kind == ActionKind::kRename && action.part.empty()) {
-        change(kOther, {object.kind, object.schema, action.new_name});
+      if (changes_object(action)) change(kOther, object);
+      if (action.is<op::RenameObject>()) {
+        change(kOther, name_after(action));
       }
-      for (const Action& part : action.parts) follow(part);
+      for (const Action& part : parts_of(action)) follow(part);
       return;
     }
     if (!action.on.name.empty() && object.kind != ObjectKind::kIndex) {  // a trigger, policy, rule or privilege
       need(is_routine_or_type(action.on.kind) ? kOther : kItself, action.on);
-      if (action.kind == ActionKind::kGrant || action.kind == ActionKind::kRestrict) {
+      if (action.is<op::Permit, op::Restrict>()) {
         change(kRights, action.on);
         need_parts(action.on, action);
       } else {
@@ -304,106 +280,107 @@ class Tracks {
     follow_relation(action);
   }
 
-  // NOLINTNEXTLINE(readability-function-size): one case for each kind of action
   void follow_relation(const Action& action) {
     const ObjectName& object = action.object;
     need(kItself, object);
-    switch (action.kind) {
-      case ActionKind::kCreate:
-      case ActionKind::kReplace:
-        return create(action);
-      case ActionKind::kDrop:
-        return drop(action);
-      case ActionKind::kRename:
-        if (action.part.empty()) {
-          change(kItself, object);
-          change(kItself, {object.kind, object.schema, action.new_name});
-        } else if (action.detail == ActionDetail::kConstraint) {
-          change(kPart, object, action.part);
-          change(kPart, object, action.new_name);
-        } else {
+    match(
+        action, [&](const op::Create&) { create(action); }, [&](const op::Drop&) { drop(action); },
+        [&](const op::Rename&) { rename(action); }, [&](const op::AddColumn&) { add_column(action); },
+        [&](const op::DropColumn&) {
           change_column(object, action.part);
-          change_column(object, action.new_name);
-          if (before_.is_indexed(object, action.part)) change(kKeys, object);
-        }
-        return;
-      case ActionKind::kAddColumn:
-        change_column(object, action.part);
-        need_parts(object, action);
-        for (const Action& part : action.parts)
-          change(kPart, object, part.part.empty() ? servers_name(part) : part.part);
-        if (action.generated) need(kShape, object);
-        if (!action.other.name.empty()) refer(action.other);
-        if (action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey) {
-          change(kKeys, object);
-        }
-        return;
-      case ActionKind::kDropColumn:
-        change_column(object, action.part);
-        free_constraints(object, action.part);
-        take(object);
-        if (action.cascade) change(kItself, object);
-        return;
-      case ActionKind::kAlterColumnType:
-        change_column(object, action.part);
-        need(kStrict, object, action.part);
-        need(kLaxer, object);
-        need(kReaders, object);
-        mark_any(footprint.needs, kAnyView);
-        return;
-      case ActionKind::kSetNotNull:
-      case ActionKind::kDropNotNull:
-      case ActionKind::kSetDefault:
-      case ActionKind::kDropDefault:
-        need_column(object, action.part);
-        if (action.kind == ActionKind::kSetDefault) need_values(object, action.part);
-        change(kStrict, object, action.part);
-        if (action.kind == ActionKind::kDropNotNull) change(kLaxer, object);
-        return;
-      case ActionKind::kAddConstraint:
-        need_parts(object, action);
-        need_columns(object, action.using_index.empty() ? action.columns : columns_of_key_index(action));
-        change(kPart, object, action.part.empty() ? servers_name(action) : action.part);
-        for (const std::string& column : action.columns) {
-          change(kStrict, object, column);
-          if (!action.check.empty()) need_values(object, column);
-        }
-        if (!action.other.name.empty()) refer(action.other);
-        if (action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey) {
-          change(kKeys, object);
-        }
-        if (!action.using_index.empty()) change(kItself, {ObjectKind::kIndex, object.schema, action.using_index});
-        return;
-      case ActionKind::kDropConstraint:
-        change(kPart, object, action.part);
-        change(kLaxer, object);
-        if (action.cascade) change(kItself, object);
-        return;
-      case ActionKind::kValidateConstraint:
-        return need(kPart, object, action.part);
-      case ActionKind::kInsert:
-      case ActionKind::kUpdate:
-      case ActionKind::kDelete:
-        need_all(object);
-        if (action.kind == ActionKind::kInsert) need_for_rows(object);
-        return change(kRows, object);
-      case ActionKind::kGrant:
-      case ActionKind::kRestrict:
-        return change(kRights, object);
-      case ActionKind::kSelect:
-      case ActionKind::kSession:
-      case ActionKind::kMaintenance:
-      case ActionKind::kReindex:
-        return need_all(object);
-      case ActionKind::kAlterOther:
-        need_all(object);
-        return change(kRights, object);
-      default:
-        need_all(object);
-        change(kItself, object);
-        if (action.kind == ActionKind::kSetSchema) change(kItself, {object.kind, action.new_name, object.name});
-        if (!action.other.name.empty()) change(kItself, action.other);
+          free_constraints(object, action.part);
+          take(object);
+          if (action.cascade) change(kItself, object);
+        },
+        [&](const op::AlterColumnType&) {
+          change_column(object, action.part);
+          need(kStrict, object, action.part);
+          need(kLaxer, object);
+          need(kReaders, object);
+          mark_any(footprint.needs, kAnyView);
+        },
+        [&](const InFamily<op::SetNotNull, op::DropNotNull, op::SetDefault, op::DropDefault> auto&) {
+          alter_column(action);
+        },
+        [&](const op::AddConstraint& added) { add_constraint(action, added); },
+        [&](const op::DropConstraint&) {
+          change(kPart, object, action.part);
+          change(kLaxer, object);
+          if (action.cascade) change(kItself, object);
+        },
+        [&](const op::ValidateConstraint&) { need(kPart, object, action.part); },
+        [&](const op::Write&) {
+          need_all(object);
+          if (action.is<op::Insert>()) need_for_rows(object);
+          change(kRows, object);
+        },
+        [&](const InFamily<op::Permit, op::Restrict> auto&) { change(kRights, object); },
+        [&](const InFamily<op::Select, op::Session, op::Maintenance, op::Reindex> auto&) { need_all(object); },
+        [&](const op::Adjust&) {
+          need_all(object);
+          change(kRights, object);
+        },
+        [&](const InFamily<op::SetSchema, op::AddEnumValue, op::Attach, op::Detach, op::Truncate, op::Begin, op::Commit,
+                           op::Rollback, op::Savepoint, op::Opaque, op::Unknown> auto&) { change_as_a_whole(action); });
+  }
+
+  void change_as_a_whole(const Action& action) {
+    need_all(action.object);
+    change(kItself, action.object);
+    change(kItself, name_after(action));
+    change(kItself, action.other);
+  }
+
+  void rename(const Action& action) {
+    const ObjectName& object = action.object;
+    if (action.is<op::RenameObject>()) {
+      change(kItself, object);
+      change(kItself, name_after(action));
+    } else if (action.is<op::RenameConstraint>()) {
+      change(kPart, object, action.part);
+      change(kPart, object, new_name_of(action));
+    } else {
+      change_column(object, action.part);
+      change_column(object, new_name_of(action));
+      if (before_.is_indexed(object, action.part)) change(kKeys, object);
     }
+  }
+
+  void add_column(const Action& action) {
+    const ObjectName& table = action.object;
+    change_column(table, action.part);
+    need_parts(table, action);
+    for (const Action& part : parts_of(action))
+      change(kPart, table, part.part.empty() ? servers_name(part) : part.part);
+    if (action.get<op::AddColumn>().generated) need(kShape, table);
+    note_keys(action);
+  }
+
+  void alter_column(const Action& action) {
+    need_column(action.object, action.part);
+    if (action.is<op::SetDefault>()) need_values(action.object, action.part);
+    change(kStrict, action.object, action.part);
+    if (action.is<op::DropNotNull>()) change(kLaxer, action.object);
+  }
+
+  void add_constraint(const Action& action, const op::AddConstraint& added) {
+    const ObjectName& table = action.object;
+    need_parts(table, action);
+    need_columns(table, added.using_index.empty() ? added.columns : columns_of_key_index(action));
+    change(kPart, table, action.part.empty() ? servers_name(action) : action.part);
+    for (const std::string& column : added.columns) {
+      change(kStrict, table, column);
+      if (!added.check.empty()) need_values(table, column);
+    }
+    note_keys(action);
+    change(kItself, {ObjectKind::kIndex, table.schema, added.using_index});
+  }
+
+  // Of a new column or constraint.
+  void note_keys(const Action& action) {
+    refer(action.other);
+    const ConstraintKind kind = constraint_kind(action);
+    if (kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey) change(kKeys, action.object);
   }
 
   void change_column(const ObjectName& table, const std::string& column) {
@@ -433,13 +410,13 @@ class Tracks {
 
   void create(const Action& action) {
     change(kItself, action.object);
-    if (action.object.kind == ObjectKind::kIndex) {
+    if (const auto* const index = action.as<op::CreateIndex>()) {
       need(kItself, action.on);
-      std::vector<std::string> columns = action.columns;
-      if (!action.computed_from.empty()) std::erase(columns, "");  // the columns of its expressions are known
-      columns.insert(columns.end(), action.computed_from.begin(), action.computed_from.end());
+      std::vector<std::string> columns = index->columns;
+      if (!index->computed_from.empty()) std::erase(columns, "");  // the columns of its expressions are known
+      columns.insert(columns.end(), index->computed_from.begin(), index->computed_from.end());
       need_columns(action.on, columns);
-      for (const std::string& column : action.computed_from) need_values(action.on, column);
+      for (const std::string& column : index->computed_from) need_values(action.on, column);
       need_parts(action.on, action);
       if (const KnownIndex* old = last_index(action.object)) {  // dropping its table or column frees the name
         need(kItself, old->table);
@@ -449,7 +426,7 @@ class Tracks {
         for (const std::string& column : old->included) need(kColumn, old->table, column);
       }
       change(kPart, action.on, action.object.name);
-      if (action.constraint == ConstraintKind::kUnique) change(kKeys, action.on);
+      if (constraint_kind(action) == ConstraintKind::kUnique) change(kKeys, action.on);
       return;
     }
     need(kOther, action.object);       // a table also defines a row type
@@ -457,7 +434,7 @@ class Tracks {
       need(kItself, action.other);
       need(kShape, action.other);
     }
-    for (const Action& part : action.parts) {
+    for (const Action& part : parts_of(action)) {
       if (!part.other.name.empty()) refer(part.other);
     }
   }
@@ -485,7 +462,7 @@ class Tracks {
 
   // Empty if they are not known, which stands for all columns.
   [[nodiscard]] std::vector<std::string> columns_of_key_index(const Action& key) const {
-    const KnownIndex* index = before_.index({ObjectKind::kIndex, key.object.schema, key.using_index});
+    const KnownIndex* index = before_.index_taken_by(key);
     return exact_ && index != nullptr ? index->columns : std::vector<std::string>{};
   }
 
@@ -513,8 +490,7 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
     tracks.follow(analyses[i], has_text ? statements[i].text : std::string_view());
     if (dialect != Dialect::kSqlite || i >= statements.size()) continue;
     // SQLite statements are read from tokens, not from a tree, so any word may be a table name.
-    const ActionKind kind = analyses[i].actions.front().kind;
-    const bool alters = kind == ActionKind::kAddColumn || kind == ActionKind::kDropColumn;
+    const bool alters = analyses[i].actions.front().is<op::AddColumn, op::DropColumn>();
     Lexer lexer(dialect, statements[i].text);
     while (const auto token = lexer.next_visible()) {
       if (token->kind != LexemeKind::kWord && token->kind != LexemeKind::kQuotedName) continue;

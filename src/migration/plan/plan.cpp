@@ -18,6 +18,7 @@
 #include "migration/sql/deduplication.h"
 #include "migration/sql/hidden_characters.h"
 #include "migration/sql/newer_syntax.h"
+#include "migration/sql/parser_version.h"
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/deduplicated_stage.h"
 #include "migration/stage/transaction.h"
@@ -133,12 +134,16 @@ Result<void> check_characters(const PlanRequest& request, const Script& script, 
 
 // Reports invalid SQL before a round starts. Newer syntax is accepted, as is a statement with a `syzygy:ignore`
 // comment.
-Result<void> check_syntax(const Script& script, const Read& read) {
+Result<void> check_syntax(const PlanRequest& request, const Script& script, const Read& read) {
   if (script.stage) return {};
+  // A server with a newer grammar than ours may accept the statement. If it does not, it rolls the migration back.
+  const bool server_decides = request.server_version > grammar_version() && read.mode.atomic;
   for (std::size_t i = 0; i < read.analyses.size(); ++i) {
     const Action& action = read.analyses[i].actions.front();
-    const bool for_mysql = action.detail == ActionDetail::kMysqlSyntax;
-    const bool broken = for_mysql || action.detail == ActionDetail::kSyntaxError;
+    const auto* const unknown = action.as<op::Unknown>();
+    if (unknown == nullptr) continue;
+    const bool for_mysql = unknown->reason == op::Unknown::Reason::kMysqlSyntax;
+    const bool broken = for_mysql || (unknown->reason == op::Unknown::Reason::kSyntaxError && !server_decides);
     if (!broken || vouches(read.statements[i], "not-understood") || vouches(read.statements[i], "syntax-error"))
       continue;
     const Place place = place_in(read.statements[i], read.analyses[i].stopped_at);
@@ -526,7 +531,7 @@ class Planner {
       auto read = read_script(request_, migration.up);
       if (!read) return std::unexpected(read.error());
       if (auto seen = check_characters(request_, migration.up, *read); !seen) return seen;
-      if (auto sound = check_syntax(migration.up, *read); !sound) return sound;
+      if (auto sound = check_syntax(request_, migration.up, *read); !sound) return sound;
       if (auto its_own = check_number(migration, *read); !its_own) return its_own;
       StageDecision decision = decide(migration, *read);
       all.emplace_back(Pending{&migration, std::move(*read), std::move(decision)});
@@ -622,13 +627,13 @@ class Planner {
       for (const Action& action : analysis.actions) {
         const ObjectName& its = action.on.kind == ObjectKind::kNone ? action.object : action.on;
         const char* how = &its == &action.object ? "creates" : "grants privileges on";
-        if (action.kind == ActionKind::kAddColumn) how = "adds a column to";
-        if (action.kind == ActionKind::kAlterOther) how = "sets SECURITY DEFINER on";
+        if (action.is<op::AddColumn>()) how = "adds a column to";
+        if (action.is<op::Adjust>()) how = "sets SECURITY DEFINER on";
         // Privileges granted by an earlier migration were meant for the table including that column.
-        const bool only_later = action.kind == ActionKind::kDropColumn;
+        const bool only_later = action.is<op::DropColumn>();
         // Many projects repeat GRANT ON ALL TABLES in each migration, so a table that is about to be dropped already
         // had it.
-        if (action.kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable) continue;
+        if (action.is<op::Drop>() && action.object.kind == ObjectKind::kTable) continue;
         for (std::string& key : waits ? access_closed_by(action) : access_opened_by(action)) {
           AccessChange access{&pending, its.name.empty() ? "the objects in schema " + its.schema : describe(its), how};
           if (const auto other = others.find(key); other != others.end() && !only_later) {

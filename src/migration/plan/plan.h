@@ -54,6 +54,7 @@ struct PlanRequest {
   // The target's schema as CREATE and ALTER statements, from which the reach of a backfill is found. nullopt: it was
   // not read, and the applied migrations stand in for it.
   std::optional<std::vector<std::string>> definitions = {};
+  int server_version = 0;  // PostgreSQL's major version; 0: not known
 };
 
 // One step, with everything needed to apply it.

@@ -23,18 +23,19 @@ class AccessKeys {
 
   // For GRANT and REVOKE: one key per role and privilege.
   void add_rights(const Action& action) {
+    const auto& rights = action.get<op::Rights>();
     static const std::vector<std::string> kEveryRight = {"select",     "insert",  "update",   "delete",  "truncate",
                                                          "references", "trigger", "maintain", "execute", "usage",
                                                          "create",     "connect", "temporary"};
-    for (const std::string& role : action.roles) {
-      for (const std::string& right : action.columns.empty() ? kEveryRight : action.columns)
+    for (const std::string& role : rights.roles) {
+      for (const std::string& right : rights.privileges.empty() ? kEveryRight : rights.privileges)
         add(right + ' ' + role, action.on);
     }
   }
 
   // Privileges on an object are usable only together with privileges on its schema.
   void add_way(const Action& action, const ObjectName& to) {
-    for (const std::string& role : action.roles) add("way of " + role, to);
+    for (const std::string& role : action.get<op::Rights>().roles) add("way of " + role, to);
   }
 
   // An added or dropped column matches privileges on the column and on its whole table.
@@ -45,11 +46,12 @@ class AccessKeys {
 
   // The columns whose read or write access a GRANT or REVOKE changes.
   void add_columns_of(const std::string& access, const Action& action) {
+    const auto& rights = action.get<op::Rights>();
     for (const char* right : {"select", "insert", "update"}) {
-      const auto named = action.columns.empty() ? 1 : std::ranges::count(action.columns, right);
+      const auto named = rights.privileges.empty() ? 1 : std::ranges::count(rights.privileges, right);
       int of_columns = 0;
-      for (const Action& part : action.parts) {
-        if (!part.part.empty() && part.part != right) continue;
+      for (const op::ColumnPrivilege& part : rights.on_columns) {
+        if (!part.privilege.empty() && part.privilege != right) continue;
         ++of_columns;
         for (const std::string& column : part.columns) add(access + ' ' + column, action.on);
       }
@@ -68,14 +70,15 @@ class AccessKeys {
 
 std::vector<std::string> access_opened_by(const Action& action) {
   AccessKeys keys(true);
-  if (action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace) {
+  if (action.is<op::Create>()) {
     if (action.object.kind == ObjectKind::kPolicy) keys.add("policy", action.on);
     if (action.on.name.empty() && !action.object.name.empty()) keys.add("itself", action.object);
-  } else if (action.detail == ActionDetail::kSecurityDefiner) {
+  } else if (const auto* const routine = action.as<op::AlterRoutine>();
+             routine != nullptr && routine->security_definer) {
     keys.add("itself", action.object);
-  } else if (action.kind == ActionKind::kAddColumn) {
+  } else if (action.is<op::AddColumn>()) {
     keys.add_column("new column", action);
-  } else if (action.kind == ActionKind::kGrant && action.object.name.empty()) {
+  } else if (action.is<op::Grant>()) {
     keys.add_columns_of("old column", action);
     keys.add_rights(action);
     const bool schema = action.on.kind == ObjectKind::kSchema;
@@ -90,12 +93,11 @@ std::vector<std::string> access_opened_by(const Action& action) {
 std::vector<std::string> access_closed_by(const Action& action) {
   AccessKeys keys(false);
   const bool policy = action.object.kind == ObjectKind::kPolicy;
-  if (action.kind == ActionKind::kDrop && policy) keys.add("rows", action.on);
-  if (action.kind == ActionKind::kDropColumn) keys.add_column("old column", action);
-  if (action.kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable)
-    keys.add("old column", action.object);
-  if (action.kind != ActionKind::kRestrict) return keys.take();
-  const bool revokes = action.object.name.empty();
+  if (action.is<op::Drop>() && policy) keys.add("rows", action.on);
+  if (action.is<op::DropColumn>()) keys.add_column("old column", action);
+  if (action.is<op::Drop>() && action.object.kind == ObjectKind::kTable) keys.add("old column", action.object);
+  if (!action.is<op::Restrict>()) return keys.take();
+  const bool revokes = action.is<op::Revoke>();
   const ObjectName& its = revokes || policy ? action.on : action.object;
   keys.add("itself", its);
   if (revokes) {

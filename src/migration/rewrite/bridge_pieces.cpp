@@ -75,7 +75,7 @@ Bridge Rewriter::bridge_for(const Action& action, const std::string& column, con
 
 Piece Rewriter::backfill_piece(const Action& action, const std::string& column, const Backfill& backfill) const {
   const bool clash = std::ranges::any_of(kBackfillVariables, [&](std::string_view name) {
-    return action.part == name || action.new_name == name || schema_.column(action.object, name) != nullptr ||
+    return action.part == name || new_name_of(action) == name || schema_.column(action.object, name) != nullptr ||
            initial_.column(action.object, name) != nullptr;
   });
   Piece made = outside(pre(1, backfill_sql(backfill, clash)));
@@ -86,7 +86,7 @@ Piece Rewriter::backfill_piece(const Action& action, const std::string& column, 
 Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditions& preconditions,
                                          const std::string& guard, const Bridge& bridge, const Validation& verification,
                                          std::string finish, Stage end) const {
-  const std::string& subject = action.kind == ActionKind::kRename ? action.new_name : preconditions.column;
+  const std::string& subject = action.is<op::Rename>() ? new_name_of(action) : preconditions.column;
   Piece backfill = backfill_piece(action, subject, {bridge.table, bridge.backfill, "NOT (" + bridge.condition + ")"});
   backfill.text.insert(
       0, as_comment("This can be rerun. If it fails, the application can still write.\n" + bridge.advice_to_abandon()));
@@ -101,14 +101,13 @@ Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditio
   pieces.back().down_last = pieces.back().ends_bridge = true;
 
   // To the rest of the migration, a bridge is a new column that depends on the columns it is computed from.
-  Action helper;
-  helper.kind = ActionKind::kAddColumn;
-  helper.object = action.object;
-  helper.part = action.kind == ActionKind::kRename ? action.new_name : bridge.column;
-  Action& sources = helper.parts.emplace_back();
-  sources.part = bridge.constraint;
+  op::AddConstraint sources;
   sources.columns = preconditions.conversion.columns;
   sources.columns.push_back(preconditions.column);
+  op::AddColumn column;
+  column.parts.push_back(action_on(std::move(sources), {}, bridge.constraint));
+  const Action helper =
+      action_on(std::move(column), action.object, action.is<op::Rename>() ? new_name_of(action) : bridge.column);
   for (Piece& piece : pieces) piece.acts_as = analysis_of(helper);
   return pieces;
 }

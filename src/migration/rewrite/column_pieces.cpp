@@ -27,13 +27,9 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
   Piece set = piece(stage, step + 1, alter_column(action) + " SET NOT NULL;\n" + drop_proof,
                     proof.add() + ";\n" + proof.validate());
   // For a new column, the author's down migration belongs to ADD COLUMN.
-  set.principal = action.kind == ActionKind::kSetNotNull;
+  set.principal = action.is<op::SetNotNull>();
   set.down += ";\n" + alter_column(action) + " DROP NOT NULL";
-  Action not_null;
-  not_null.kind = ActionKind::kSetNotNull;
-  not_null.object = action.object;
-  not_null.part = action.part;
-  set.acts_as = analysis_of(not_null);
+  set.acts_as = analysis_of(action_on(op::SetNotNull{}, action.object, action.part));
   pieces.push_back(std::move(set));
 }
 
@@ -42,7 +38,7 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
 bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
   const std::string alter = "ALTER TABLE " + table_of(action);
   std::vector<std::string> names;  // as the server would choose them
-  for (const Action& part : action.parts) names.push_back(name_for(part, names));
+  for (const Action& part : parts_of(action)) names.push_back(name_for(part, names));
   for (const Apart& apart : column_constraints_apart(statement_, action.position, names)) {
     const std::string drop = alter + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
     // Before the deployment the column is NULL in every row, so validation cannot fail.
@@ -58,22 +54,22 @@ bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step,
         outside(pre(step, unique->index, "DROP INDEX CONCURRENTLY IF EXISTS " + name_beside(action, apart.name))));
     pieces.back().down_outside = true;
     pieces.push_back(pre(step + 1, unique->constraint, drop));
-    Action key;  // USING INDEX does not show which columns the constraint needs
-    key.kind = ActionKind::kAddConstraint;
-    key.constraint = ConstraintKind::kUnique;
-    key.object = action.object;
-    key.part = apart.name;
+    op::AddConstraint key;  // USING INDEX does not show which columns the constraint needs
+    key.kind = ConstraintKind::kUnique;
     key.columns = {action.part};
-    pieces.back().acts_as = analysis_of(key);
+    pieces.back().acts_as = analysis_of(action_on(std::move(key), action.object, apart.name));
   }
   return true;
 }
 
 // A column that is NULL in every row. Only a CHECK or a unique constraint causes a scan.
 Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
-  const auto scans = [](const Action& part) { return part.constraint != ConstraintKind::kForeignKey; };
-  const auto its_own = [](const Action& part) { return part.null_passes && part.columns.size() == 1; };
-  if (std::ranges::none_of(action.parts, scans) || !std::ranges::all_of(action.parts, its_own)) return std::nullopt;
+  const auto scans = [](const Action& part) { return constraint_kind(part) != ConstraintKind::kForeignKey; };
+  const auto its_own = [](const Action& part) {
+    return part.get<op::Constraint>().null_passes && columns_of(part).size() == 1;
+  };
+  if (std::ranges::none_of(parts_of(action), scans) || !std::ranges::all_of(parts_of(action), its_own))
+    return std::nullopt;
   // Separate statements would lose IF EXISTS, IF NOT EXISTS and index options.
   Lexer lexer(Dialect::kPostgres, statement_);
   Lexeme before;
@@ -91,13 +87,15 @@ Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
 }
 
 Rewriter::Treated Rewriter::add_column(const Action& action) {
-  if (action.generated || action.identity || action.serial) return std::nullopt;
+  const auto& column = action.get<op::AddColumn>();
+  if (column.generated || column.identity || column.serial) return std::nullopt;
   if (action.if_exists && schema_.column(action.object, action.part) != nullptr) return std::nullopt;
-  const bool single = action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey;
-  const bool bridging = action.not_null && !action.fills_itself;
+  const bool single =
+      constraint_kind(action) == ConstraintKind::kUnique || constraint_kind(action) == ConstraintKind::kPrimaryKey;
+  const bool bridging = column.not_null && !column.fills_itself;
   // Under DEFAULT NULL, too, the server checks a foreign key for every row.
-  const bool checked = action.default_kind != DefaultKind::kNone && !action.other.name.empty() && !single;
-  const bool comes_apart = action.default_kind != DefaultKind::kNone || bridging || action.parts.size() > 1;
+  const bool checked = column.default_kind != DefaultKind::kNone && !action.other.name.empty() && !single;
+  const bool comes_apart = column.default_kind != DefaultKind::kNone || bridging || parts_of(action).size() > 1;
   if (is_partitioned(action.object) && (single || (!action.other.name.empty() && comes_apart))) {
     return refuse("SPLIT_REFUSED", "adds " + described(action) +
                                        " with a key, which cannot be added NOT VALID or CONCURRENTLY to a partitioned "
@@ -105,7 +103,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
                                        "then add it to the parent table, which reuses theirs");
   }
   std::string expression;
-  DefaultKind kind = action.default_kind;
+  DefaultKind kind = column.default_kind;
   if (bridging) {
     const auto given = given_default(action);
     if (!given) {
@@ -122,8 +120,9 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
                                          "='text'\"");
     }
     expression = *given;
-    const auto probe =
-        analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + expression).actions.front();
+    const auto probe = analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + expression)
+                           .actions.front()
+                           .get<op::AddColumn>();
     kind = probe.default_kind;
     if (!probe.fills_itself) {
       return refuse("SPLIT_REFUSED",
@@ -131,7 +130,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
                         " cannot be NULL, because the column is NOT NULL; pass another value: --default \"" +
                         action.part + "='text'\"");
     }
-  } else if (!action.fills_itself && !checked) {
+  } else if (!column.fills_itself && !checked) {
     return add_empty_column(action);
   } else {
     const auto written = default_of(statement_, action.position);
@@ -150,8 +149,8 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
             action.part +
             "=gen_random_uuid()), or add a nullable column without a default and fill it from the application");
   }
-  const bool constrained = action.constraint != ConstraintKind::kNone;
-  if (!bridging && !constrained && !(options_.drop_defaults && action.not_null)) return std::nullopt;
+  const bool constrained = constraint_kind(action) != ConstraintKind::kNone;
+  if (!bridging && !constrained && !(options_.drop_defaults && column.not_null)) return std::nullopt;
   ColumnChange change;
   if (bridging) change.set_default = expression;
   change.drop_constraints = constrained;
@@ -161,7 +160,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
   Pieces pieces;
   pieces.push_back(principal(pre(0, *added)));
   if (!append_constraints(pieces, Stage::kPostDeploy, 1, action)) return not_taken_apart();
-  if (bridging || (options_.drop_defaults && action.not_null)) {
+  if (bridging || (options_.drop_defaults && column.not_null)) {
     pieces.push_back(
         post(0, alter_column(action) + " DROP DEFAULT", alter_column(action) + " SET DEFAULT " + expression));
   }
@@ -170,12 +169,13 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
 
 Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, const std::string& expression,
                                                          bool bridging) {
-  if (action.constraint == ConstraintKind::kPrimaryKey) {
+  if (constraint_kind(action) == ConstraintKind::kPrimaryKey) {
     return refuse("SPLIT_REFUSED",
                   "adds " + described(action) +
                       " as the primary key of a table in use. Recipe: add it as UNIQUE NOT NULL with its default and "
                       "split that; then run ADD PRIMARY KEY USING INDEX in a separate migration");
   }
+  const bool not_null = action.get<op::AddColumn>().not_null;
   ColumnChange change;
   change.drop_not_null = change.drop_default = change.drop_constraints = change.drop_if_not_exists = true;
   const auto added = change_added_column(statement_, action.position, change);
@@ -191,13 +191,13 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
                 backfill_piece(action, action.part,
                                {table, column + " = " + expression, column + " IS NULL", Filled::kByNobody})};
   Action plain = action;  // its constraints are added by later pieces
-  plain.parts.clear();
+  plain.as<op::AddColumn>()->parts.clear();
   pieces.front().acts_as = pieces.back().acts_as = analysis_of(plain);
   notes_.push_back(place_ + ": the default of " + described(action) +
                    " is evaluated row by row in a backfill, so its values differ from those of the original statement");
   if (!append_constraints(pieces, Stage::kPostDeploy, 2, action)) return not_taken_apart();
-  if (action.not_null) append_not_null(pieces, Stage::kPostDeploy, 0, action);
-  if (bridging || (options_.drop_defaults && action.not_null)) {
+  if (not_null) append_not_null(pieces, Stage::kPostDeploy, 0, action);
+  if (bridging || (options_.drop_defaults && not_null)) {
     pieces.push_back(
         post(0, alter_column(action) + " DROP DEFAULT", alter_column(action) + " SET DEFAULT " + expression));
   }
@@ -258,7 +258,7 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
 
 // The object existed only for this migration, so no code uses it.
 Rewriter::Treated Rewriter::drop_made_apart(const Action& action, const ClassifiedAction& classified) {
-  if (action.kind == ActionKind::kDrop) return drop_index(action, classified);
+  if (action.is<op::Drop>()) return drop_index(action, classified);
   auto drop = as_written(Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();
   drop->drops = apart_key(action.object, action.part);
@@ -269,10 +269,10 @@ Rewriter::Treated Rewriter::drop_default(const Action& action, const ClassifiedA
   const Added* added = added_column(action.object, action.part);
   if (added == nullptr) return std::nullopt;
   // The rows that old code inserts need the default: one that split gave the column, or the one that existing rows got.
-  const bool bridged = added->action.not_null && !added->action.fills_itself;
-  const bool fills_nullable = staged_ && added->action.fills_itself && is_pre(classified);
-  const bool hides_another = added->action.default_kind != DefaultKind::kNone &&
-                             default_of_domain(schema_, added->action.type) != DefaultKind::kNone;
+  const bool bridged = added->column().not_null && !added->column().fills_itself;
+  const bool fills_nullable = staged_ && added->column().fills_itself && is_pre(classified);
+  const bool hides_another = added->column().default_kind != DefaultKind::kNone &&
+                             default_of_domain(schema_, added->column().type) != DefaultKind::kNone;
   if (!bridged && !fills_nullable && !hides_another) return std::nullopt;
   // While the default remains, it also reaches the rows in which new code omits the column.
   const bool may_be_omitted = hides_another || (!bridged && !is_required_later(action.object, action.part) &&

@@ -14,13 +14,12 @@ std::string Rewriter::name_for(const Action& constraint, std::span<const std::st
   if (!constraint.part.empty()) return constraint.part;
   const auto is_taken = [&](const std::string& name) {
     return schema_.constraint(constraint.object, name) != nullptr || std::ranges::count(also_taken, name) > 0 ||
-           (constraint.constraint == ConstraintKind::kUnique &&
+           (constraint_kind(constraint) == ConstraintKind::kUnique &&
             schema_.exists({ObjectKind::kIndex, constraint.object.schema, name}));
   };
   Action named = constraint;  // the columns of INCLUDE are part of the name
-  for (const Action& part : constraint.parts) {
-    named.columns.insert(named.columns.end(), part.columns.begin(), part.columns.end());
-  }
+  op::Constraint& key = *named.as<op::Constraint>();
+  key.columns.insert(key.columns.end(), key.included.begin(), key.included.end());
   std::string name = servers_name(named);
   for (int i = 1; is_taken(name); ++i) name = servers_name(named) + std::to_string(i);
   return name;
@@ -44,7 +43,7 @@ bool Rewriter::append_check(Pieces& pieces, Stage stage, const Action& action, c
   pieces.back().purpose = {"validate_" + check.name, "validate " + subject + " under a temporary name"};
   pieces.push_back(piece(stage, 1, rename + validation.name + " TO " + name, rename + name + " TO " + validation.name));
   pieces.back().purpose = {"name_" + check.name, "give " + subject + " its name"};
-  if (action.kind != ActionKind::kAddConstraint) return true;
+  if (!action.is<op::AddConstraint>()) return true;
   // The author's down migration drops the constraint under its final name.
   Action named = action;
   named.part = check.name;
@@ -56,10 +55,11 @@ bool Rewriter::append_check(Pieces& pieces, Stage stage, const Action& action, c
 }
 
 Rewriter::Treated Rewriter::add_constraint(const Action& action, const ClassifiedAction& classified) {
-  if (!action.using_index.empty()) return std::nullopt;
-  if (action.constraint == ConstraintKind::kUnique) return add_unique(action, classified);
-  const bool foreign = action.constraint == ConstraintKind::kForeignKey;
-  if (!foreign && action.constraint != ConstraintKind::kCheck) return std::nullopt;
+  const auto& constraint = action.get<op::AddConstraint>();
+  if (!constraint.using_index.empty()) return std::nullopt;
+  if (constraint_kind(action) == ConstraintKind::kUnique) return add_unique(action, classified);
+  const bool foreign = constraint_kind(action) == ConstraintKind::kForeignKey;
+  if (!foreign && constraint_kind(action) != ConstraintKind::kCheck) return std::nullopt;
   if (foreign && is_partitioned(action.object)) {
     notes_.push_back(place_ +
                      ": a foreign key on a partitioned table cannot be NOT VALID, so the statement is unchanged and "
@@ -67,14 +67,14 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const Classifie
     return std::nullopt;
   }
   // Only a scan proves that the default satisfies the constraint, so a NOT VALID one must wait.
-  const bool by_default = std::ranges::any_of(action.columns, [&](const std::string& column) {
+  const bool by_default = std::ranges::any_of(constraint.columns, [&](const std::string& column) {
     const Added* added = added_column(action.object, column);
-    return added != nullptr && (added->action.fills_itself || filled_.contains(apart_key(action.object, column)));
+    return added != nullptr && (added->column().fills_itself || filled_.contains(apart_key(action.object, column)));
   });
   const std::string name = name_for(action);
   const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
   // Old code may rely on the constraint that this one replaces, for example on its ON DELETE action.
-  const bool waits_for_drop = replaced != dropped_constraints_.end() && (replaced->second || action.cascade);
+  const bool waits_for_drop = replaced != dropped_constraints_.end() && (replaced->second || constraint.has_action);
   const bool on_new_column = is_pre(classified) && !by_default && !waits_for_drop;
   Stage stage = on_new_column ? Stage::kPreDeploy : options_.stages.new_constraint;
   if (classified.classification.verdict == Verdict::kAmbiguous) stage = options_.unclear.value_or(stage);
@@ -82,7 +82,7 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const Classifie
   const auto apart = not_valid(statement_, action.position, name);
   if (!apart) return not_taken_apart();
   Pieces pieces;
-  if (action.not_valid) {
+  if (constraint.not_valid) {
     if (!on_new_column) return std::nullopt;
     const bool alone = command_count(statement_) == 1 && !action.part.empty();  // if so, keep its text
     pieces.push_back(principal(pre(0, alone ? "" : apart->sql)));
@@ -147,7 +147,8 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const ClassifiedA
         "and blocks writes during the build; to avoid that, first build the same index CONCURRENTLY on each partition");
     return std::nullopt;
   }
-  const Stage stage = action.constraint == ConstraintKind::kUnique ? stage_of_unique(classified) : Stage::kPreDeploy;
+  const Stage stage =
+      constraint_kind(action) == ConstraintKind::kUnique ? stage_of_unique(classified) : Stage::kPreDeploy;
   const auto apart = concurrently(statement_, 0, [&](const std::string& name) {
     return schema_.exists({ObjectKind::kIndex, action.on.schema, name});
   });

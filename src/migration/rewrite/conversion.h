@@ -22,8 +22,8 @@ struct Conversion {
   std::vector<std::string> functions;  // user-defined ones; only the database can confirm that they are IMMUTABLE
 };
 
-// Analyses assigning `expression`, over a row of `table`, to a column of `type` (spelled as in Action::type). Whatever
-// is not known to be safe is a problem.
+// Analyses assigning `expression`, over a row of `table`, to a column of `type` (spelled as in op::ColumnType).
+// Whatever is not known to be safe is a problem.
 Conversion analyze_conversion(const Schema& schema, const ObjectName& table, std::string_view expression,
                               std::string_view type);
 

@@ -107,11 +107,10 @@ std::string trigger_body(const Derivation& derivation, const Bridge& bridge, boo
 // A trigger computes the same values as the UPDATE only if the rest of the migration leaves its inputs alone.
 bool Rewriter::can_derive(const Action& action, const Conversion& conversion) const {
   const bool input_changes = any_later(action.object, [&](const Action& later) {
-    const bool changes = later.kind == ActionKind::kUpdate || later.kind == ActionKind::kRename ||
-                         later.kind == ActionKind::kAlterColumnType;
+    const bool changes = later.is<op::Update, op::Rename, op::AlterColumnType>();
     // Dropping an input is fine: that waits until the trigger is gone.
     return (changes && names_any(later, conversion.columns)) ||
-           ((changes || later.kind == ActionKind::kDropColumn) && names_any(later, action.columns));
+           ((changes || later.is<op::DropColumn>()) && names_any(later, columns_of(action)));
   });
   const bool input_is_new = std::ranges::any_of(
       conversion.columns, [&](const std::string& column) { return added_column(action.object, column) != nullptr; });
@@ -121,7 +120,7 @@ bool Rewriter::can_derive(const Action& action, const Conversion& conversion) co
 // By this migration, or by a later one, which may belong to the same release.
 bool Rewriter::is_dropped_later(const ObjectName& table, const std::string& column) const {
   const auto drops_it = [&](const Action& action) {
-    return action.kind == ActionKind::kDropColumn && action.part == column && same_object(action.object, table);
+    return action.is<op::DropColumn>() && action.part == column && same_object(action.object, table);
   };
   return any_later(table, drops_it) || std::ranges::any_of(options_.later, [&](const Migration& later) {
            const auto statements = statements_of(options_.dialect, later.up);
@@ -134,7 +133,7 @@ bool Rewriter::is_dropped_later(const ObjectName& table, const std::string& colu
 
 Rewriter::Treated Rewriter::derive_column(const Action& action, const std::string& value,
                                           const Conversion& conversion) {
-  const std::string& name = action.columns.front();
+  const std::string& name = columns_of(action).front();
   const Added& added = *added_column(action.object, name);
   const Preconditions preconditions{.recipe = Preconditions::Recipe::kDerive,
                                     .table = action.object,
@@ -148,11 +147,11 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
   const std::string helper = made_name({name, "syzygy_state"});
   Derivation derivation{.column = sql_name(name),
                         .state = sql_name(helper),
-                        .type = type_sql(schema_.stored_as(added.action.type)),
+                        .type = type_sql(schema_.stored_as(added.column().type)),
                         .value = over_new_row(value, sql_name(action.object.name)),
                         .dropped = {},
                         .witnesses = {},
-                        .not_null = added.action.not_null,
+                        .not_null = added.column().not_null,
                         .has_default = !added.expression.empty()};
   for (const std::string& input : conversion.columns) {
     if (!is_dropped_later(action.object, input)) continue;
@@ -160,10 +159,10 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
     const KnownColumn* known = schema_.column(action.object, input);
     if (known != nullptr && !known->has_default) derivation.witnesses.push_back(sql_name(input));
   }
-  const bool required = !added.action.not_null && is_required_later(action.object, name);
+  const bool required = !added.column().not_null && is_required_later(action.object, name);
   // Where new code may write neither NULL nor a default, NULL shows that the column was omitted.
   const bool marks_omission =
-      derivation.has_default || (!required && !schema_.is_constrained_domain(added.action.type));
+      derivation.has_default || (!required && !schema_.is_constrained_domain(added.column().type));
 
   const std::string& column = derivation.column;
   Bridge bridge = bridge_for(action, name, helper, "\"char\"");
@@ -187,7 +186,7 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
   std::string mark;
   std::string unmark;
   if (marks_omission) {
-    const bool keeps_default = derivation.has_default && !(options_.drop_defaults && added.action.not_null);
+    const bool keeps_default = derivation.has_default && !(options_.drop_defaults && added.column().not_null);
     mark = alter + " SET DEFAULT " +
            bridge.marked_default(derivation.has_default ? added.expression : "NULL", derivation.type);
     unmark = alter + (keeps_default ? " SET DEFAULT " + added.expression : " DROP DEFAULT");
@@ -209,11 +208,7 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
   last.down = bridge.install() + ";\n" + keep_values + ";\n" + verification.add() + ";\n" + verification.validate();
   if (proves_not_null) {
     proved_not_null_.insert(apart_key(action.object, name));
-    Action not_null;
-    not_null.kind = ActionKind::kSetNotNull;
-    not_null.object = action.object;
-    not_null.part = name;
-    last.acts_as.value().actions.push_back(std::move(not_null));
+    last.acts_as.value().actions.push_back(action_on(op::SetNotNull{}, action.object, name));
     last.down += ";\n" + alter + " DROP NOT NULL";
   }
   if (marks_omission) {

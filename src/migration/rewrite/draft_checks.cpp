@@ -29,11 +29,10 @@ std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, st
 // Whether the piece appears to copy the column (or, without a column, the table) somewhere else.
 bool copies(const SplitDraft& draft, const Piece& piece, const Action& column) {
   const bool writes = std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-    if (action.kind == ActionKind::kSelect) return false;
+    if (action.is<op::Select>()) return false;
     if (column.part.empty() && related(action.object, column.object)) return false;
-    if (action.kind != ActionKind::kUpdate) return action.reads_rows && action.object.kind == ObjectKind::kTable;
-    return !related(action.object, column.object) ||
-           std::ranges::find(action.columns, column.part) == action.columns.end();
+    if (!action.is<op::Update>()) return reads_rows(action) && action.object.kind == ObjectKind::kTable;
+    return !related(action.object, column.object) || std::ranges::count(columns_of(action), column.part) == 0;
   });
   const auto is_its = [&](const ObjectName& name) { return related(name, column.object); };
   if (!writes || std::ranges::none_of(piece.analysis.names, is_its)) return false;
@@ -79,16 +78,15 @@ Result<void> check_later_access(const SplitDraft& draft) {
 Result<void> check_access(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
     for (const Action& closes : draft.pieces[i].analysis.actions) {
-      if (closes.kind != ActionKind::kRestrict) continue;
-      const ObjectName& its = closes.on.name.empty() ? closes.object : closes.on;
+      if (!closes.is<op::Restrict>()) continue;
+      const ObjectName& its = closes.table();
       const bool of_many = its.name.empty() || its.kind == ObjectKind::kSchema || its.kind == ObjectKind::kRole ||
                            its.kind == ObjectKind::kDatabase;
       for (std::size_t j = 0; j < draft.pieces.size(); ++j) {
         const auto opens = [&](const Action& action) {
-          const bool widens = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace ||
-                              (action.kind == ActionKind::kAddColumn && closes.object.name.empty()) ||
-                              action.kind == ActionKind::kGrant;
-          const ObjectName& opened = action.on.name.empty() ? action.object : action.on;
+          const bool widens = action.is<op::Create>() || (action.is<op::AddColumn>() && closes.object.name.empty()) ||
+                              action.is<op::Permit>();
+          const ObjectName& opened = action.table();
           return widens && action.object.kind != ObjectKind::kPolicy && (of_many || related(opened, its));
         };
         if (draft.pieces[j].statement == draft.pieces[i].statement || draft.file_of(i) == draft.file_of(j)) continue;
@@ -103,13 +101,12 @@ Result<void> check_access(const SplitDraft& draft) {
 // A failed validation must leave the previous release's tables and columns in place.
 Result<void> check_drops(const SplitDraft& draft) {
   const auto removes = [&](const Action& action) {
-    const bool of_table =
-        action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
+    const bool of_table = action.is<op::Drop>() || action.is<op::RenameObject>();
     if (of_table) return action.object.kind == ObjectKind::kTable;
-    return action.kind == ActionKind::kDropColumn || action.detail == ActionDetail::kColumn;
+    return action.is<op::DropColumn, op::RenameColumn>();
   };
   const auto validates = [](const Action& action) {
-    return action.kind == ActionKind::kValidateConstraint || action.constraint != ConstraintKind::kNone;
+    return action.is<op::ValidateConstraint>() || constraint_kind(action) != ConstraintKind::kNone;
   };
   const Piece* removal = nullptr;
   for (const DraftFile& file : draft.files) {
@@ -141,12 +138,11 @@ Result<void> check_transaction(const SplitDraft& draft) {
     const std::size_t statement = draft.pieces[i].statement;
     for (const Action& action : draft.effects[statement].actions) {
       const bool view = action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
-      const bool routine = action.kind == ActionKind::kDrop &&
+      const bool routine = action.is<op::Drop>() &&
                            draft.classified[statement]
                                .actions[static_cast<std::size_t>(&action - draft.effects[statement].actions.data())]
                                .given_back;
-      const Action* again =
-          action.kind == ActionKind::kOpaque || view || routine ? lookahead.restored_by(action) : nullptr;
+      const Action* again = action.is<op::Opaque>() || view || routine ? lookahead.restored_by(action) : nullptr;
       if (again != nullptr) off.try_emplace(again, i);
       if (const auto by = off.find(&action); by != off.end() && draft.file_of(by->second) != draft.file_of(i)) {
         return parted(draft, statement, draft.pieces[by->second].statement,
@@ -162,14 +158,15 @@ Result<void> check_transaction(const SplitDraft& draft) {
                         "a temporary object does not outlive its migration");
         }
       }
-      const bool local = action.part == kSetLocal && (action.setting == "search_path" || action.setting == "role");
-      if (action.kind == ActionKind::kSavepoint && draft.files.size() > 1) {
+      const bool local = is_set_local(action) && (sets(action, "search_path") || sets(action, "role"));
+      const auto* const select = action.as<op::Select>();
+      if (action.is<op::Savepoint>() && draft.files.size() > 1) {
         return draft.refuse(
             statement, "SPLIT_REFUSED",
             "a savepoint cannot span migrations. Recipe: remove it, together with the statements that are "
             "rolled back to it");
       }
-      if (draft.pieces[i].setting && action.detail == ActionDetail::kMovesSequence && draft.files.size() > 1) {
+      if (draft.pieces[i].setting && select != nullptr && select->moves_sequence && draft.files.size() > 1) {
         return draft.refuse(
             statement, "SPLIT_REFUSED",
             "changes a setting, which each split file needs, and advances a sequence, which must happen "
@@ -179,7 +176,7 @@ Result<void> check_transaction(const SplitDraft& draft) {
                                        [&](const DraftFile& file) { return file.outside && file.pieces.back() > i; })) {
         return draft.refuse(
             statement, "SPLIT_REFUSED",
-            "sets " + action.setting +
+            "sets " + action.get<op::Set>().name +
                 " for its transaction, but a later statement must run outside a transaction. Recipe: use "
                 "SET without LOCAL");
       }
@@ -193,8 +190,8 @@ Result<void> check_copies(const SplitDraft& draft) {
   if (draft.options.unclear == Stage::kPreDeploy) return {};
   for (const Piece& drops : draft.pieces) {
     for (const Action& column : drops.analysis.actions) {
-      const bool table = column.kind == ActionKind::kDrop && column.object.kind == ObjectKind::kTable && !drops.neutral;
-      if (drops.stage != Stage::kPostDeploy || (!table && column.kind != ActionKind::kDropColumn)) continue;
+      const bool table = column.is<op::Drop>() && column.object.kind == ObjectKind::kTable && !drops.neutral;
+      if (drops.stage != Stage::kPostDeploy || (!table && !column.is<op::DropColumn>())) continue;
       for (const Piece& piece : draft.pieces) {
         if (piece.stage != Stage::kPreDeploy || !piece.text.empty() || !copies(draft, piece, column)) continue;
         return draft.refuse(
@@ -305,14 +302,14 @@ Result<void> check_columns(const SplitDraft& draft) {
     const std::vector<Action>& actions = draft.effects[i].actions;
     for (const Action& dropped : actions) {
       const auto again = [&](const Action& added) {
-        return added.kind == ActionKind::kAddColumn && added.object == dropped.object && added.part == dropped.part;
+        return added.is<op::AddColumn>() && added.object == dropped.object && added.part == dropped.part;
       };
       const auto is_here = [&](Stage stage) {
         return std::ranges::any_of(draft.pieces, [&](const Piece& piece) {
           return piece.statement == i && !piece.neutral && piece.stage == stage;
         });
       };
-      if (dropped.kind != ActionKind::kDropColumn || std::ranges::none_of(actions, again)) continue;
+      if (!dropped.is<op::DropColumn>() || std::ranges::none_of(actions, again)) continue;
       if (!is_here(Stage::kPreDeploy) || !is_here(Stage::kPostDeploy)) continue;
       return draft.refuse(
           i, "SPLIT_REFUSED",

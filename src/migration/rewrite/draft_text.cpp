@@ -20,16 +20,18 @@ std::string_view without_line_end(std::string_view text) { return text.substr(0,
 // index. Lint cannot see that once the index is in its own file.
 bool is_kept_unique(const SplitDraft& draft, const Piece& piece) {
   const Action& index = piece.analysis.actions.front();
-  if (!piece.outside || piece.stage != Stage::kPreDeploy || index.constraint != ConstraintKind::kUnique) return false;
+  if (!piece.outside || piece.stage != Stage::kPreDeploy || constraint_kind(index) != ConstraintKind::kUnique)
+    return false;
   const std::vector<Action>& written = draft.effects[piece.statement].actions;
   for (std::size_t i = 0; i < written.size(); ++i) {
     const bool breaks = draft.classified[piece.statement].actions[i].classification.verdict == Verdict::kPostDeploy;
-    if (breaks && written[i].constraint == ConstraintKind::kUnique)
+    if (breaks && constraint_kind(written[i]) == ConstraintKind::kUnique)
       return false;  // lint should still report a --stage override
   }
   const auto adds_column = [&](const Piece& other) {
     return std::ranges::any_of(other.analysis.actions, [&](const Action& one) {
-      return one.kind == ActionKind::kAddColumn && related(one.object, index.on) && index.columns == one.columns;
+      return one.is<op::AddColumn>() && related(one.object, index.on) &&
+             std::ranges::equal(columns_of(index), columns_of(one));
     });
   };
   if (std::ranges::any_of(draft.pieces, adds_column)) return true;
@@ -41,14 +43,15 @@ bool is_kept_unique(const SplitDraft& draft, const Piece& piece) {
 // Lint accepts a CHECK or a foreign key on new columns only if the same file adds them. Returns the rule that would
 // report `constraint` because an earlier file adds them now; empty if there is none.
 std::string_view rule_misled_by_split(const SplitDraft& draft, const Action& constraint, const DraftFile& file) {
-  const bool check = constraint.constraint == ConstraintKind::kCheck;
-  if (file.stage != Stage::kPreDeploy || constraint.kind != ActionKind::kAddConstraint) return {};
-  if (constraint.columns.empty() || (!check && constraint.constraint != ConstraintKind::kForeignKey)) return {};
+  const bool check = constraint_kind(constraint) == ConstraintKind::kCheck;
+  if (file.stage != Stage::kPreDeploy || !constraint.is<op::AddConstraint>()) return {};
+  const auto& added = constraint.get<op::AddConstraint>();
+  if (added.columns.empty() || (!check && constraint_kind(constraint) != ConstraintKind::kForeignKey)) return {};
   bool added_elsewhere = false;
-  for (const std::string& column : std::span(constraint.columns).first(check ? constraint.columns.size() : 1)) {
+  for (const std::string& column : std::span(added.columns).first(check ? added.columns.size() : 1)) {
     const auto adds_column = [&](const Action& one) {
-      return one.kind == ActionKind::kAddColumn && same_object(one.object, constraint.object) && one.part == column &&
-             (!check || constraint.null_passes || one.fills_itself);
+      return one.is<op::AddColumn>() && same_object(one.object, constraint.object) && one.part == column &&
+             (!check || added.null_passes || one.get<op::AddColumn>().fills_itself);
     };
     const auto adds = [&](const Piece& piece) { return std::ranges::any_of(piece.analysis.actions, adds_column); };
     if (std::ranges::none_of(draft.pieces, adds)) return {};
@@ -60,14 +63,14 @@ std::string_view rule_misled_by_split(const SplitDraft& draft, const Action& con
 
 // Adds the settings that precede the file's statements, and the later ones that reset them.
 void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<std::size_t>& to) {
-  std::set<std::pair<ActionDetail, std::string>> set;
+  std::set<std::string> set;
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
     if (!draft.pieces[i].setting) continue;
     const Action& action = draft.pieces[i].analysis.actions.back();
-    if (file.outside && action.part == kSetLocal) continue;  // SET LOCAL has no effect outside a transaction
-    if (i < file.pieces.back()) set.emplace(action.detail, action.setting);
-    if (set.contains({action.detail, action.setting}) || (action.detail == ActionDetail::kResetAll && !set.empty()))
-      to.push_back(i);
+    if (file.outside && is_set_local(action)) continue;  // SET LOCAL has no effect outside a transaction
+    const std::string name = action.is<op::Set>() ? action.get<op::Set>().name : "";
+    if (i < file.pieces.back()) set.insert(name);
+    if (set.contains(name) || (action.is<op::ResetAll>() && !set.empty())) to.push_back(i);
   }
 }
 
@@ -114,28 +117,27 @@ void write_up(SplitDraft& draft) {
 
 enum class Match : std::uint8_t { kInverse, kPart, kThing };
 
-bool inverse_kinds(ActionKind undo, ActionKind up) {
-  using enum ActionKind;
-  static constexpr std::array<std::pair<ActionKind, ActionKind>, 6> kPairs = {
-      std::pair{kDrop, kCreate},
-      std::pair{kDropColumn, kAddColumn},
-      std::pair{kDropConstraint, kAddConstraint},
-      std::pair{kDropNotNull, kSetNotNull},
-      std::pair{kDropDefault, kSetDefault},
-      std::pair{kDetachPartition, kAttachPartition}};
-  return (undo == up && (undo == kRename || undo == kAlterColumnType)) ||
-         std::ranges::any_of(kPairs, [&](const auto& pair) {
-           return (pair.first == undo && pair.second == up) || (pair.first == up && pair.second == undo);
-         });
+template <class One, class Other>
+bool are_kinds(const Action& a, const Action& b) {
+  return (a.is<One>() && b.is<Other>()) || (a.is<Other>() && b.is<One>());
+}
+
+bool inverse_kinds(const Action& undo, const Action& up) {
+  if (replaces(undo) || replaces(up)) return false;
+  return are_kinds<op::Drop, op::Create>(undo, up) || are_kinds<op::DropColumn, op::AddColumn>(undo, up) ||
+         are_kinds<op::DropConstraint, op::AddConstraint>(undo, up) ||
+         are_kinds<op::DropNotNull, op::SetNotNull>(undo, up) || are_kinds<op::DropDefault, op::SetDefault>(undo, up) ||
+         are_kinds<op::Detach, op::Attach>(undo, up) || are_kinds<op::Rename, op::Rename>(undo, up) ||
+         are_kinds<op::AlterColumnType, op::AlterColumnType>(undo, up);
 }
 
 bool undoes(const Action& undo, const Action& up, Match match) {
-  const bool same = related(undo.object, up.object) ||
-                    (up.kind == ActionKind::kRename && up.part.empty() && undo.object.name == up.new_name);
+  const bool same =
+      related(undo.object, up.object) || (up.is<op::RenameObject>() && undo.object.name == new_name_of(up));
   const bool belongs = related(undo.on, up.object) || related(undo.object, up.on);
   if (match == Match::kThing) return same || belongs;
-  const bool part = same && (undo.part == up.part || (!up.new_name.empty() && undo.part == up.new_name));
-  return part && (match == Match::kPart || inverse_kinds(undo.kind, up.kind));
+  const bool part = same && (undo.part == up.part || (!new_name_of(up).empty() && undo.part == new_name_of(up)));
+  return part && (match == Match::kPart || inverse_kinds(undo, up));
 }
 
 std::optional<std::size_t> file_undone_by(const SplitDraft& draft, const Analysis& down) {
@@ -152,8 +154,7 @@ std::optional<std::size_t> file_undone_by(const SplitDraft& draft, const Analysi
       }
     }
   }
-  const bool nothing =
-      std::ranges::all_of(down.actions, [](const Action& action) { return action.kind == ActionKind::kSession; });
+  const bool nothing = std::ranges::all_of(down.actions, [](const Action& action) { return action.is<op::Session>(); });
   return nothing ? std::optional<std::size_t>(0) : std::nullopt;
 }
 

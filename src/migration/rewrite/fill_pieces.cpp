@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "migration/effects/effects.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
@@ -76,8 +77,7 @@ std::optional<std::string> only_where_null(const std::string& statement, const s
 
 // Whether the rows that exist get the default without a backfill.
 bool has_plain_default(const Action& added) {
-  const bool plain = added.default_kind != DefaultKind::kVolatile && added.default_kind != DefaultKind::kFunction;
-  return added.fills_itself && plain && !added.generated && !added.identity && !added.serial;
+  return added.get<op::AddColumn>().fills_itself && !at_least(effects(added, Dialect::kPostgres)).rewrites();
 }
 
 // A default that uses the sequence or function would prevent its drop.
@@ -92,14 +92,15 @@ bool drops_sequence_or_function(std::span<const Analysis> migration) {
 }  // namespace
 
 Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& classified) {
+  const auto& update = action.get<op::Update>();
   // Even in a file that needs nothing else, old code goes on writing the inputs of a new column.
   const bool needs_upkeep = is_pre(classified) && fills_from_existing_data(action, schema_);
-  if ((!staged_ && !needs_upkeep) || action.columns.empty()) return std::nullopt;
+  if ((!staged_ && !needs_upkeep) || update.assigned.empty()) return std::nullopt;
   // A cleanup or the project's setting has given it a stage, and it fills no new column.
   if (classified.changes_rows && classified.classification.verdict != Verdict::kAmbiguous) {
     return classified.classification.verdict == Verdict::kPostDeploy ? clean_in_batches(action) : std::nullopt;
   }
-  const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
+  const std::string fills = "fills column " + update.assigned.front() + " of " + describe(action.object);
   if (analysis_->actions.size() > 1) {
     if (!is_pre(classified) || options_.unclear == Stage::kPreDeploy) return std::nullopt;
     return refuse("SPLIT_STAGE_NEEDED",
@@ -107,12 +108,12 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
                       " as part of a larger statement, so rows that old code writes later would stay unfilled. "
                       "Write the UPDATE as a statement of its own, or pass --stage pre_deploy to accept that");
   }
-  const std::optional<std::string> repeatable = only_where_null(statement_, action.columns);
+  const std::optional<std::string> repeatable = only_where_null(statement_, update.assigned);
   const bool restricted = repeatable == statement_;
   if (!is_pre(classified)) {
     // Of an existing column, only the NULLs that SET NOT NULL would fail on are known to need filling again.
     const bool required = std::ranges::any_of(
-        action.columns, [&](const std::string& column) { return is_required_later(action.object, column); });
+        update.assigned, [&](const std::string& column) { return is_required_later(action.object, column); });
     if (options_.unclear != Stage::kPreDeploy || !required || !restricted) return std::nullopt;
     return before_and_after(statement_);
   }
@@ -120,26 +121,25 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
   // In a column that starts as NULL, NULL marks the rows that new code has not written.
   bool null_marks_rows = repeatable.has_value();
   bool filled_before = false;
-  for (const std::string& column : action.columns) {
+  for (const std::string& column : update.assigned) {
     const Added* added = added_column(action.object, column);
     const bool first = filled_.insert_or_assign(apart_key(action.object, column), Stage::kPostDeploy).second;
     filled_before = filled_before || !first;
-    null_marks_rows = null_marks_rows && added != nullptr && !added->action.not_null && !added->action.fills_itself &&
-                      added->expression.empty() && (first || restricted);
+    null_marks_rows = null_marks_rows && added != nullptr && !added->column().not_null &&
+                      !added->column().fills_itself && added->expression.empty() && (first || restricted);
   }
-  const bool filled_again = any_later(action.object, [&](const Action& later) {
-    return later.kind == ActionKind::kUpdate && names_any(later, action.columns);
-  });
-  const Added* added = added_column(action.object, action.columns.front());
+  const bool filled_again = any_later(
+      action.object, [&](const Action& later) { return later.is<op::Update>() && names_any(later, update.assigned); });
+  const Added* added = added_column(action.object, update.assigned.front());
   const auto value = added != nullptr && !filled_again ? value_for_all_rows(statement_) : std::nullopt;
   // The column's default gives old code's rows the same value.
   if (value && match_sql(*value + ";" + added->expression, "{value};{value}")) return std::nullopt;
   if (value) {
-    const Conversion conversion = analyze_conversion(schema_, action.object, *value, added->action.type);
+    const Conversion conversion = analyze_conversion(schema_, action.object, *value, added->column().type);
     const bool constant = conversion.columns.empty() && !conversion.has_subquery;
     if (auto pieces = constant && null_marks_rows ? fill_with_constant(action, *value) : std::nullopt) return pieces;
     const bool replaces_default = !filled_before && !restricted && has_plain_default(added->action) &&
-                                  !added->expression.empty() && !schema_.is_constrained_domain(added->action.type);
+                                  !added->expression.empty() && !schema_.is_constrained_domain(added->column().type);
     if (!constant && (null_marks_rows || replaces_default) && can_derive(action, conversion)) {
       Treated derived = derive_column(action, *value, conversion);
       if (derived || options_.unclear != Stage::kPostDeploy) return derived;
@@ -150,10 +150,11 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
 
 // Replacing NULLs by a value from the same row gives the same result in batches as in one statement.
 std::optional<std::vector<Piece>> Rewriter::clean_in_batches(const Action& action) {
-  const std::string& name = action.columns.front();
+  const std::string& name = columns_of(action).front();
   const auto value = value_for_all_rows(statement_);
   const KnownColumn* known = schema_.column(action.object, name);
-  if (!value || known == nullptr || action.fills_nulls != name || analysis_->actions.size() > 1) return std::nullopt;
+  if (!value || known == nullptr || action.get<op::Update>().fills_nulls != name || analysis_->actions.size() > 1)
+    return std::nullopt;
   const Conversion conversion = analyze_conversion(schema_, action.object, *value, known->type);
   if (conversion.varies || conversion.has_subquery || !conversion.functions.empty()) return std::nullopt;
   if (!unsupported_feature(schema_, {.table = action.object, .table_sql = {}, .column = name}).empty())
@@ -176,7 +177,7 @@ std::vector<Piece> Rewriter::before_and_after(const std::string& repeatable) {
 // A default gives the value to the rows that old code inserts. It also reaches those of new code, so it is right only
 // if new code gets the same default anyway, or cannot omit the column. Nullopt otherwise.
 std::optional<std::vector<Piece>> Rewriter::fill_with_constant(const Action& action, const std::string& value) {
-  const std::string& name = action.columns.front();
+  const std::string& name = columns_of(action).front();
   const std::optional<std::string> final_default = later_default(action.object, name);
   const bool is_final = final_default && match_sql(value + ";" + *final_default, "{value};{value}");
   if (final_default ? !is_final : !is_required_later(action.object, name)) return std::nullopt;
@@ -205,11 +206,11 @@ std::optional<std::vector<Piece>> Rewriter::fill_with_constant(const Action& act
 // those can be told from the ones that new code has written.
 Rewriter::Treated Rewriter::fill_as_staged(const Action& action, const std::optional<std::string>& repeatable,
                                            bool constant) {
-  const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
+  const std::string fills = "fills column " + columns_of(action).front() + " of " + describe(action.object);
   // A NULL that new code inserts must stay, unless the column cannot hold one in the end.
   const bool required = std::ranges::all_of(
-      action.columns, [&](const std::string& column) { return is_required_later(action.object, column); });
-  const bool has_own_default = later_default(action.object, action.columns.front()).has_value();
+      columns_of(action), [&](const std::string& column) { return is_required_later(action.object, column); });
+  const bool has_own_default = later_default(action.object, columns_of(action).front()).has_value();
   const bool repeats = repeatable && (!constant || (required && !has_own_default));
   if (!options_.unclear && constant) {
     return refuse("SPLIT_STAGE_NEEDED",
@@ -241,7 +242,7 @@ Rewriter::Treated Rewriter::fill_as_staged(const Action& action, const std::opti
                       " and would overwrite what new code writes there if it ran after the deployment. Add the column "
                       "without a default and fill it with one UPDATE, or pass --stage pre_deploy");
   }
-  for (const std::string& column : action.columns) filled_[apart_key(action.object, column)] = *options_.unclear;
+  for (const std::string& column : columns_of(action)) filled_[apart_key(action.object, column)] = *options_.unclear;
   Pieces pieces{principal(piece(*options_.unclear, 0, before || repeatable == statement_ ? "" : *repeatable))};
   pieces.back().scans = true;
   pieces.back().needs_marker = true;
@@ -257,7 +258,7 @@ Rewriter::Treated Rewriter::set_default(const Action& action) {
   if (filled != filled_.end()) {
     stage = filled->second;
   } else {
-    if (added == nullptr || !added->action.fills_itself) {
+    if (added == nullptr || !added->column().fills_itself) {
       notes_.push_back(place_ + ": the new default of " + described(action) + " also applies to what old code inserts");
       return std::nullopt;
     }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "migration/effects/effects.h"
 #include "migration/rewrite/chunks.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/readers.h"
@@ -14,17 +15,13 @@
 namespace syzygy::migration {
 namespace {
 
-bool starts_with_kind(const Analysis& analysis, ActionKind kind) { return analysis.actions.front().kind == kind; }
-
 // What ties a statement to the rest of its file in a way that only a split of the whole file checks; empty if nothing.
-std::string_view tie_of(const Action& action) {
-  const bool writes = action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
-                      action.kind == ActionKind::kDelete || action.detail == ActionDetail::kAsQuery;
-  if (writes || action.kind == ActionKind::kOpaque) return "may change rows";
-  if (action.kind == ActionKind::kRestrict) return "restricts access";
+std::string_view tie_of(const Action& action, Dialect dialect) {
+  const Prediction its = effects(action, dialect);
+  if (!its || !its->writes.empty() || action.is<op::AsQuery, op::SelectInto, op::Opaque>()) return "may change rows";
+  if (action.is<op::Restrict>()) return "restricts access";
   if (is_temporary(action)) return "creates a temporary object";
-  const bool sets = action.kind == ActionKind::kSession && !action.setting.empty() && action.part != kSetLocal;
-  return sets ? "changes a setting" : "";
+  return action.is<op::Set>() && !is_set_local(action) ? "changes a setting" : "";
 }
 
 class TransactionSplitter {
@@ -47,11 +44,11 @@ class TransactionSplitter {
     whole_ = inferred_stage();
     for (std::size_t first = 0, end = 0; first < statements_.size(); first = end) {
       end = first + 1;
-      while (end < statements_.size() && !starts_with_kind(analyses_[end], ActionKind::kBegin) &&
-             !starts_with_kind(analyses_[end - 1], ActionKind::kCommit)) {
+      while (end < statements_.size() && !analyses_[end].actions.front().is<op::Begin>() &&
+             !analyses_[end - 1].actions.front().is<op::Commit>()) {
         ++end;
       }
-      const bool block = starts_with_kind(analyses_[end - 1], ActionKind::kCommit);
+      const bool block = analyses_[end - 1].actions.front().is<op::Commit>();
       if (auto added = add_parts(first, end, block); !added) return std::unexpected(added.error());
     }
     if (!rewritten_ && result_.parts.front().stage == result_.parts.back().stage) {
@@ -85,7 +82,7 @@ class TransactionSplitter {
     }
     for (std::size_t i = 0; i < analyses_.size(); ++i) {
       for (const Action& action : analyses_[i].actions) {
-        const std::string_view tie = tie_of(action);
+        const std::string_view tie = tie_of(action, options_.dialect);
         if (tie.empty()) continue;
         return refuse(i, "TRANSACTION_CONTROL",
                       "this statement " + std::string(tie) + ", so the file's own transactions cannot be separated");

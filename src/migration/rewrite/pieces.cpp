@@ -16,13 +16,12 @@ namespace {
 std::vector<const Action*> in_execution_order(const Analysis& analysis) {
   std::vector<const Action*> actions = in_order(analysis);
   if (!analysis.alters_table) return actions;
-  const auto is_constraint = [](const Action* action) {
-    return action->kind == ActionKind::kAddConstraint || action->kind == ActionKind::kSetNotNull;
-  };
+  const auto is_constraint = [](const Action* action) { return action->is<op::AddConstraint, op::SetNotNull>(); };
   const auto rank = [](const Action* action) {
-    const bool sets_default = action->kind == ActionKind::kSetDefault && !action->identity;
-    const bool key = action->constraint == ConstraintKind::kUnique || action->constraint == ConstraintKind::kPrimaryKey;
-    return std::tuple(!sets_default, !key, action->kind == ActionKind::kValidateConstraint, action->position);
+    const bool sets_default = action->is<op::SetDefault>() && !action->is<op::AddIdentity>();
+    const bool key =
+        constraint_kind(*action) == ConstraintKind::kUnique || constraint_kind(*action) == ConstraintKind::kPrimaryKey;
+    return std::tuple(!sets_default, !key, action->is<op::ValidateConstraint>(), action->position);
   };
   std::ranges::sort(std::ranges::find_if(actions, is_constraint), actions.end(), {}, rank);
   return actions;
@@ -32,9 +31,15 @@ std::vector<const Action*> in_execution_order(const Analysis& analysis) {
 
 std::string described(const Action& action) { return "column " + action.part + " of " + describe(action.object); }
 
-bool names_any(const Action& action, const std::vector<std::string>& columns) {
-  const std::vector<std::string> named = action.kind == ActionKind::kUpdate ? action.columns : std::vector{action.part};
+bool names_any(const Action& action, std::span<const std::string> columns) {
+  const std::span<const std::string> named = action.is<op::Update>() ? columns_of(action) : std::span(&action.part, 1);
   return std::ranges::find_first_of(named, columns) != named.end();
+}
+
+Action action_on(Operation operation, const ObjectName& table, std::string part) {
+  Action action(std::move(operation), table);
+  action.part = std::move(part);
+  return action;
 }
 
 Piece Rewriter::piece(Stage stage, std::size_t step, std::string text, std::string down) {
@@ -93,21 +98,18 @@ bool Rewriter::any_later(const ObjectName& table, const std::function<bool(const
 }
 
 bool Rewriter::is_required_later(const ObjectName& table, const std::string& column) const {
-  return any_later(table,
-                   [&](const Action& later) { return later.kind == ActionKind::kSetNotNull && later.part == column; });
+  return any_later(table, [&](const Action& later) { return later.is<op::SetNotNull>() && later.part == column; });
 }
 
 bool Rewriter::changes_rows_later(const ObjectName& table) const {
-  return any_later(table, [](const Action& later) {
-    return later.kind == ActionKind::kUpdate || later.kind == ActionKind::kDelete;
-  });
+  return any_later(table, [](const Action& later) { return later.is<op::ChangeRows>(); });
 }
 
 std::optional<std::string> Rewriter::later_default(const ObjectName& table, const std::string& column) const {
   std::optional<std::string> found;
   for (auto i = static_cast<std::size_t>(analysis_ - migration_.data()) + 1; i < migration_.size(); ++i) {
     for (const Action& later : migration_[i].actions) {
-      if (later.kind != ActionKind::kSetDefault || later.part != column || !same_object(later.object, table)) continue;
+      if (!later.is<op::SetDefault>() || later.part != column || !same_object(later.object, table)) continue;
       found = default_of(statements_[i].text, later.position).value_or("");
     }
   }
@@ -162,19 +164,19 @@ bool Rewriter::is_partitioned(const ObjectName& table) const {
 }
 
 void Rewriter::remember(const Action& action, const ClassifiedAction& classified, bool treated) {
-  if (action.kind == ActionKind::kDropConstraint) {
+  if (action.is<op::DropConstraint>()) {
     dropped_constraints_[apart_key(action.object, action.part)] =
         classified.classification.verdict == Verdict::kPostDeploy;
   }
-  if (action.kind == ActionKind::kSession && action.setting == "timezone") utc_ = is_utc(action.new_name);
-  if (action.kind == ActionKind::kSession && action.setting == "search_path") own_.clear();
-  const bool makes = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kCreate;
+  if (sets(action, "timezone")) utc_ = is_utc(action.get<op::Set>().value);
+  if (sets(action, "search_path")) own_.clear();
+  const bool makes = action.is<op::AddColumn>() || creates_new(action);
   if (makes && treated) apart_.insert(apart_key(action.object, action.part));
   for (Added& added : added_) {
-    if (action.kind != ActionKind::kSetDefault || &added != added_column(action.object, action.part)) continue;
+    if (!action.is<op::SetDefault>() || &added != added_column(action.object, action.part)) continue;
     added.expression = default_of(statement_, action.position).value_or(added.expression);
   }
-  if (action.kind != ActionKind::kAddColumn) return;
+  if (!action.is<op::AddColumn>()) return;
   added_.push_back({action, default_of(statement_, action.position).value_or("")});
 }
 
@@ -238,12 +240,12 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
       same.stage = *options_.unclear;
     } else if (whole.verdict == Verdict::kPostDeploy) {
       same.stage = Stage::kPostDeploy;
-    } else if (analysis.actions.front().kind == ActionKind::kInsert && classified.actions.front().use == Use::kInUse) {
+    } else if (analysis.actions.front().is<op::Insert>() && classified.actions.front().use == Use::kInUse) {
       same.stage = options_.unclear.value_or(same.stage);  // with the other changes to rows
     }
     // When reverted on its own, it must leave the column as old code needs it.
     const Action& only = analysis.actions.front();
-    if (rewrites && only.kind == ActionKind::kDropDefault && analysis.actions.size() == 1) {
+    if (rewrites && only.is<op::DropDefault>() && analysis.actions.size() == 1) {
       const Added* added = added_column(only.object, only.part);
       if (added != nullptr && !added->expression.empty()) {
         same.down = alter_column(only) + " SET DEFAULT " + added->expression;
@@ -285,54 +287,41 @@ Result<Piece> Rewriter::as_it_is(const Classification& classification, const std
 }
 
 Rewriter::Treated Rewriter::treat(const Action& action, const ClassifiedAction& classified) {
-  const bool drops = action.kind == ActionKind::kDropColumn || action.kind == ActionKind::kDrop;
+  const bool drops = action.is<op::DropColumn, op::Drop>();
   if (drops && apart_.contains(apart_key(action.object, action.part))) return drop_made_apart(action, classified);
   if (classified.use != Use::kInUse) return std::nullopt;
   // Generated statements would fail where the original one does nothing. drop_column() handles that itself.
   if (table_clause_.if_exists && !drops && !schema_.exists(action.object)) {
     const std::string unknown =
         "no earlier migration creates " + describe(action.object) + ", which it alters IF EXISTS";
-    if (action.kind == ActionKind::kRename && action.detail != ActionDetail::kConstraint) {
+    if (action.is<op::Rename>() && !action.is<op::RenameConstraint>()) {
       return refuse("SPLIT_REFUSED",
                     unknown + ", so the rename cannot be bridged. Pass --database, or remove IF EXISTS");
     }
     notes_.push_back(place_ + ": " + unknown + ", so the statement is not rewritten");
     return std::nullopt;
   }
-  const bool table = action.object.kind == ObjectKind::kTable;
-  switch (action.kind) {
-    case ActionKind::kAddColumn: {
-      auto added = table ? add_column(action) : Treated(std::nullopt);
-      if (!added || !*added) return added;
-      for (Piece& piece : **added) {
-        if (piece.stage == Stage::kPostDeploy) piece.completes = apart_key(action.object, action.part);
-      }
-      return added;
-    }
-    case ActionKind::kDropColumn:
-      return table ? drop_column(action) : Treated(std::nullopt);
-    case ActionKind::kDropDefault:
-      return table ? drop_default(action, classified) : Treated(std::nullopt);
-    case ActionKind::kSetNotNull:
-      return table ? set_not_null(action, classified) : Treated(std::nullopt);
-    case ActionKind::kAddConstraint:
-      return table ? add_constraint(action, classified) : Treated(std::nullopt);
-    case ActionKind::kAlterColumnType:
-      return table ? change_type(action, classified) : Treated(std::nullopt);
-    case ActionKind::kSetDefault:
-      return set_default(action);
-    case ActionKind::kUpdate:
-      return fill(action, classified);
-    case ActionKind::kRename:
-      return table && (action.part.empty() || action.detail == ActionDetail::kColumn) ? rename(action, classified)
-                                                                                      : Treated(std::nullopt);
-    case ActionKind::kCreate:
-      return action.object.kind == ObjectKind::kIndex ? create_index(action, classified) : Treated(std::nullopt);
-    case ActionKind::kDrop:
-      return action.object.kind == ObjectKind::kIndex ? drop_index(action, classified) : Treated(std::nullopt);
-    default:
-      return std::nullopt;
+  if (action.is<op::SetDefault>()) return set_default(action);
+  if (action.is<op::Update>()) return fill(action, classified);
+  if (action.is<op::CreateIndex>()) return create_index(action, classified);
+  if (action.is<op::Drop>() && action.object.kind == ObjectKind::kIndex) return drop_index(action, classified);
+  return action.object.kind == ObjectKind::kTable ? treat_table_change(action, classified) : std::nullopt;
+}
+
+Rewriter::Treated Rewriter::treat_table_change(const Action& action, const ClassifiedAction& classified) {
+  if (action.is<op::DropColumn>()) return drop_column(action);
+  if (action.is<op::DropDefault>()) return drop_default(action, classified);
+  if (action.is<op::SetNotNull>()) return set_not_null(action, classified);
+  if (action.is<op::AddConstraint>()) return add_constraint(action, classified);
+  if (action.is<op::AlterColumnType>()) return change_type(action, classified);
+  if (action.is<op::RenameObject, op::RenameColumn>()) return rename(action, classified);
+  if (!action.is<op::AddColumn>()) return std::nullopt;
+  auto added = add_column(action);
+  if (!added || !*added) return added;
+  for (Piece& piece : **added) {
+    if (piece.stage == Stage::kPostDeploy) piece.completes = apart_key(action.object, action.part);
   }
+  return added;
 }
 
 }  // namespace syzygy::migration

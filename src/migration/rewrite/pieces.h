@@ -71,7 +71,7 @@ struct Piece {
 std::string described(const Action& action);
 
 // Whether the action changes one of the columns.
-bool names_any(const Action& action, const std::vector<std::string>& columns);
+bool names_any(const Action& action, std::span<const std::string> columns);
 
 // The migration that is rewritten.
 struct Original {
@@ -81,6 +81,9 @@ struct Original {
   bool staged = false;                 // the result has several parts, between which the application writes
   bool answered = false;               // SplitOptions::unclear is the author's choice, not that of an earlier split
 };
+
+// An action of that kind on a column or constraint of the table.
+Action action_on(Operation operation, const ObjectName& table, std::string part);
 
 class Rewriter {
  public:
@@ -115,6 +118,8 @@ class Rewriter {
   struct Added {
     Action action;
     std::string expression;  // its default; empty if none
+
+    [[nodiscard]] const op::AddColumn& column() const { return action.get<op::AddColumn>(); }
   };
   using Treated = Result<std::optional<Pieces>>;  // nullopt: the statement is unchanged
 
@@ -130,6 +135,7 @@ class Rewriter {
   static std::string apart_key(const ObjectName& object, const std::string& column);  // in apart_
 
   Treated treat(const Action& action, const ClassifiedAction& classified);
+  Treated treat_table_change(const Action& action, const ClassifiedAction& classified);
   Result<Piece> as_it_is(const Classification& classification, const std::string& text);
   // column_pieces.cpp
   Treated add_column(const Action& action);

@@ -113,7 +113,7 @@ std::string positional_routine(const LayoutChange& change, const Schema& schema,
       if (!Lexer(Dialect::kPostgres, statement.text).next_visible().value_or(Lexeme{}).is("CREATE")) continue;
       const Action made = analyze_statement(Dialect::kPostgres, statement.text).actions.back();
       if (made.object.kind != ObjectKind::kFunction || schema.was_dropped(made.object)) continue;
-      if (defined.insert(key_of(made.object) + made.type).second && uses_by_position(statement.text, change)) {
+      if (defined.insert(key_of(made.object) + signature_of(made)).second && uses_by_position(statement.text, change)) {
         return made.object.name;
       }
     }

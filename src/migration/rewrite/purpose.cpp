@@ -8,6 +8,7 @@
 
 #include "migration/schema/schema.h"
 #include "migration/source/formats.h"
+#include "migration/sql/visit.h"
 
 namespace syzygy::migration {
 namespace {
@@ -16,41 +17,45 @@ constexpr std::size_t kFileNameMax = 60;
 constexpr std::size_t kPhrasesMax = 4;  // in one sentence
 
 struct Wording {
-  ActionKind kind = ActionKind::kUnknown;
-  std::string_view verb;
+  std::string_view verb;    // empty: the action has no purpose of its own
   std::string_view phrase;  // {} is the subject
   std::string_view part;    // what Action::part names
 };
 
-constexpr auto kWordings = std::to_array<Wording>({
-    {ActionKind::kCreate, "create", "create {}", ""},
-    {ActionKind::kReplace, "replace", "create or replace {}", ""},
-    {ActionKind::kDrop, "drop", "drop {}", ""},
-    {ActionKind::kRename, "rename", "rename {}", ""},
-    {ActionKind::kSetSchema, "move", "move {} to another schema", ""},
-    {ActionKind::kAddColumn, "add", "add {}", "column"},
-    {ActionKind::kDropColumn, "drop", "drop {}", "column"},
-    {ActionKind::kAlterColumnType, "change_type_of", "change the type of {}", "column"},
-    {ActionKind::kSetNotNull, "set_not_null", "set NOT NULL on {}", "column"},
-    {ActionKind::kDropNotNull, "drop_not_null", "drop NOT NULL from {}", "column"},
-    {ActionKind::kSetDefault, "set_default_of", "set the default of {}", "column"},
-    {ActionKind::kDropDefault, "drop_default_of", "drop the default of {}", "column"},
-    {ActionKind::kAddConstraint, "add_constraint", "add {}", "constraint"},
-    {ActionKind::kDropConstraint, "drop_constraint", "drop {}", "constraint"},
-    {ActionKind::kValidateConstraint, "validate", "validate {}", "constraint"},
-    {ActionKind::kAddEnumValue, "add_value", "add {}", "value"},
-    {ActionKind::kAttachPartition, "attach_to", "attach a partition to {}", ""},
-    {ActionKind::kDetachPartition, "detach_from", "detach a partition from {}", ""},
-    {ActionKind::kAlterOther, "alter", "alter {}", ""},
-    {ActionKind::kGrant, "grant_on", "grant access to {}", ""},
-    {ActionKind::kRestrict, "restrict", "restrict access to {}", ""},
-    {ActionKind::kInsert, "insert_into", "insert rows into {}", ""},
-    {ActionKind::kUpdate, "update", "update rows of {}", ""},
-    {ActionKind::kDelete, "delete_from", "delete rows of {}", ""},
-    {ActionKind::kTruncate, "truncate", "truncate {}", ""},
-    {ActionKind::kReindex, "reindex", "reindex {}", ""},
-    {ActionKind::kMaintenance, "maintain", "run maintenance on {}", ""},
-});
+Wording wording_of(const Action& action) {
+  return match(
+      action,
+      [](const op::Create& create) {
+        return create.or_replace ? Wording{"replace", "create or replace {}", ""} : Wording{"create", "create {}", ""};
+      },
+      [](const op::Drop&) { return Wording{"drop", "drop {}", ""}; },
+      [](const op::Rename&) { return Wording{"rename", "rename {}", ""}; },
+      [](const op::SetSchema&) { return Wording{"move", "move {} to another schema", ""}; },
+      [](const op::AddColumn&) { return Wording{"add", "add {}", "column"}; },
+      [](const op::DropColumn&) { return Wording{"drop", "drop {}", "column"}; },
+      [](const op::AlterColumnType&) { return Wording{"change_type_of", "change the type of {}", "column"}; },
+      [](const op::SetNotNull&) { return Wording{"set_not_null", "set NOT NULL on {}", "column"}; },
+      [](const op::DropNotNull&) { return Wording{"drop_not_null", "drop NOT NULL from {}", "column"}; },
+      [](const op::SetDefault&) { return Wording{"set_default_of", "set the default of {}", "column"}; },
+      [](const op::DropDefault&) { return Wording{"drop_default_of", "drop the default of {}", "column"}; },
+      [](const op::AddConstraint&) { return Wording{"add_constraint", "add {}", "constraint"}; },
+      [](const op::DropConstraint&) { return Wording{"drop_constraint", "drop {}", "constraint"}; },
+      [](const op::ValidateConstraint&) { return Wording{"validate", "validate {}", "constraint"}; },
+      [](const op::AddEnumValue&) { return Wording{"add_value", "add {}", "value"}; },
+      [](const op::Attach&) { return Wording{"attach_to", "attach a partition to {}", ""}; },
+      [](const op::Detach&) { return Wording{"detach_from", "detach a partition from {}", ""}; },
+      [](const op::Adjust&) { return Wording{"alter", "alter {}", ""}; },
+      [](const op::Permit&) { return Wording{"grant_on", "grant access to {}", ""}; },
+      [](const op::Restrict&) { return Wording{"restrict", "restrict access to {}", ""}; },
+      [](const op::Insert&) { return Wording{"insert_into", "insert rows into {}", ""}; },
+      [](const op::Update&) { return Wording{"update", "update rows of {}", ""}; },
+      [](const op::Delete&) { return Wording{"delete_from", "delete rows of {}", ""}; },
+      [](const op::Truncate&) { return Wording{"truncate", "truncate {}", ""}; },
+      [](const op::Reindex&) { return Wording{"reindex", "reindex {}", ""}; },
+      [](const op::Maintenance&) { return Wording{"maintain", "run maintenance on {}", ""}; },
+      [](const InFamily<op::Select, op::Session, op::Begin, op::Commit, op::Rollback, op::Savepoint, op::Opaque,
+                        op::Unknown> auto&) { return Wording{}; });
+}
 
 // A constraint's name usually begins with that of its table.
 std::string name_words(std::string_view verb, const std::string& object, const std::string& part) {
@@ -89,18 +94,18 @@ std::vector<Purpose> removals_first(const std::vector<Purpose>& purposes) {
 }  // namespace
 
 Purpose purpose_of(const Action& action) {
-  const auto* const wording = std::ranges::find(kWordings, action.kind, &Wording::kind);
+  const Wording wording = wording_of(action);
   const ObjectName& object = action.object.name.empty() ? action.on : action.object;
-  if (wording == kWordings.end() || object.name.empty()) return {"run_statements", "run other statements"};
-  const bool renames = action.kind == ActionKind::kRename;
-  const std::string kind = renames ? describe_detail(action) : std::string(wording->part);
+  if (wording.verb.empty() || object.name.empty()) return {"run_statements", "run other statements"};
+  const bool renames = action.is<op::Rename>();
+  const std::string kind = renames ? describe_detail(action) : std::string(wording.part);
   const std::string part = kind.empty() ? "" : action.part;
   std::string subject = describe(object);
   if (!part.empty()) subject = kind + " " + part + " of " + subject;
-  if (part.empty() && action.kind == ActionKind::kAddConstraint) subject = "a constraint to " + subject;
-  return {name_words(wording->verb, object.name, part),
-          fmt::format(fmt::runtime(wording->phrase), subject) + (renames ? " to " + action.new_name : ""),
-          takes_away(action) && action.kind != ActionKind::kDropDefault && action.kind != ActionKind::kDropConstraint};
+  if (part.empty() && action.is<op::AddConstraint>()) subject = "a constraint to " + subject;
+  return {name_words(wording.verb, object.name, part),
+          fmt::format(fmt::runtime(wording.phrase), subject) + (renames ? " to " + new_name_of(action) : ""),
+          takes_away(action) && !action.is<op::DropDefault, op::DropConstraint>()};
 }
 
 Purpose column_purpose(std::string_view verb, std::string_view phrase, const ObjectName& table,

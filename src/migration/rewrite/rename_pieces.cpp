@@ -114,7 +114,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
   const std::string no_default =
       marks_omission && known.has_default
           ? reject_write_sql(bridge.read_signal() + " = 'omitted'",
-                             "column " + rename.new_name + " has no default until its rename is complete",
+                             "column " + new_name_of(rename) + " has no default until its rename is complete",
                              "Write the value instead of DEFAULT.", "    ")
           : "";
   return fmt::format(
@@ -151,7 +151,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
                                               : has_value),
              fmt::arg("set_token", bridge.set_signal(token)), fmt::arg("reset", bridge.set_signal("''"))) +
          reject_write_sql("syzygy_conflict",
-                          "columns " + rename.part + " and " + rename.new_name + " were given different values",
+                          "columns " + rename.part + " and " + new_name_of(rename) + " were given different values",
                           "They are the old and the new name of one column. Write only one of them.", "  ");
 }
 
@@ -161,7 +161,7 @@ Rewriter::Treated Rewriter::rename(const Action& action, const ClassifiedAction&
   if (is_pre(classified)) {  // a column that this migration adds
     if (!apart_.contains(apart_key(action.object, action.part))) return std::nullopt;
     return refuse("SPLIT_REFUSED",
-                  "renames " + described(action) + ", which this migration adds; add it as " + action.new_name);
+                  "renames " + described(action) + ", which this migration adds; add it as " + new_name_of(action));
   }
   if (options_.bridge_renames && !begins_with("ALTER")) {
     return refuse("SPLIT_REFUSED", "a rename inside a DO block cannot be bridged. Write it as a statement of its own");
@@ -172,16 +172,14 @@ Rewriter::Treated Rewriter::rename(const Action& action, const ClassifiedAction&
 Rewriter::Treated Rewriter::rename_table(const Action& action) {
   if (!options_.bridge_renames) {
     return refuse("SPLIT_REFUSED",
-                  "renames " + describe(action.object) + " to " + action.new_name +
+                  "renames " + describe(action.object) + " to " + new_name_of(action) +
                       ", but old code uses only the old name and new code only the new one. Recipe: keep the name and "
                       "change only what the code calls it; or pass --bridge-renames with --stage. " +
                       kThroughView);
   }
-  const bool name_reused = any_later(action.object, [](const Action& later) {
-    return later.kind == ActionKind::kCreate || later.kind == ActionKind::kReplace;
-  });
-  const bool retyped = any_later({action.object.kind, action.object.schema, action.new_name},
-                                 [](const Action& later) { return later.kind == ActionKind::kAlterColumnType; });
+  const bool name_reused = any_later(action.object, [](const Action& later) { return later.is<op::Create>(); });
+  const bool retyped = any_later({action.object.kind, action.object.schema, new_name_of(action)},
+                                 [](const Action& later) { return later.is<op::AlterColumnType>(); });
   if (name_reused || retyped) {
     return refuse(
         "SPLIT_REFUSED",
@@ -190,12 +188,12 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
             ". Do that in a later release, or leave the file unsplit and give it a stage with -- syzygy:stage");
   }
   if (!answer_) {
-    return refuse("SPLIT_STAGE_NEEDED", "renames " + describe(action.object) + " to " + action.new_name +
+    return refuse("SPLIT_STAGE_NEEDED", "renames " + describe(action.object) + " to " + new_name_of(action) +
                                             ", so one release must use a view during the deployment. " + kThroughView);
   }
   const bool before = answer_ == Stage::kPreDeploy;
-  const std::string view = name_beside(action, before ? action.object.name : action.new_name);
-  const std::string table = name_beside(action, before ? action.new_name : action.object.name);
+  const std::string view = name_beside(action, before ? action.object.name : new_name_of(action));
+  const std::string table = name_beside(action, before ? new_name_of(action) : action.object.name);
   const std::string create = "CREATE VIEW " + view + " AS SELECT * FROM " + table;
   const std::string of_table = as_sql_text(table) + "::regclass";
   const std::string privileges =
@@ -219,7 +217,7 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   if (!options_.bridge_renames) {
     return refuse(
         "SPLIT_REFUSED",
-        renames + " to " + action.new_name +
+        renames + " to " + new_name_of(action) +
             ", but old code uses only the old name and new code only the new one. Recipe (expand, contract): add the "
             "new column, have the code write both and read the new one, and drop the old one in a later release; or "
             "pass --bridge-renames, which adds the new column and keeps both in sync with a trigger until post-deploy");
@@ -240,7 +238,7 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   if (!answer_ && is_in_unique_key(schema_, action.object, action.part)) {
     return refuse(
         "SPLIT_STAGE_NEEDED",
-        renames + ", which is part of a unique key. Until the post-deploy migrations " + action.new_name +
+        renames + ", which is part of a unique key. Until the post-deploy migrations " + new_name_of(action) +
             " is a copy without that key, so ON CONFLICT on it fails and searches scan the table. If new code "
             "can do without the key until then, pass --stage post_deploy. Otherwise keep the column's name, "
             "and change only what the code calls it");
@@ -248,15 +246,15 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
 
   const std::string old_name = sql_name(action.part);
   const std::string collation = known->collation.value_or("");
-  Bridge bridge = bridge_for(action, action.new_name, action.new_name,
+  Bridge bridge = bridge_for(action, new_name_of(action), new_name_of(action),
                              type_sql(known->type) + (collation.empty() ? "" : " COLLATE " + sql_name(collation)));
   // DEFAULT NULL overrides the default of a domain, which would look like a value written by new code.
   bridge.type += " DEFAULT NULL";
   // Where new code may write NULL, NULL does not show that the copy was omitted.
   if (!known->not_null) bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
   bridge.triggers.insert(bridge.triggers.begin(),
-                         {{trigger_name('!', action, action.new_name, "named"), "UPDATE OF " + old_name, "named"},
-                          {trigger_name('!', action, action.new_name, "sync"), "INSERT OR UPDATE", "first"}});
+                         {{trigger_name('!', action, new_name_of(action), "named"), "UPDATE OF " + old_name, "named"},
+                          {trigger_name('!', action, new_name_of(action), "sync"), "INSERT OR UPDATE", "first"}});
   bridge.declarations = "  syzygy_conflict boolean;\n";
   bridge.body = rename_body(bridge, action, *known);
   bridge.backfill = bridge.column + " = " + old_name;
@@ -265,11 +263,11 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   bridge.caveat = rename_caveat(old_name, bridge.column);
 
   // The old column keeps its constraints, indexes, default and privileges: it is the one that stays.
-  std::string swap =
-      guarded_block(drop_guard_sql(preconditions, action.new_name, constraint_name(action, action.new_name, "verify")),
-                    bridge.remove() + ";\n" + statement_);
+  std::string swap = guarded_block(
+      drop_guard_sql(preconditions, new_name_of(action), constraint_name(action, new_name_of(action), "verify")),
+      bridge.remove() + ";\n" + statement_);
   Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, bridge.verification(), std::move(swap));
-  pieces.front().purpose = column_purpose("add", "add {} as a copy", action.object, action.new_name);
+  pieces.front().purpose = column_purpose("add", "add {} as a copy", action.object, new_name_of(action));
   pieces.front().purpose->phrase += " of " + action.part;
   pieces.back().acts_as = analysis_of(action);
 
@@ -279,13 +277,13 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
       old_name, bridge.column);
   const std::string privileges =
       ";\n" +
-      granting(require_same_type(bridge.table, action.part, action.new_name) +
+      granting(require_same_type(bridge.table, action.part, new_name_of(action)) +
                copy_privileges("pg_attribute, aclexplode(attacl) AS acl WHERE attrelid = " + as_sql_text(bridge.table) +
                                    "::regclass AND attname = " + as_sql_text(action.part),
                                as_sql_text("(" + bridge.column + ") ON " + bridge.table) + "::text"));
   pieces.front().text = as_comment(limits) + pieces.front().text + privileges;
   pieces.back().down += privileges;
-  notes_.push_back(place_ + ": until the post-deploy migrations, " + action.new_name + " lacks the indexes, " +
+  notes_.push_back(place_ + ": until the post-deploy migrations, " + new_name_of(action) + " lacks the indexes, " +
                    "constraints and default of " + action.part +
                    ", so searches can be slow and ON CONFLICT on it fails");
   notes_.push_back(place_ + ": a prepared SELECT * on " + describe(action.object) +

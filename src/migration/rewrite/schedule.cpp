@@ -14,8 +14,8 @@ bool must_precede(const Piece& earlier, const Piece& later) {
 // COMMENT, ALTER CONSTRAINT, SET STORAGE and the like do not say which part of a table they need, so they follow
 // everything that the migration has done to that table.
 bool annotates(const Piece& piece, const Piece& earlier) {
-  const bool is_annotation = std::ranges::all_of(
-      piece.analysis.actions, [](const Action& action) { return action.kind == ActionKind::kAlterOther; });
+  const bool is_annotation =
+      std::ranges::all_of(piece.analysis.actions, [](const Action& action) { return action.is<op::Adjust>(); });
   if (!piece.neutral || !is_annotation) return false;
   return std::ranges::any_of(piece.analysis.names, [&](const ObjectName& name) {
     return is_relation(name.kind) && std::ranges::any_of(earlier.analysis.actions, [&](const Action& action) {
@@ -25,62 +25,56 @@ bool annotates(const Piece& piece, const Piece& earlier) {
   });
 }
 
-bool does_to(const Piece& piece, ActionKind kind, const Action& subject) {
+template <class Kind>
+bool does_to(const Piece& piece, const Action& subject) {
   return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-    return action.kind == kind && action.part == subject.part && same_object(action.object, subject.object);
+    return action.is<Kind>() && action.part == subject.part && same_object(action.object, subject.object);
   });
 }
 
 bool changes_rows(const Piece& piece) {
-  return std::ranges::any_of(piece.analysis.actions, [](const Action& action) {
-    return action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
-           action.kind == ActionKind::kDelete || action.kind == ActionKind::kTruncate;
-  });
+  return std::ranges::any_of(piece.analysis.actions,
+                             [](const Action& action) { return action.is<op::Write, op::Truncate>(); });
 }
 
 bool is_key(const Action& action) {
-  return action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey;
+  return constraint_kind(action) == ConstraintKind::kUnique || constraint_kind(action) == ConstraintKind::kPrimaryKey;
 }
 
 // Constraints can be added in any order, unless the earlier one is a key or the later one a primary key.
 bool commute(const Piece& earlier, const Piece& later) {
-  const auto restricts = [](const Action& action) {
-    return action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kSetNotNull;
-  };
+  const auto restricts = [](const Action& action) { return action.is<op::AddConstraint, op::SetNotNull>(); };
   return std::ranges::all_of(earlier.analysis.actions,
                              [&](const Action& action) {
-                               return !is_key(action) &&
-                                      (restricts(action) || action.kind == ActionKind::kValidateConstraint);
+                               return !is_key(action) && (restricts(action) || action.is<op::ValidateConstraint>());
                              }) &&
          std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
-           return restricts(action) && action.constraint != ConstraintKind::kPrimaryKey;
+           return restricts(action) && constraint_kind(action) != ConstraintKind::kPrimaryKey;
          });
 }
 
 bool is_indifferent_to_types(const Action& action) {
-  using enum ActionKind;
   const ObjectKind object = action.object.kind;
-  if (action.kind == kDrop) return object == ObjectKind::kView || object == ObjectKind::kIndex;
-  return action.kind == kSetNotNull || action.kind == kDropDefault || action.kind == kAddConstraint ||
-         action.kind == kValidateConstraint || action.kind == kDropConstraint;
+  if (action.is<op::Drop>()) return object == ObjectKind::kView || object == ObjectKind::kIndex;
+  return action.is<op::SetNotNull, op::DropDefault, op::AddConstraint, op::ValidateConstraint, op::DropConstraint>();
 }
 
 // A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
 bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
   const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
   return !drop.replaces_key_of.name.empty() && std::ranges::any_of(later.analysis.actions, [&](const Action& action) {
-    return references(action) || std::ranges::any_of(action.parts, references);
+    return references(action) || std::ranges::any_of(parts_of(action), references);
   });
 }
 
 void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
   for (Piece& drop : pieces) {
     const Action& dropped = drop.analysis.actions.front();
-    const KnownIndex* index = dropped.kind == ActionKind::kDrop ? before.index(dropped.object) : nullptr;
+    const KnownIndex* index = dropped.is<op::Drop>() ? before.index(dropped.object) : nullptr;
     if (index == nullptr || !index->unique) continue;
     const auto replaces = [&](const Action& action) {
-      return is_key(action) && same_object(action.on.name.empty() ? action.object : action.on, index->table) &&
-             std::ranges::is_permutation(action.columns, index->columns);
+      return is_key(action) && same_object(action.table(), index->table) &&
+             std::ranges::is_permutation(columns_of(action), index->columns);
     };
     for (const Piece& piece : pieces) {
       if (std::ranges::any_of(piece.analysis.actions, replaces)) drop.replaces_key_of = index->table;
@@ -88,21 +82,19 @@ void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
   }
 }
 
-bool defines_routine(const Action& action) {
-  return (action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace) &&
-         action.object.kind == ObjectKind::kFunction;
-}
+bool defines_routine(const Action& action) { return action.is<op::CreateRoutine>(); }
 
 void mark_retired_overloads(std::vector<Piece>& pieces, const Schema& before) {
   const auto retires = [&](const Action& drop) {
-    const bool plain = drop.kind == ActionKind::kDrop && drop.object.kind == ObjectKind::kFunction && !drop.cascade;
-    const Routine* old = plain && !drop.type.empty() ? before.routine(drop) : nullptr;
+    const bool plain = drop.is<op::Drop>() && drop.object.kind == ObjectKind::kFunction && !drop.cascade;
+    const Routine* old = plain && !signature_of(drop).empty() ? before.routine(drop) : nullptr;
     if (old == nullptr) return false;
     const auto stays_in_its_way = [&](const auto& entry) {
       return &entry.second != old && entry.second.shares_calls_with(*old);
     };
     const auto comes_in_its_way = [&](const Action& made) {
-      return defines_routine(made) && same_object(made.object, drop.object) && Routine(made).shares_calls_with(*old);
+      return defines_routine(made) && same_object(made.object, drop.object) &&
+             Routine(made.get<op::CreateRoutine>()).shares_calls_with(*old);
     };
     return std::ranges::none_of(before.overloads_of(drop.object), stays_in_its_way) &&
            std::ranges::none_of(pieces, [&](const Piece& piece) {
@@ -115,8 +107,7 @@ void mark_retired_overloads(std::vector<Piece>& pieces, const Schema& before) {
 // Whether the action removes something that code can only use by naming it.
 bool removes_name(const Action& action) {
   const ObjectKind kind = action.object.kind;
-  return action.kind == ActionKind::kDropColumn ||
-         (action.kind == ActionKind::kDrop && is_relation(kind) && kind != ObjectKind::kIndex);
+  return action.is<op::DropColumn>() || (action.is<op::Drop>() && is_relation(kind) && kind != ObjectKind::kIndex);
 }
 
 // A default has its column's type, so it changes when the converted column is swapped in.
@@ -125,8 +116,8 @@ void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
     if (!swap.swaps) continue;
     const Action& column = swap.analysis.actions.front();
     for (Piece& piece : pieces) {
-      const bool drops = does_to(piece, ActionKind::kDropDefault, column);
-      if (!drops && (&piece < &swap || !does_to(piece, ActionKind::kSetDefault, column))) continue;
+      const bool drops = does_to<op::DropDefault>(piece, column);
+      if (!drops && (&piece < &swap || !does_to<op::SetDefault>(piece, column))) continue;
       if (piece.analysis.actions.size() > 1) continue;
       // Old code needs the default until the deployment, unless the migration sets another one.
       if (swap.stage == Stage::kPreDeploy && drops && !piece.neutral) continue;
@@ -141,16 +132,15 @@ void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
 void keep_drops_with_replacements(std::vector<Piece>& pieces) {
   for (auto drop = pieces.begin(); drop != pieces.end(); ++drop) {
     const Action& dropped = drop->analysis.actions.front();
-    if (dropped.kind != ActionKind::kDropConstraint || drop->analysis.actions.size() > 1) continue;
-    const auto add = std::find_if(drop + 1, pieces.end(), [&](const Piece& piece) {
-      return does_to(piece, ActionKind::kAddConstraint, dropped);
-    });
+    if (!dropped.is<op::DropConstraint>() || drop->analysis.actions.size() > 1) continue;
+    const auto add = std::find_if(drop + 1, pieces.end(),
+                                  [&](const Piece& piece) { return does_to<op::AddConstraint>(piece, dropped); });
     if (add == pieces.end()) continue;
     drop->delayed = true;
     if (!drop->neutral && drop->stage == Stage::kPostDeploy && add->principal) add->stage = Stage::kPostDeploy;
     if (!drop->neutral || add->neutral) continue;
     // Without its foreign key, a table would miss the key's actions, and collect rows that the new key rejects.
-    const bool is_key = std::ranges::count(add->analysis.actions, ConstraintKind::kForeignKey, &Action::constraint) > 0;
+    const bool is_key = std::ranges::count(add->analysis.actions, ConstraintKind::kForeignKey, constraint_kind) > 0;
     const bool needed_before = !is_key && std::any_of(drop + 1, pieces.end(), [&](const Piece& piece) {
       return !piece.neutral && piece.stage == Stage::kPreDeploy && must_precede(*drop, piece);
     });
@@ -209,7 +199,7 @@ void place_neutral(std::vector<Piece>& pieces) {
 void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
   Piece& made = pieces[index];
   const Action& action = made.analysis.actions.front();
-  if (made.outside || action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kTable) return;
+  if (made.outside || !action.is<op::CreateTable>()) return;
   std::optional<std::size_t> first;
   for (std::size_t i = index + 1; i < pieces.size(); ++i) {
     const Piece& later = pieces[i];
@@ -243,7 +233,7 @@ bool depends_on(const Piece& piece, const Piece& earlier) {
 bool is_final(const Piece& piece) {
   if (piece.stage != Stage::kPostDeploy || piece.neutral || piece.delayed || piece.scans) return false;
   const auto is_final_action = [](const Action& action) {
-    const bool writes = action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete;
+    const bool writes = action.is<op::ChangeRows>();
     return takes_away(action) && !writes;
   };
   return piece.ends_bridge || std::ranges::any_of(piece.analysis.actions, is_final_action);
@@ -260,7 +250,7 @@ void move_final_pieces(std::vector<Piece>& pieces) {
     std::size_t end = i;
     for (std::size_t j = i + 1; j < pieces.size(); ++j) {
       // Any other setting may change what the piece means.
-      if (pieces[j].setting && !pieces[j].analysis.actions.back().setting.ends_with("_timeout")) break;
+      if (pieces[j].setting && !sets_timeout(pieces[j].analysis.actions.back())) break;
       if (can_fail_later(pieces[j])) end = j + 1;
     }
     // [first, j) holds the pieces that move. Each independent piece is rotated in front of them.
@@ -315,11 +305,10 @@ bool delay_to_users(std::vector<Piece>& pieces) {
 
 const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) {
   for (const Action& made : pieces[index].analysis.actions) {
-    if (made.kind != ActionKind::kCreate && made.kind != ActionKind::kReplace) continue;
+    if (!made.is<op::Create>()) continue;
     for (std::size_t i = 0; i < index; ++i) {
       const bool gone = std::ranges::any_of(pieces[i].analysis.actions, [&](const Action& action) {
-        const bool goes =
-            action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
+        const bool goes = action.is<op::Drop>() || action.is<op::RenameObject>();
         return goes && !made.object.name.empty() && same_object(action.object, made.object);
       });
       if (gone) return &pieces[i];
@@ -334,8 +323,8 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
     return "the foreign key could come to depend on " + describe(first.object);
   }
   const Action& second = later.analysis.actions.front();
-  if (drops(first, ObjectKind::kTrigger) && defines_routine(second) && second.returns.contains("trigger") &&
-      before.exists(second.object)) {
+  if (drops(first, ObjectKind::kTrigger) && defines_routine(second) &&
+      second.get<op::CreateRoutine>().returns.contains("trigger") && before.exists(second.object)) {
     return "the trigger could call the new definition of " + describe(second.object);
   }
   if (commute(earlier, later)) return {};
@@ -351,10 +340,10 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
   }
   // DROP NOT NULL needs only a primary key to be gone.
   const KnownConstraint* dropped =
-      first.kind == ActionKind::kDropConstraint ? before.constraint(first.object, first.part) : nullptr;
+      first.is<op::DropConstraint>() ? before.constraint(first.object, first.part) : nullptr;
   if (dropped != nullptr && dropped->kind != ConstraintKind::kPrimaryKey && !first.cascade &&
       earlier.analysis.actions.size() == 1 && later.analysis.actions.size() == 1 &&
-      later.analysis.actions.front().kind == ActionKind::kDropNotNull) {
+      later.analysis.actions.front().is<op::DropNotNull>()) {
     return {};
   }
   return why_in_order(earlier.footprint, later.footprint);

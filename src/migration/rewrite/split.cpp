@@ -180,9 +180,7 @@ class Splitter {
   [[nodiscard]] std::pair<std::size_t, std::size_t> rebuilding() const {
     std::pair range{draft_.up.last, draft_.up.last};
     for (std::size_t i = draft_.up.first; i < draft_.up.last && draft_.options.dialect == Dialect::kSqlite; ++i) {
-      if (std::ranges::find(draft_.effects[i].actions, ActionDetail::kRebuild, &Action::detail) ==
-          draft_.effects[i].actions.end())
-        continue;
+      if (std::ranges::none_of(draft_.effects[i].actions, &Action::of_rebuild)) continue;
       range = {std::min(range.first, i), i + 1};
     }
     return range;
@@ -257,12 +255,11 @@ class Splitter {
         piece.analysis = piece.acts_as        ? *piece.acts_as
                          : piece.text.empty() ? draft_.up.analyses[i]
                                               : analysis_of(piece.text, rewriter.schema());
-        const bool validates =
-            std::ranges::count(piece.analysis.actions, ActionKind::kValidateConstraint, &Action::kind) > 0;
+        const bool validates = std::ranges::any_of(piece.analysis.actions, &Action::is<op::ValidateConstraint>);
         piece.adopts = std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-          const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex;
+          const bool index = action.is<op::CreateIndex>();
           const KnownTable* table = draft_.schema.find_table(index ? action.on : action.object);
-          return (index || action.kind == ActionKind::kAddConstraint) && table != nullptr && table->partitioned;
+          return (index || action.is<op::AddConstraint>()) && table != nullptr && table->partitioned;
         });
         // A new table has no rows to read.
         piece.scans = piece.scans || (validates && draft_.classified[i].actions.front().use == Use::kInUse);
@@ -280,13 +277,12 @@ class Splitter {
   void keep_given_defaults() {
     const auto sets_default = [](const Piece& piece, const Action& of) {
       return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-        return action.kind == ActionKind::kSetDefault && action.part == of.part &&
-               same_object(action.object, of.object);
+        return action.is<op::SetDefault>() && action.part == of.part && same_object(action.object, of.object);
       });
     };
     for (std::size_t i = draft_.pieces.size(); i-- > 0;) {
       const Action& drop = draft_.pieces[i].analysis.actions.front();
-      if (draft_.pieces[i].principal || drop.kind != ActionKind::kDropDefault) continue;
+      if (draft_.pieces[i].principal || !drop.is<op::DropDefault>()) continue;
       const bool given = std::any_of(draft_.pieces.begin() + static_cast<std::ptrdiff_t>(i), draft_.pieces.end(),
                                      [&](const Piece& later) { return later.principal && sets_default(later, drop); });
       if (given) draft_.pieces.erase(draft_.pieces.begin() + static_cast<std::ptrdiff_t>(i));

@@ -47,13 +47,12 @@ std::string default_in(std::string_view statement) {
 
 Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const ClassifiedAction& classified) {
   if (classified.use != Use::kInUse) return std::nullopt;
-  if (action.kind == ActionKind::kDropColumn) return drop_column_in_sqlite(action);
-  if (action.detail == ActionDetail::kRebuild) return std::nullopt;
+  if (action.is<op::DropColumn>()) return drop_column_in_sqlite(action);
+  if (action.of_rebuild) return std::nullopt;
   const bool table = action.object.kind == ObjectKind::kTable;
-  if (table && action.kind == ActionKind::kAddColumn) return add_column_in_sqlite(action);
-  if (table && action.kind == ActionKind::kRename) return rename_in_sqlite(action);
-  const bool unique = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex &&
-                      action.constraint == ConstraintKind::kUnique;
+  if (table && action.is<op::AddColumn>()) return add_column_in_sqlite(action);
+  if (table && action.is<op::Rename>()) return rename_in_sqlite(action);
+  const bool unique = action.is<op::CreateIndex>() && constraint_kind(action) == ConstraintKind::kUnique;
   if (!unique) return std::nullopt;
   if (!options_.unclear) {
     return refuse("SPLIT_STAGE_NEEDED",
@@ -67,9 +66,10 @@ Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const Classifi
 }
 
 Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
+  const auto& added = action.get<op::AddColumn>();
   const std::string table = sql_name(action.object);
   const std::string column = sql_name(action.part);
-  const bool bridging = action.not_null && !action.fills_itself;
+  const bool bridging = added.not_null && !added.fills_itself;
   std::string expression;
   if (bridging) {
     const auto given = given_default(action);
@@ -82,7 +82,7 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
                     {{"table", action.object.name}, {"column", action.part}});
     }
     expression = *given;
-  } else if (action.fills_itself && !action.generated) {
+  } else if (added.fills_itself && !added.generated) {
     expression = default_in(statement_);
   } else {
     return std::nullopt;
@@ -96,7 +96,7 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
                                        " IS NULL; and, if rows inserted by old code also need the default, rebuild the "
                                        "table with the DEFAULT in a pre_deploy migration");
   }
-  if (bridging || (options_.drop_defaults && action.not_null)) {
+  if (bridging || (options_.drop_defaults && added.not_null)) {
     notes_.push_back(place_ + ": the default " + expression + " of " + described(action) +
                      " is kept, because SQLite can drop a default only by rebuilding the table; to remove it, write "
                      "that rebuild as a separate post_deploy migration");
@@ -123,13 +123,13 @@ Rewriter::Treated Rewriter::rename_in_sqlite(const Action& action) {
   if (action.part.empty()) {
     return refuse(
         "SPLIT_REFUSED",
-        "renames " + describe(action.object) + " to " + action.new_name + why +
+        "renames " + describe(action.object) + " to " + new_name_of(action) + why +
             "keep the name and change only what the code calls it; or, over two releases, create the new table, "
             "forward old code's writes to it with AFTER INSERT, UPDATE and DELETE triggers, copy the rows, and drop "
             "the old table once no old code is running. SQLite has no writable views, so there is no --bridge-renames");
   }
   return refuse("SPLIT_REFUSED",
-                "renames " + described(action) + " to " + action.new_name + why +
+                "renames " + described(action) + " to " + new_name_of(action) + why +
                     "keep the name and change only what the code calls it; or (expand, contract) add the new column, "
                     "have the code write both and read the new one, and drop the old one in a later release. An SQLite "
                     "trigger cannot modify the inserted row, so there is no --bridge-renames");

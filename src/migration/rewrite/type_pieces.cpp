@@ -51,7 +51,8 @@ std::optional<std::string> Rewriter::written_check(const Action& action, const s
   const KnownConstraint* known = directory_.constraint(action.object, constraint);
   if (known == nullptr || known->check.empty()) return std::nullopt;
   const std::function<bool(const Action&)> has_it = [&](const Action& one) {
-    return one.check == known->check || std::ranges::any_of(one.parts, has_it);
+    const auto* const constraint = one.as<op::Constraint>();
+    return (constraint != nullptr && constraint->check == known->check) || std::ranges::any_of(parts_of(one), has_it);
   };
   for (const Migration& migration : options_.earlier | std::views::reverse) {
     const auto statements = statements_of(options_.dialect, migration.up);
@@ -70,7 +71,7 @@ std::optional<std::string> Rewriter::written_check(const Action& action, const s
 Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, const ClassifiedAction& classified,
                                                         TypeWork work) {
   const KnownColumn* known = schema_.column(action.object, action.part);
-  const TypeChange change = type_change(schema_, known->type, action.type);
+  const TypeChange change = type_change(schema_, known->type, action.get<op::AlterColumnType>().type);
   const bool has_stage = classified.classification.verdict != Verdict::kAmbiguous;
   const std::string changes = "changes the type of " + described(action);
   if (work == TypeWork::kNone) {
@@ -109,10 +110,7 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
   Pieces pieces;
   Pieces added;
   Pieces validated;
-  Action on_it;
-  on_it.object = action.object;
-  on_it.columns = {action.part};
-  for (const KnownConstraint* check : schema_.lived_with(on_it)) {
+  for (const KnownConstraint* check : schema_.lived_with(action.object, "", {action.part})) {
     if (schema_.constraint(action.object, check->name) != check) continue;  // already dropped
     if (check->kind != ConstraintKind::kCheck || !check->valid) continue;
     const std::string name = sql_name(check->name);
@@ -139,11 +137,12 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
 // One column serves both releases, so one of them meets the other's type. Old code survives a wider type of the same
 // family. Whether new code survives the old type, only the author knows.
 Result<Stage> Rewriter::stage_of_swap(const Action& action) const {
+  const auto& changed = action.get<op::AlterColumnType>();
   if (answer_ == Stage::kPostDeploy) return Stage::kPostDeploy;
   const KnownColumn* known = schema_.column(action.object, action.part);
   const std::string from = known != nullptr ? known->type : "";
-  if (!action.converts && is_wider_in_family(schema_, from, action.type)) return Stage::kPreDeploy;
-  const bool keeps_values = !action.converts && !type_change(schema_, from, action.type).narrows;
+  if (!changed.converts && is_wider_in_family(schema_, from, changed.type)) return Stage::kPreDeploy;
+  const bool keeps_values = !changed.converts && !type_change(schema_, from, changed.type).narrows;
   if (keeps_values && answer_ == Stage::kPreDeploy) return Stage::kPreDeploy;
 
   const std::string alter = "ALTER TABLE " + table_of(action);
@@ -157,13 +156,14 @@ Result<Stage> Rewriter::stage_of_swap(const Action& action) const {
                   "post_deploy: the column keeps its type until then, and everything that new code has written is "
                   "converted like the old values.{3} A column with a new name suits both releases; write this instead, "
                   "and split it: {4} ADD COLUMN {5} {6}; UPDATE {7} SET {5} = {8}; {4} DROP COLUMN {9};{10}",
-                  described(action), from.empty() ? "" : " from " + from, action.type,
+                  described(action), from.empty() ? "" : " from " + from, changed.type,
                   keeps_values ? " If old code works with the new type, pass --stage pre_deploy." : "", alter, other,
                   type, table_of(action), value, column,
                   from.empty() ? " The old type is unknown; with --database, split can recognise a wider type." : ""));
 }
 
 Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
+  const auto& changed = action.get<op::AlterColumnType>();
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeWork work = type_work(schema_, action, utc_);
   if (known != nullptr && work != TypeWork::kRewrite) return change_type_without_rewrite(action, classified, work);
@@ -181,7 +181,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
                                     .table = action.object,
                                     .table_sql = table_of(action),
                                     .column = action.part,
-                                    .conversion = analyze_conversion(schema_, action.object, value, action.type),
+                                    .conversion = analyze_conversion(schema_, action.object, value, changed.type),
                                     .not_null = is_not_null};
   auto guard = guard_for(preconditions, changes,
                          "Remove that in an earlier release and restore it afterwards, or apply the statement unsplit "
@@ -197,7 +197,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
             "to_date()" +
             (known == nullptr ? "; if it already does, pass --database so that the column's type is known" : ""));
   }
-  if (schema_.is_constrained_domain(action.type)) return refuse_domain(changes, action.type);
+  if (schema_.is_constrained_domain(changed.type)) return refuse_domain(changes, changed.type);
   if (!stage) return std::unexpected(stage.error());  // last, because no answer overcomes the refusals above
 
   const std::string copy = made_name({action.part, "syzygy_new"});
@@ -212,12 +212,12 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
                             bridge.column, over_new_row(value, sql_name(action.object.name)));
   bridge.backfill = bridge.column + " = " + value;
   bridge.condition = same_value(bridge.column, "(" + value + ")::" + type->name);
-  if (const std::string stored = schema_.stored_as(action.type); has_length_limit(stored)) {
+  if (const std::string stored = schema_.stored_as(changed.type); has_length_limit(stored)) {
     bridge.condition += " AND " + not_truncated(bridge.column, value, stored.ends_with("[]"));
   }
   // Proving a later SET NOT NULL now saves a scan, and a NULL then stops the migration before the column is converted.
   const auto sets_not_null = [&](const Action& other) {
-    return other.kind == ActionKind::kSetNotNull && other.part == action.part;
+    return other.is<op::SetNotNull>() && other.part == action.part;
   };
   const bool becomes_not_null = std::ranges::any_of(analysis_->actions, sets_not_null) ||
                                 (!changes_rows_later(action.object) && is_required_later(action.object, action.part));
@@ -245,12 +245,8 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   last.acts_as = analysis_of(action);
   // The original statement converts the rows as they are at this point of the migration: an earlier UPDATE may remove
   // values that do not convert, and a later one may change the other columns that USING reads.
-  Action reads;
-  reads.kind = ActionKind::kSelect;
-  reads.object = action.object;
-  reads.detail = ActionDetail::kReadInBody;
-  reads.columns = preconditions.conversion.columns;
-  if (reads.columns != std::vector{action.part}) last.acts_as.value().actions.push_back(reads);
+  Action reads(op::ReadInBody{{}, preconditions.conversion.columns}, action.object);
+  if (preconditions.conversion.columns != std::vector{action.part}) last.acts_as.value().actions.push_back(reads);
   pieces[kBackfillPiece].acts_as.value().actions.push_back(std::move(reads));
   notes_.push_back(
       place_ + ": " + described(action) + " becomes the last column of the table, and " +

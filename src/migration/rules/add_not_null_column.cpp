@@ -5,11 +5,12 @@ namespace syzygy::migration {
 namespace {
 
 void check_add_not_null_column(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAddColumn || !action.not_null || action.fills_itself) return;
+  const auto* const column = action.as<op::AddColumn>();
+  if (column == nullptr || !column->not_null || column->fills_itself) return;
   const std::string table = sql_name(action.object);
   report.add("adds " + part_of(action) +
                  ", NOT NULL without a default: this fails on a non-empty table and breaks old code's inserts",
-             "pre_deploy:  ALTER TABLE " + table + " ADD COLUMN " + sql_name(action.part) + " " + action.type +
+             "pre_deploy:  ALTER TABLE " + table + " ADD COLUMN " + sql_name(action.part) + " " + column->type +
                  " NOT NULL DEFAULT ...;\npost_deploy: ALTER TABLE " + table + " ALTER COLUMN " +
                  sql_name(action.part) + " DROP DEFAULT;");
 }

@@ -6,30 +6,19 @@ namespace syzygy::migration {
 namespace {
 
 void check_attach_partition(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAttachPartition || action.detail == ActionDetail::kInherit ||
-      action.object.kind != ObjectKind::kTable)
-    return;
-  const KnownTable* parent = subject.schema.table(action.object);
-  // The bounds are not compared: any valid CHECK on the partition key is assumed to imply them.
-  const auto is_spared = [&](const ObjectName& name) {
-    if (subject.is_new(name) || subject.schema.is_small(name)) return true;
-    if (parent != nullptr && !parent->placed_by.empty())
-      return subject.schema.check_on(name, parent->placed_by.front()) != nullptr;
-    const KnownTable* table = subject.schema.table(name);
-    return table != nullptr && std::ranges::any_of(table->constraints, [](const auto& one) {
-             return one.second.kind == ConstraintKind::kCheck && one.second.valid;
-           });
-  };
-  if (const KnownTable* rest = subject.schema.default_partition_of(action.object);
-      rest != nullptr && !is_spared(rest->name)) {
-    report.add("attaches " + describe(action.other) + " and reads the default partition, " + describe(rest->name) +
-                   ", under a lock",
-               "First add a CHECK on " + sql_name(rest->name) +
-                   " that excludes the new bounds: NOT VALID, then VALIDATE CONSTRAINT.");
+  if (!action.is<op::AttachPartition>()) return;
+  for (const FullPass& pass : subject.effects.passes) {
+    if (subject.is_new(pass.table) || subject.schema.is_small(pass.table)) continue;
+    if (same_object(pass.table, action.other)) {
+      report.add("attaches " + describe(action.other) + " to " + describe(action.object) +
+                 " and scans it under a lock, because no known CHECK implies the partition bounds");
+    } else {
+      report.add("attaches " + describe(action.other) + " and reads the default partition, " + describe(pass.table) +
+                     ", under a lock",
+                 "First add a CHECK on " + sql_name(pass.table) +
+                     " that excludes the new bounds: NOT VALID, then VALIDATE CONSTRAINT.");
+    }
   }
-  if (is_spared(action.other)) return;
-  report.add("attaches " + describe(action.other) + " to " + describe(action.object) +
-             " and scans it under a lock, because no known CHECK implies the partition bounds");
 }
 
 }  // namespace

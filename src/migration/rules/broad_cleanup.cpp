@@ -14,16 +14,19 @@ constexpr std::size_t kCleanupReach = 100;  // statements, so that a long file i
 
 // The columns by which the change selects rows and which become NOT NULL. None if another constraint may explain it.
 std::set<std::string> columns_to_clean(const Action& change, std::span<const Analysis> later) {
+  const auto& rows = change.get<op::ChangeRows>();
   const auto selects_by = [&](const std::string& column) {
-    return std::ranges::find(change.filtered_by, column) != change.filtered_by.end();
+    return std::ranges::find(rows.filtered_by, column) != rows.filtered_by.end();
   };
   std::set<std::string> required;
   for (const Analysis& analysis : later.first(std::min(later.size(), kCleanupReach))) {
     for (const Action& action : analysis.actions) {
-      if (!same_object(action.on.name.empty() ? action.object : action.on, change.object)) continue;
-      if (action.kind == ActionKind::kSetNotNull && selects_by(action.part)) required.insert(action.part);
-      if (action.constraint == ConstraintKind::kNone) continue;
-      if (std::ranges::any_of(action.columns, selects_by) || std::ranges::any_of(action.computed_from, selects_by)) {
+      if (!same_object(action.table(), change.object)) continue;
+      if (action.is<op::SetNotNull>() && selects_by(action.part)) required.insert(action.part);
+      if (constraint_kind(action) == ConstraintKind::kNone) continue;
+      const auto* const index = action.as<op::CreateIndex>();
+      if (std::ranges::any_of(columns_of(action), selects_by) ||
+          (index != nullptr && std::ranges::any_of(index->computed_from, selects_by))) {
         return {};
       }
     }
@@ -40,10 +43,10 @@ void check_broad_cleanup(const Action& action, const Subject& subject, Report& r
 
 std::string why_cleanup_is_broad(const Action& change, std::string_view statement, std::span<const Analysis> migration,
                                  std::size_t index) {
-  if (change.filtered_by.empty()) return {};
+  if (!change.is<op::ChangeRows>() || change.get<op::ChangeRows>().filtered_by.empty()) return {};
   const std::set<std::string> required = columns_to_clean(change, migration.subspan(index + 1));
   if (required.empty() || !may_select_complete_rows(statement, change.object.name, required)) return {};
-  return std::string(change.kind == ActionKind::kDelete ? "may also delete" : "may also change") + " rows of " +
+  return std::string(change.is<op::Delete>() ? "may also delete" : "may also change") + " rows of " +
          describe(change.object) + " in which " + *required.begin() + " is not NULL, and so undo what new code wrote";
 }
 

@@ -7,17 +7,18 @@ namespace syzygy::migration {
 namespace {
 
 void check_change_type(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAlterColumnType || action.object.kind != ObjectKind::kTable) return;
+  const auto* const changed = action.as<op::AlterColumnType>();
+  if (changed == nullptr || action.object.kind != ObjectKind::kTable) return;
   if (subject.schema.use_of_column(action.object, action.part) == Use::kNew) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
   const std::string changes = "changes the type of " + part_of(action);
   if (column == nullptr) {
-    return report.add(changes + " to " + action.type +
+    return report.add(changes + " to " + changed->type +
                       " from a type that no migration defines, so old code may notice");
   }
-  if (type_change(subject.schema, column->type, action.type).narrows) return;  // narrow-type
-  if (!action.converts && is_wider_in_family(subject.schema, column->type, action.type)) return;
-  report.add(changes + " from " + column->type + " to " + action.type +
+  if (type_change(subject.schema, column->type, changed->type).narrows) return;  // narrow-type
+  if (!changed->converts && is_wider_in_family(subject.schema, column->type, changed->type)) return;
+  report.add(changes + " from " + column->type + " to " + changed->type +
              ", whose values old code may read, compare or compute with differently");
 }
 

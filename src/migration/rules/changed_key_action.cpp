@@ -22,7 +22,7 @@ bool acts_differently(const Schema& after, const ObjectName& name, const KnownCo
 }
 
 void check_changed_key_action(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kDropConstraint) return;
+  if (!action.is<op::DropConstraint>()) return;
   const KnownConstraint* dropped = subject.schema.constraint(action.object, action.part);
   if (dropped == nullptr || dropped->on_delete.empty() || subject.schema.is_this_migration(dropped->since)) return;
   report.add({.message = "ends ON DELETE " + dropped->on_delete + " of " + part_of(action, "constraint") +

@@ -5,7 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_char_column(const Action& action, const Subject&, Report& report) {
-  if (action.kind == ActionKind::kAddColumn && (action.type.starts_with("bpchar") || action.type.starts_with("char")))
+  const auto* const column = action.as<op::AddColumn>();
+  if (column != nullptr && (column->type.starts_with("bpchar") || column->type.starts_with("char")))
     report.add(part_of(action) + " is char(n), which pads with blanks");
 }
 

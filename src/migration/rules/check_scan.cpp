@@ -5,9 +5,10 @@ namespace syzygy::migration {
 namespace {
 
 void check_check_scan(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind == ActionKind::kAddColumn && action.object.kind == ObjectKind::kTable) {
-    for (const Action& part : action.parts) {
-      if (part.constraint != ConstraintKind::kCheck) continue;
+  if (action.object.kind != ObjectKind::kTable || !subject.effects.has_pass(FullPass::Cause::kCheck)) return;
+  if (action.is<op::AddColumn>()) {
+    for (const Action& part : parts_of(action)) {
+      if (constraint_kind(part) != ConstraintKind::kCheck) continue;
       report.add("adds " + part_of(action) + " with a CHECK, and checks every row while blocking reads and writes",
                  "add the column without its CHECK, then\nALTER TABLE " + sql_name(action.object) + " ADD CONSTRAINT " +
                      sql_name(servers_name(part)) +
@@ -16,8 +17,8 @@ void check_check_scan(const Action& action, const Subject& subject, Report& repo
       return;
     }
   }
-  if (!adds(action, ConstraintKind::kCheck) || action.not_valid || action.object.kind != ObjectKind::kTable) return;
-  const std::string column = action.columns.size() == 1 ? action.columns.front() + "_" : "";
+  const std::span<const std::string> columns = columns_of(action);
+  const std::string column = columns.size() == 1 ? columns.front() + "_" : "";
   const std::string name = action.part.empty() ? action.object.name + "_" + column + "check" : action.part;
   report.add("adds a CHECK" + (action.part.empty() ? "" : " " + action.part) + " to " + describe(action.object) +
                  " and checks every row while blocking reads and writes",

@@ -5,7 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_cluster(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kMaintenance || action.detail != ActionDetail::kCluster) return;
+  if (!action.is<op::Cluster>()) return;
   report.add("CLUSTER rewrites " +
              (action.object.name.empty() ? std::string("every clustered table") : describe(action.object)) +
              " and blocks reads and writes until it finishes");

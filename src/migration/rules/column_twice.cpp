@@ -12,21 +12,19 @@ void check_column_twice(const Action& action, const Subject& subject, Report& re
   const auto refused = [&](const Action& column) {
     report.add("adds " + part_of(column) + " twice, which PostgreSQL refuses");
   };
-  const bool lists = action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
-                     action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
-  if (lists && !action.part.empty()) {
-    return report.add("names column " + action.part + " of " + describe(action.object) +
+  if (const auto* const query = action.as<op::Query>(); query != nullptr && !query->repeated_column.empty()) {
+    return report.add("names column " + query->repeated_column + " of " + describe(action.object) +
                       " twice, which PostgreSQL refuses");
   }
-  if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kTable) {
+  if (action.is<op::CreateTable>()) {
     std::unordered_set<std::string_view> names;
-    for (const Action& part : action.parts) {
-      if (part.kind == ActionKind::kAddColumn && !names.insert(part.part).second) return refused(part);
+    for (const Action& part : parts_of(action)) {
+      if (part.is<op::AddColumn>() && !names.insert(part.part).second) return refused(part);
     }
   }
-  if (action.kind != ActionKind::kAddColumn || action.if_exists) return;
+  if (!action.is<op::AddColumn>() || action.if_exists) return;
   const std::vector<Action>& same = subject.analyses[subject.index].actions;
-  const Action* first = subject.done.find(ActionKind::kAddColumn, action.object, action.part);
+  const Action* first = subject.done.find<op::AddColumn>(action.object, action.part);
   const bool before = first != nullptr && !std::less<>()(first, same.data()) && std::less<>()(first, &action);
   if (before) refused(action);
 }

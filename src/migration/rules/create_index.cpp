@@ -6,13 +6,12 @@ namespace syzygy::migration {
 namespace {
 
 void check_create_index(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kIndex || action.concurrently) return;
+  if (!action.is<op::CreateIndex>() || action.concurrently || subject.effects.passes.empty()) return;
   const KnownTable* table = subject.schema.table(action.on);
-  if (action.detail == ActionDetail::kOnOnly && table != nullptr && table->partitioned) return;  // scans nothing
+
   const std::string name = sql_name(action.object.name.empty() ? action.on.name + "_idx" : action.object.name);
-  const std::string unique = action.constraint == ConstraintKind::kUnique ? "UNIQUE " : "";
+  const std::string unique = constraint_kind(action) == ConstraintKind::kUnique ? "UNIQUE " : "";
   if (table != nullptr && table->partitioned) {
-    if (partitions_have(action, subject)) return;
     report.add("builds an index on all partitions of " + describe(action.on) + " while blocking writes",
                "CREATE " + unique + "INDEX ON ONLY " + sql_name(action.on) +
                    " ...; then CREATE INDEX CONCURRENTLY on each partition, and ALTER INDEX ... ATTACH PARTITION");

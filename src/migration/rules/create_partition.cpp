@@ -5,8 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_create_partition(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kCreate || action.detail != ActionDetail::kPartitionOf || subject.is_new(action.other))
-    return;
+  if (!action.is<op::CreatePartition>() || subject.is_new(action.other)) return;
   report.add("creates " + describe(action.object) + " as a partition while every query of " + describe(action.other) +
                  " waits",
              "CREATE TABLE " + sql_name(action.object) + " (LIKE " + sql_name(action.other) +

@@ -5,7 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_create_trigger(const Action& action, const Subject&, Report& report) {
-  const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
+  const bool creates = action.is<op::Create>();
   if (!creates || action.object.kind != ObjectKind::kTrigger) return;
   report.add("puts " + describe(action.object) + " on " + describe(action.on) +
              ", which blocks writes briefly and then fires on old code's writes");

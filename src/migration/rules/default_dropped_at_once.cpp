@@ -5,10 +5,10 @@ namespace syzygy::migration {
 namespace {
 
 void check_default_dropped_at_once(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kDropDefault) return;
-  const Action* added = subject.done.find(ActionKind::kAddColumn, action.object, action.part);
-  const bool set = subject.done.find(ActionKind::kSetNotNull, action.object, action.part) != nullptr;
-  if (added == nullptr || (!added->not_null && !set)) return;
+  if (!action.is<op::DropDefault>()) return;
+  const Action* added = subject.done.find<op::AddColumn>(action.object, action.part);
+  const bool set = subject.done.find<op::SetNotNull>(action.object, action.part) != nullptr;
+  if (added == nullptr || (!added->get<op::AddColumn>().not_null && !set)) return;
   report.add(
       "drops the default of " + part_of(action) + " in the migration that adds it NOT NULL, so old code's inserts fail",
       "post_deploy, in a separate migration: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " +

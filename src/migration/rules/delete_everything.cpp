@@ -5,7 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_delete_everything(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kDelete || !action.whole_table) return;
+  const auto* const deletion = action.as<op::Delete>();
+  if (deletion == nullptr || !deletion->whole_table) return;
   report.add("deletes every row of " + describe(action.object));
 }
 

@@ -5,9 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_detach_partition(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kDetachPartition || action.concurrently || action.detail != ActionDetail::kNone ||
-      subject.server < 14)
-    return;
+  const auto* const detached = action.as<op::DetachPartition>();
+  if (detached == nullptr || action.concurrently || detached->finalize || subject.server < 14) return;
   const std::string detach = "ALTER TABLE " + sql_name(action.object) + " DETACH PARTITION " + sql_name(action.other);
   const bool no_other_way = subject.schema.default_partition_of(action.object) != nullptr;
   if (no_other_way && subject.lock_timeout) return;

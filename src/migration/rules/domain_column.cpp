@@ -5,8 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_domain_column(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAddColumn || !subject.schema.is_constrained_domain(action.type)) return;
-  report.add("adds " + part_of(action) + " of the domain " + action.type +
+  if (!subject.effects.has_pass(FullPass::Cause::kDomain)) return;
+  report.add("adds " + part_of(action) + " of the domain " + action.get<op::AddColumn>().type +
              ", which checks its values: the table is rewritten while blocking reads and writes");
 }
 

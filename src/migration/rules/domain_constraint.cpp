@@ -6,11 +6,11 @@ namespace {
 
 void check_domain_constraint(const Action& action, const Subject&, Report& report) {
   if (action.object.kind != ObjectKind::kDomain) return;
-  const bool constrains = action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kSetNotNull;
-  if (!constrains) return;
+  const auto* const added = action.as<op::AddConstraint>();
+  if (added == nullptr && !action.is<op::SetNotNull>()) return;
   report.add("adds a constraint to " + describe(action.object) +
                  ": every table that uses the domain is scanned, and old code may violate it",
-             {}, action.not_valid ? When::kBeforeDeployment : When::kAlways);
+             {}, added != nullptr && added->not_valid ? When::kBeforeDeployment : When::kAlways);
 }
 
 }  // namespace

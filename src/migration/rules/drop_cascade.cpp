@@ -5,8 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_drop_cascade(const Action& action, const Subject&, Report& report) {
-  const bool drop = action.kind == ActionKind::kDrop || action.kind == ActionKind::kDropColumn ||
-                    action.kind == ActionKind::kDropConstraint;
+  const bool drop = action.is<op::Drop, op::DropColumn, op::DropConstraint>();
   if (drop && action.cascade) report.add("drops " + part_of(action) + " and everything that depends on it");
 }
 

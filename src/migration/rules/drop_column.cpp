@@ -5,7 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_drop_column(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kDropColumn) return;
+  if (!action.is<op::DropColumn>()) return;
   report.add("drops " + part_of(action) + " while old code still references it",
              "post_deploy: ALTER TABLE " + sql_name(action.object) + " DROP COLUMN " + sql_name(action.part) + ";");
 }

@@ -5,13 +5,12 @@ namespace syzygy::migration {
 namespace {
 
 void check_drop_default(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kDropDefault || action.object.kind != ObjectKind::kTable) return;
+  if (!action.is<op::DropDefault>() || action.object.kind != ObjectKind::kTable) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
   if (column != nullptr && !column->not_null) return;
   if (column != nullptr && column->default_since != 0 && subject.schema.is_this_migration(column->default_since))
     return;
-  if (subject.done.find(ActionKind::kAddColumn, action.object, action.part) != nullptr)
-    return;  // default-dropped-at-once
+  if (subject.done.find<op::AddColumn>(action.object, action.part) != nullptr) return;  // default-dropped-at-once
   report.add("drops the default of " + part_of(action) + ", which old code relies on",
              "post_deploy: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
                  " DROP DEFAULT;");

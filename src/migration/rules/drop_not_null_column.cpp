@@ -13,23 +13,23 @@ bool another_takes_its_name(const Action& dropped, const Subject& subject) {
   const auto near = subject.analyses.subspan(subject.index, std::min(kNear, subject.analyses.size() - subject.index));
   return std::ranges::any_of(near, [&](const Analysis& analysis) {
     return std::ranges::any_of(analysis.actions, [&](const Action& one) {
-      return one.kind == ActionKind::kRename && one.detail == ActionDetail::kColumn && one.new_name == dropped.part &&
-             same_object(one.object, dropped.object);
+      return one.is<op::RenameColumn>() && new_name_of(one) == dropped.part && same_object(one.object, dropped.object);
     });
   });
 }
 
 // Whether new code may omit the column before this migration runs; nullopt if that is not known.
 std::optional<bool> was_omittable(const Action& dropped, const Subject& subject) {
+  const auto& replayed = dropped.get<op::DropColumn>();
   const KnownColumn* column = subject.schema.column(dropped.object, dropped.part);
-  if (subject.done.find(ActionKind::kDropDefault, dropped.object, dropped.part) != nullptr) return true;
-  if (column == nullptr && (dropped.fills_itself || dropped.not_null)) return dropped.fills_itself;
+  if (subject.done.find<op::DropDefault>(dropped.object, dropped.part) != nullptr) return true;
+  if (column == nullptr && (replayed.omittable || replayed.not_null)) return replayed.omittable;
   if (column != nullptr && subject.schema.is_this_migration(column->nullable_since)) return column->has_default;
   return subject.schema.is_omittable(dropped.object, dropped.part);
 }
 
 void check_drop_not_null_column(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kDropColumn) return;
+  if (!action.is<op::DropColumn>()) return;
   const std::optional<bool> omittable = was_omittable(action, subject);
   if (omittable.value_or(!subject.assume_required)) return;
   if (another_takes_its_name(action, subject)) return;

@@ -10,7 +10,7 @@ void check_drop_unique(const Action& action, const Subject& subject, Report& rep
     if (index == nullptr || !index->unique) return;
     report.add("drops unique " + describe(action.object) + ", which old code may need for ON CONFLICT");
   }
-  if (action.kind != ActionKind::kDropConstraint) return;
+  if (!action.is<op::DropConstraint>()) return;
   const KnownConstraint* constraint = subject.schema.constraint(action.object, action.part);
   const bool unique = constraint != nullptr &&
                       (constraint->kind == ConstraintKind::kUnique || constraint->kind == ConstraintKind::kPrimaryKey);

@@ -10,15 +10,14 @@ namespace {
 // Whether split drops a column in order to give its name to the one that has the same values.
 bool is_swapped(const Action& drop, const Subject& subject) {
   const auto takes_name = [&](const Action& action) {
-    return action.kind == ActionKind::kRename && action.new_name == drop.part &&
-           same_object(action.object, drop.object);
+    return action.is<op::Rename>() && new_name_of(action) == drop.part && same_object(action.object, drop.object);
   };
   return is_split_block(subject.statement().text) &&
          std::ranges::any_of(subject.analyses[subject.index].actions, takes_name);
 }
 
 void check_dropped_data(const Action& action, const Subject& subject, Report& report) {
-  const bool column = action.kind == ActionKind::kDropColumn && !is_swapped(action, subject);
+  const bool column = action.is<op::DropColumn>() && !is_swapped(action, subject);
   if (!column && !drops(action, ObjectKind::kTable)) return;
   report.add("drops " + part_of(action) + " and all its data");
 }

@@ -15,7 +15,7 @@ bool begins_another_expression(const Lexeme& token) {
 
 void check_enum_value_in_use(const Action& action, const Subject& subject, Report& report) {
   const auto& added = subject.enum_values;
-  if (added.empty() || !subject.in_transaction || action.kind == ActionKind::kAddEnumValue ||
+  if (added.empty() || !subject.in_transaction || action.is<op::AddEnumValue>() ||
       &action != &subject.analyses[subject.index].actions.front())
     return;
   Lexer lexer(subject.dialect, subject.statement().text);

@@ -6,14 +6,12 @@ namespace syzygy::migration {
 namespace {
 
 void check_foreign_key_scan(const Action& action, const Subject& subject, Report& report) {
-  const bool constraint = adds(action, ConstraintKind::kForeignKey) && !action.not_valid;
-  const bool column = action.kind == ActionKind::kAddColumn && !action.other.name.empty() &&
-                      (action.fills_itself || action.default_kind != DefaultKind::kNone);
-  if (constraint ? partitions_have(action, subject) : !column) return;
-  const std::string name =
-      action.part.empty() || column
-          ? action.object.name + "_" + (action.columns.empty() ? "" : action.columns.front()) + "_fkey"
-          : action.part;
+  if (!subject.effects.has_pass(FullPass::Cause::kForeignKey)) return;
+  const bool column = action.is<op::AddColumn>();
+  const std::vector<std::string> columns(columns_of(action).begin(), columns_of(action).end());
+  const std::string name = action.part.empty() || column
+                               ? action.object.name + "_" + (columns.empty() ? "" : columns.front()) + "_fkey"
+                               : action.part;
   const KnownTable* table = subject.schema.table(action.object);
   if (table != nullptr && table->partitioned && subject.server < 18) {
     // NOT VALID is not allowed here, but the parent reuses its partitions' constraints.
@@ -21,19 +19,19 @@ void check_foreign_key_scan(const Action& action, const Subject& subject, Report
                    " and checks every row of all partitions while blocking writes to both",
                std::string(column ? "add the column without REFERENCES, then\n" : "") +
                    "-- for each partition, validating in a separate transaction\nALTER TABLE ... ADD CONSTRAINT " +
-                   sql_name(name) + " FOREIGN KEY (" + sql_names(action.columns) + ") REFERENCES " +
-                   sql_name(action.other) + " NOT VALID;\nALTER TABLE ... VALIDATE CONSTRAINT " + sql_name(name) +
+                   sql_name(name) + " FOREIGN KEY (" + sql_names(columns) + ") REFERENCES " + sql_name(action.other) +
+                   " NOT VALID;\nALTER TABLE ... VALIDATE CONSTRAINT " + sql_name(name) +
                    ";\n-- then add it to the parent without NOT VALID, which reuses the partitions' constraints "
                    "without a scan");
     return;
   }
   report.add("adds a foreign key from " + describe(action.object) + " to " + describe(action.other) +
                  " and checks every row while blocking writes to both",
-             constraint && !in_body(subject)
+             !column && !in_body(subject)
                  ? not_valid_text(action, subject, name)
                  : std::string(column ? "add the column without REFERENCES, then\n" : "") + "ALTER TABLE " +
                        sql_name(action.object) + " ADD CONSTRAINT " + sql_name(name) + " FOREIGN KEY (" +
-                       sql_names(action.columns) + ") REFERENCES " + sql_name(action.other) +
+                       sql_names(columns) + ") REFERENCES " + sql_name(action.other) +
                        " ... NOT VALID;\n-- in a separate transaction\nALTER TABLE " + sql_name(action.object) +
                        " VALIDATE CONSTRAINT " + sql_name(name) + ";");
 }

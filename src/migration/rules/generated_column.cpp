@@ -4,13 +4,14 @@
 namespace syzygy::migration {
 namespace {
 
-void check_generated_column(const Action& action, const Subject&, Report& report) {
-  if (action.kind == ActionKind::kSetDefault && action.detail == ActionDetail::kSetExpression) {
+void check_generated_column(const Action& action, const Subject& subject, Report& report) {
+  if (!subject.effects.has_pass(FullPass::Cause::kGenerated)) return;
+  if (action.is<op::SetExpression>()) {
     return report.add(
         "computes " + part_of(action) +
         " in another way, which rewrites the table while blocking reads and writes (a virtual column is spared)");
   }
-  if (action.kind != ActionKind::kAddColumn || !action.generated) return;
+
   report.add("adds " + part_of(action) +
              ", generated and stored, which rewrites the table while blocking reads and writes");
 }

@@ -5,10 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_hidden_invalid_index(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kIndex || !action.concurrently ||
-      !action.if_exists)
-    return;
-  if (subject.done.find(ActionKind::kDrop, action.object, "") != nullptr) return;
+  if (!action.is<op::CreateIndex>() || !action.concurrently || !action.if_exists) return;
+  if (subject.done.find<op::Drop>(action.object, "") != nullptr) return;
   report.add("builds " + describe(action.object) +
                  " only if it does not exist, so an INVALID index from a failed build would be kept",
              "DROP INDEX CONCURRENTLY IF EXISTS " + sql_name(action.object) + ";  -- run this first");

@@ -18,18 +18,8 @@ std::string_view kept(std::string_view name) {
 
 // The name that an action assigns. Names that it only references were assigned elsewhere.
 std::string_view given_name(const Action& action) {
-  switch (action.kind) {
-    case ActionKind::kCreate:
-    case ActionKind::kReplace:
-      return action.object.name;
-    case ActionKind::kAddColumn:
-    case ActionKind::kAddConstraint:
-      return action.part;
-    case ActionKind::kRename:
-      return action.new_name;
-    default:
-      return {};
-  }
+  if (action.is<op::Create>()) return action.object.name;
+  return action.is<op::AddColumn, op::AddConstraint>() ? action.part : new_name_of(action);
 }
 
 void check_identifier_too_long(const Action& action, const Subject& subject, Report& report) {

@@ -4,8 +4,8 @@
 namespace syzygy::migration {
 namespace {
 
-void check_identity_column(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAddColumn || !action.identity) return;
+void check_identity_column(const Action& action, const Subject& subject, Report& report) {
+  if (!subject.effects.has_pass(FullPass::Cause::kIdentity)) return;
   report.add("adds " + part_of(action) + ", an identity, which rewrites the table while blocking reads and writes");
 }
 

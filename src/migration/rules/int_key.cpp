@@ -7,9 +7,10 @@ namespace syzygy::migration {
 namespace {
 
 void check_int_key(const Action& action, const Subject&, Report& report) {
+  const auto* const column = action.as<op::AddColumn>();
   static const std::vector<std::string_view> kSmall = {"int4", "int2", "serial", "serial4", "smallserial", "serial2"};
-  if (action.kind != ActionKind::kAddColumn || std::ranges::find(kSmall, action.type) == kSmall.end()) return;
-  if (action.constraint == ConstraintKind::kPrimaryKey || action.identity || action.serial)
+  if (column == nullptr || std::ranges::find(kSmall, column->type) == kSmall.end()) return;
+  if (constraint_kind(action) == ConstraintKind::kPrimaryKey || column->identity || column->serial)
     report.add(part_of(action) + " is a key of at most 32 bits");
 }
 

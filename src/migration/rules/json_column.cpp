@@ -5,7 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_json_column(const Action& action, const Subject&, Report& report) {
-  if (action.kind == ActionKind::kAddColumn && action.type == "json")
+  const auto* const column = action.as<op::AddColumn>();
+  if (column != nullptr && column->type == "json")
     report.add(part_of(action) + " is json; jsonb has equality and can be indexed");
 }
 

@@ -8,7 +8,7 @@ constexpr const char* kLackedUntilThen = " after the deployment, so new code lac
 
 void check_late_column(const Action& action, const Subject& subject, Report& report) {
   if (action.object.kind != ObjectKind::kTable || subject.schema.column(action.object, action.part) != nullptr) return;
-  if (subject.done.find(ActionKind::kDropColumn, action.object, action.part) != nullptr) return;
+  if (subject.done.find<op::DropColumn>(action.object, action.part) != nullptr) return;
   report.add({.message = "adds " + part_of(action) + kLackedUntilThen,
               .assumed = action.if_exists && subject.schema.table(action.object) == nullptr,
               .holds_after = [table = action.object, column = action.part](const Schema& after) {
@@ -19,12 +19,11 @@ void check_late_column(const Action& action, const Subject& subject, Report& rep
 void check_late_relation(const Action& action, const Subject& subject, Report& report) {
   const ObjectName& relation = action.object;
   const bool is_named_by_code = relation.kind == ObjectKind::kView || relation.kind == ObjectKind::kMaterializedView ||
-                                (relation.kind == ObjectKind::kTable && action.detail != ActionDetail::kPartitionOf);
+                                (relation.kind == ObjectKind::kTable && !action.is<op::CreatePartition>());
   if (!is_named_by_code || action.temporary || subject.schema.exists(relation)) return;
-  if (subject.schema.was_dropped(relation) || subject.done.find(ActionKind::kDrop, relation, "") != nullptr) return;
+  if (subject.schema.was_dropped(relation) || subject.done.find<op::Drop>(relation, "") != nullptr) return;
   // Only the copy of a dropped table is inferred as post-deploy, and a copy may be a backup that no code uses.
-  const bool may_be_backup =
-      relation.kind == ObjectKind::kTable && (!subject.script.stage || action.detail == ActionDetail::kAsQuery);
+  const bool may_be_backup = relation.kind == ObjectKind::kTable && (!subject.script.stage || action.is<op::AsQuery>());
   report.add({.message = "creates " + describe(relation) + kLackedUntilThen,
               .assumed = may_be_backup,
               .holds_after = [relation](const Schema& after) { return after.exists(relation); }});
@@ -42,10 +41,10 @@ void check_late_nullability(const Action& action, const Subject& subject, Report
 }
 
 void check_late_addition(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind == ActionKind::kAddColumn) check_late_column(action, subject, report);
-  if (action.kind == ActionKind::kCreate) check_late_relation(action, subject, report);
-  if (action.kind == ActionKind::kDropNotNull) check_late_nullability(action, subject, report);
-  if (action.kind == ActionKind::kAddEnumValue) {
+  if (action.is<op::AddColumn>()) check_late_column(action, subject, report);
+  if (creates_new(action)) check_late_relation(action, subject, report);
+  if (action.is<op::DropNotNull>()) check_late_nullability(action, subject, report);
+  if (action.is<op::AddEnumValue>()) {
     report.add("adds value " + action.part + " to " + describe(action.object) + kLackedUntilThen);
   }
 }

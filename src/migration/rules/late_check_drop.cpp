@@ -23,7 +23,7 @@ bool accepts_more(const Schema& after, const ObjectName& name, const KnownConstr
 }
 
 void check_late_check_drop(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kDropConstraint || is_split_helper(action.part)) return;
+  if (!action.is<op::DropConstraint>() || is_split_helper(action.part)) return;
   const KnownConstraint* dropped = subject.schema.constraint(action.object, action.part);
   if (dropped == nullptr || dropped->kind != ConstraintKind::kCheck || dropped->check.empty()) return;
   report.add({.message = "drops " + part_of(action, "constraint") +

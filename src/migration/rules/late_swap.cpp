@@ -15,9 +15,9 @@ bool ends_rename_bridge(const Subject& subject) {
 }
 
 void check_late_swap(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kRename || action.detail != ActionDetail::kColumn) return;
-  if (subject.done.find(ActionKind::kDropColumn, action.object, action.new_name) == nullptr) return;
-  const std::string column = "column " + action.new_name + " of " + describe(action.object);
+  if (!action.is<op::RenameColumn>()) return;
+  if (subject.done.find<op::DropColumn>(action.object, new_name_of(action)) == nullptr) return;
+  const std::string column = "column " + new_name_of(action) + " of " + describe(action.object);
   if (action.part.ends_with("_syzygy_new")) {
     if (origin_of(subject.dialect, subject.script.text) != FileOrigin::kAuthor) return;  // split has asked
     report.add("gives " + column +

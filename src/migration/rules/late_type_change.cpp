@@ -27,16 +27,17 @@ bool keeps_values(const Subject& subject, std::string_view narrow, std::string_v
 }
 
 void check_late_type_change(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAlterColumnType || action.object.kind != ObjectKind::kTable) return;
+  const auto* const changed = action.as<op::AlterColumnType>();
+  if (changed == nullptr || action.object.kind != ObjectKind::kTable) return;
   if (subject.schema.use_of_column(action.object, action.part) == Use::kNew) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
-  if (column != nullptr && !action.converts && is_wider_in_family(subject.schema, action.type, column->type) &&
-      keeps_values(subject, subject.schema.stored_as(action.type), subject.schema.stored_as(column->type))) {
+  if (column != nullptr && !changed->converts && is_wider_in_family(subject.schema, changed->type, column->type) &&
+      keeps_values(subject, subject.schema.stored_as(changed->type), subject.schema.stored_as(column->type))) {
     return;
   }
   report.add("changes the type of " + part_of(action) + (column != nullptr ? " from " + column->type : "") + " to " +
-             action.type + " after the deployment: until then, new code reads and writes the old type" +
-             (action.converts ? ", and USING converts what it has written" : ""));
+             changed->type + " after the deployment: until then, new code reads and writes the old type" +
+             (changed->converts ? ", and USING converts what it has written" : ""));
 }
 
 }  // namespace

@@ -19,7 +19,7 @@ std::optional<KnownIndex> dropped_unique_index(const Action& action, const Schem
     return index != nullptr && index->unique ? std::optional(*index) : std::nullopt;
   }
   const KnownConstraint* key =
-      action.kind == ActionKind::kDropConstraint ? schema.constraint(action.object, action.part) : nullptr;
+      action.is<op::DropConstraint>() ? schema.constraint(action.object, action.part) : nullptr;
   if (key == nullptr || !is_unique_key(*key)) return std::nullopt;
   return KnownIndex{.table = action.object, .columns = key->columns, .unique = true};
 }

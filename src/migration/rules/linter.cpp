@@ -158,7 +158,7 @@ class File {
       }
       subject.index = index;
       look(action, outer, said, subject);
-      if (action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback) done.end_transaction();
+      if (action.is<op::Commit, op::Rollback>()) done.end_transaction();
     };
     const auto classify_with = [&](const Witness& seen) {
       return classify(analyses_, as_written, options_.stages.new_constraint, known_.directory, seen);
@@ -189,7 +189,7 @@ class File {
   void happen(Schema& schema, const Witness& witness) const {
     for (std::size_t i = 0; i < analyses_.size(); ++i) {
       for (const Action* action : in_order(analyses_[i])) {
-        const auto* body = action->kind == ActionKind::kOpaque ? schema.body_of(action->object) : nullptr;
+        const auto* body = action->is<op::Opaque>() ? schema.body_of(action->object) : nullptr;
         if (body == nullptr) {
           witness(*action, *action, i, classified(*action, i));
           schema.apply(*action);
@@ -219,7 +219,7 @@ class File {
   [[nodiscard]] bool runs_as_written() const {
     const Script& script = migration_.up;
     const bool commits = std::ranges::any_of(
-        analyses_, [](const Analysis& analysis) { return analysis.actions.front().kind == ActionKind::kCommit; });
+        analyses_, [](const Analysis& analysis) { return analysis.actions.front().is<op::Commit>(); });
     if (script.no_transaction || !commits) return script.no_transaction;
     const auto mode = transaction_mode(options_.dialect, script, statements_, analyses_);
     return mode && !mode->atomic;
@@ -228,7 +228,7 @@ class File {
   static void note_enum_values(const Analysis& analysis, Subject& subject) {
     constexpr int kTakesThoseOfNewTypes = 17;
     for (const Action& action : analysis.actions) {
-      if (action.kind != ActionKind::kAddEnumValue) continue;
+      if (!action.is<op::AddEnumValue>()) continue;
       if (subject.server >= kTakesThoseOfNewTypes && subject.is_new(action.object)) continue;
       subject.enum_values.push_back(action.part);
     }
@@ -350,8 +350,7 @@ class File {
       for (std::size_t i = 0; i < statements_.size(); ++i) {
         const Place at_fault = place_in(statements_[i], analyses_[i].stopped_at);
         if (at(migration_.up.path, at_fault) != found->second) continue;
-        if (analyses_[i].actions.front().kind == ActionKind::kUnknown)
-          return std::nullopt;  // reported by not-understood
+        if (analyses_[i].actions.front().is<op::Unknown>()) return std::nullopt;  // reported by not-understood
         set_place(finding, i, 0);
         keep(std::move(finding), &ignores_[i]);
         return std::nullopt;
@@ -368,22 +367,15 @@ class File {
 
   // A helper that the migration creates and drops, or DROP ... IF EXISTS before the first CREATE of an object.
   [[nodiscard]] bool drops_nothing_of_old_code(const Action& action, const ClassifiedAction& said) const {
-    if (action.kind != ActionKind::kDrop) return false;
+    if (!action.is<op::Drop>()) return false;
     if (said.use == Use::kTemporary) return true;
     return action.if_exists && said.recreated && !schema_.may_exist(action.object);
   }
 
   [[nodiscard]] bool is_new(const Action& action, const ObjectName& object) const {
-    const bool writes = action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete;
+    const bool writes = action.is<op::ChangeRows>();
     if (writes && schema_.kind_of(object) == ObjectKind::kView) return false;  // the rows belong to a table
     return schema_.is_new(object) && !(takes_away(action) && schema_.use_of(object) == Use::kPerhapsNew);
-  }
-
-  // IF NOT EXISTS on an existing object takes its lock but reads no rows.
-  [[nodiscard]] bool finds_it_there(const Action& action) const {
-    if (!action.if_exists) return false;
-    if (action.kind == ActionKind::kAddColumn) return schema_.column(action.object, action.part) != nullptr;
-    return action.kind == ActionKind::kCreate && schema_.index(action.object) != nullptr;
   }
 
   // Runs the rules on `action`. `outer` is the statement's action that causes it, such as a call. Findings are filtered
@@ -392,7 +384,7 @@ class File {
     const ObjectName table = table_of(action, schema_);
     const bool in_body = &action != &outer;
     // An object on a table is in use if the table is, even if the object itself is new.
-    const bool stands_on = (action.kind == ActionKind::kCreate && !action.on.name.empty()) ||
+    const bool stands_on = (creates_new(action) && !action.on.name.empty()) ||
                            (action.object.kind == ObjectKind::kIndex && table != action.object);
     const bool is_new =
         this->is_new(action, table) ||
@@ -401,8 +393,11 @@ class File {
     const bool survives = said.given_back || said.classification.verdict == Verdict::kPreDeploy ||
                           said.classification.verdict == Verdict::kNeutral;
     const bool small = options_.catalogue != nullptr && schema_.is_small(table);  // sizes come from the catalog
-    const bool idle = finds_it_there(action);
+
     subject.in_body = in_body;
+    // Other rules report what cannot be read.
+    subject.effects = at_least(
+        effects(action, analyses_[subject.index], schema_, {subject.dialect, subject.server, subject.utc, in_body}));
     const auto take = [&](const Rule& rule, const Action& of) {
       if (found_.empty()) return;
       for (Report::Entry& entry : found_.take()) {
@@ -416,37 +411,40 @@ class File {
       if (rule->group == HazardGroup::kBreaksNewCode && said.restored) continue;
       if (rule->tables != Tables::kAny && is_new) continue;
       if (rule->tables == Tables::kFilled && small) continue;
-      if (idle && rule->claim && (rule->claim->scans || rule->claim->rewrites)) continue;
+
       rule->check(action, subject, found_);
       take(*rule, outer);
       if (!rule->parts) continue;
-      for (const Action& part : action.parts) {
+      for (const Action& part : parts_of(action)) {
         rule->check(part, subject, found_);
         take(*rule, in_body ? outer : part);
       }
     }
-    if (action.kind == ActionKind::kSession && action.setting == "lock_timeout") {
-      subject.lock_timeout = action.new_name != "0" && !action.new_name.empty();
-    }
-    if (action.kind == ActionKind::kSession && action.setting == "timezone") {
-      subject.utc = is_utc(action.new_name);
-      if (action.part != kSetLocal) stays_utc_ = subject.utc;
-    }
-    if (action.kind == ActionKind::kSession &&
-        (action.setting == "row_security" || action.detail == ActionDetail::kResetAll)) {
-      subject.row_security_off = action.new_name == "off" || action.new_name == "false" || action.new_name == "0";
-      if (action.part != kSetLocal) row_security_stays_off_ = subject.row_security_off;
-    }
-    if (action.kind == ActionKind::kBegin) subject.in_transaction = true;
-    if (action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback) {
+    note_session(action, subject);
+    const bool commits = !subject.in_transaction && analyses_[subject.index].in_transaction == InTransaction::kRefused;
+    if (!commits) hold_locks(action, is_new ? nullptr : &table, subject);
+  }
+
+  void note_session(const Action& action, Subject& subject) {
+    if (const auto* const set = action.as<op::Set>()) note_setting(*set, subject);
+    if (action.is<op::ResetAll>()) subject.row_security_off = row_security_stays_off_ = false;
+    if (action.is<op::Begin>()) subject.in_transaction = true;
+    if (action.is<op::Commit, op::Rollback>()) {
       subject.in_transaction = !subject.as_written;
       end_transaction(subject);
     }
-    if (!subject.in_transaction && analyses_[subject.index].in_transaction == InTransaction::kRefused)
-      return;  // it commits
-    if (!is_new) hold(lock_of(action, subject.server), table, subject);
-    hold_others(action, subject);
-    for (const Action& part : action.parts) hold_others(part, subject);
+  }
+
+  void note_setting(const op::Set& set, Subject& subject) {
+    if (set.name == "lock_timeout") subject.lock_timeout = set.value != "0" && !set.value.empty();
+    if (set.name == "timezone") {
+      subject.utc = is_utc(set.value);
+      if (!set.local) stays_utc_ = subject.utc;
+    }
+    if (set.name == "row_security") {
+      subject.row_security_off = set.value == "off" || set.value == "false" || set.value == "0";
+      if (!set.local) row_security_stays_off_ = subject.row_security_off;
+    }
   }
 
   void end_transaction(Subject& subject) const {
@@ -463,16 +461,16 @@ class File {
     subject.held_on = table;
   }
 
-  // A foreign key also locks the referenced table, and a new partition its parent, even if the object itself is new.
-  void hold_others(const Action& action, Subject& subject) const {
-    const ObjectName& other = action.other;
-    const bool creates = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kTable;
-    const bool refers = (action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kAddColumn) &&
-                        action.object.kind == ObjectKind::kTable;
-    if (other.name.empty() || (!creates && !refers) || same_object(other, action.object) || schema_.is_new(other))
-      return;
-    if (refers) hold(LockMode::kShareRowExclusive, other, subject);
-    if (action.detail == ActionDetail::kPartitionOf) hold(LockMode::kAccessExclusive, other, subject);
+  // `own` is the action's table, if that is in use. Even a new one may lock others, such as a referenced table.
+  void hold_locks(const Action& action, const ObjectName* own, Subject& subject) const {
+    for (const TableLock& lock : subject.effects.locks) {
+      if (lock.on_dependents) continue;
+      if (!same_object(lock.table, action.table())) {
+        if (!schema_.is_new(lock.table)) hold(lock.mode, lock.table, subject);
+      } else if (own != nullptr) {
+        hold(lock.mode, *own, subject);
+      }
+    }
   }
 
   void tell_what_holds(std::optional<Stage> stage) {
@@ -486,9 +484,9 @@ class File {
   }
 
   void take(const Rule& rule, Report::Entry& entry, const Action& action, std::size_t index) {
-    if (action.detail == ActionDetail::kRebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny) {
+    if (action.of_rebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny) {
       entry.safe =
-          action.kind == ActionKind::kAddColumn
+          action.is<op::AddColumn>()
               ? "Give the column a DEFAULT in the new table; a later rebuild, in a post_deploy migration, drops it."
               : "Rebuild the table in a separate migration, once no old code is running: -- syzygy:stage post_deploy";
     }
@@ -496,7 +494,7 @@ class File {
     finding.assumed = entry.assumed;
     finding.holds_after = std::move(entry.holds_after);
     const std::size_t offset =
-        action.kind == ActionKind::kUnknown ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
+        action.is<op::Unknown>() ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
     set_place(finding, index, std::min(offset, statements_[index].text.size()));
     keep(std::move(finding), &ignores_[index]);
   }

@@ -74,7 +74,4 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
 // The finding for a file that read_directory() rejected; nullopt if the rule is off.
 std::optional<Finding> refused_file(const Error& error, const LintOptions& options);
 
-// The lock that an action takes on its table; kNone where it has no table in use.
-LockMode lock_of(const Action& action, int server);
-
 }  // namespace syzygy::migration

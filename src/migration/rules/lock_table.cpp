@@ -7,10 +7,10 @@ namespace syzygy::migration {
 namespace {
 
 void check_lock_table(const Action& action, const Subject&, Report& report) {
-  static const std::vector<std::string_view> kModes = {"SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"};
-  if (action.kind != ActionKind::kSession || action.detail != ActionDetail::kLock) return;
-  if (std::ranges::find(kModes, action.new_name) == kModes.end()) return;
-  report.add("locks " + describe(action.object) + " in " + action.new_name + " mode until the transaction ends");
+  const auto* const lock = action.as<op::Lock>();
+  if (lock == nullptr || !is_blocking(lock->mode)) return;
+  report.add("locks " + describe(action.object) + " in " + std::string(to_string(lock->mode)) +
+             " mode until the transaction ends");
 }
 
 }  // namespace

@@ -6,11 +6,11 @@ namespace {
 
 void check_loosen_constraint(const Action& action, const Subject& subject, Report& report) {
   if (action.object.kind != ObjectKind::kTable) return;
-  if (action.kind == ActionKind::kDropNotNull) {
+  if (action.is<op::DropNotNull>()) {
     report.add("drops NOT NULL from " + part_of(action) + ": readers may now see NULL");
     return;
   }
-  if (action.kind != ActionKind::kDropConstraint) return;
+  if (!action.is<op::DropConstraint>()) return;
   const KnownConstraint* constraint = subject.schema.constraint(action.object, action.part);
   if (constraint == nullptr ||
       (constraint->kind != ConstraintKind::kCheck && constraint->kind != ConstraintKind::kForeignKey))

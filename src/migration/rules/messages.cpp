@@ -88,19 +88,20 @@ std::string not_valid_text(const Action& action, const Subject& subject, std::st
 }
 
 std::string with_index_before(const Action& action, const Subject& subject, std::string_view constraint) {
+  const auto& key = action.get<op::AddConstraint>();
   if (subject.statement().text.contains("OVERLAPS") || subject.statement().text.contains("without overlaps")) {
     return "None: PostgreSQL cannot build the index of WITHOUT OVERLAPS beforehand. Add it while the table is small, "
            "or while no code runs.";
   }
   const std::string table = sql_name(action.object);
   const std::string index = sql_name(action.part.empty() ? servers_name(action) : action.part);
-  std::string columns = " (" + sql_names(action.columns) + ")";
-  if (!action.parts.empty()) columns += " INCLUDE (" + sql_names(action.parts.front().columns) + ")";
-  if (action.constraint == ConstraintKind::kUnique && !action.null_passes) columns += " NULLS NOT DISTINCT";
+  std::string columns = " (" + sql_names(key.columns) + ")";
+  if (!key.included.empty()) columns += " INCLUDE (" + sql_names(key.included) + ")";
+  if (constraint_kind(action) == ConstraintKind::kUnique && !key.null_passes) columns += " NULLS NOT DISTINCT";
   return "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " + index + " ON " + table + columns +
          ";\n-- then, in a separate migration\nALTER TABLE " + table + " ADD " + std::string(constraint) +
-         " USING INDEX " + index + (action.deferrable ? " DEFERRABLE" : "") +
-         (action.deferred ? " INITIALLY DEFERRED" : "") + ";";
+         " USING INDEX " + index + (key.deferrable ? " DEFERRABLE" : "") + (key.deferred ? " INITIALLY DEFERRED" : "") +
+         ";";
 }
 
 ObjectName table_of(const Action& action, const Schema& schema) {
@@ -112,41 +113,36 @@ ObjectName table_of(const Action& action, const Schema& schema) {
 }
 
 bool adds(const Action& action, ConstraintKind kind) {
-  return action.kind == ActionKind::kAddConstraint && action.constraint == kind;
+  return action.is<op::AddConstraint>() && constraint_kind(action) == kind;
 }
 
-bool drops(const Action& action, ObjectKind kind) {
-  return action.kind == ActionKind::kDrop && action.object.kind == kind;
-}
+bool drops(const Action& action, ObjectKind kind) { return action.is<op::Drop>() && action.object.kind == kind; }
 
 bool renames(const Action& action, ObjectKind kind) {
-  return action.kind == ActionKind::kRename && action.object.kind == kind && action.part.empty();
+  return action.is<op::Rename>() && action.object.kind == kind && action.part.empty();
 }
 
-std::string Done::key(ActionKind kind, const ObjectName& object, std::string_view part) {
-  std::string key = static_cast<char>('a' + static_cast<int>(kind)) + key_of(object);
-  key += '\n';
-  return key += part;
-}
+std::string Done::key(const ObjectName& object, std::string_view part) { return (key_of(object) += '\n') += part; }
 
 void Done::note(const Analysis& analysis) {
   for (const Action& action : analysis.actions) {
-    const bool asked =
-        !action.part.empty() || action.kind == ActionKind::kDrop || (action.reads_rows && action.found_by.empty());
-    if (!asked) continue;
-    std::string done = key(action.kind, action.object, action.part);
-    if (action.kind == ActionKind::kAddConstraint) held_.insert(done);
-    first_.try_emplace(std::move(done), &action);
+    const bool copies = reads_rows(action) && action.get<op::Query>().found_by.empty();
+    if (action.part.empty() && !action.is<op::Drop>() && !copies) continue;
+    std::string done = key(action.object, action.part);
+    if (action.is<op::AddConstraint>()) held_.insert(done);
+    std::vector<const Action*>& earlier = first_[std::move(done)];
+    const auto is_alike = [&](const Action* one) { return one->operation.index() == action.operation.index(); };
+    if (std::ranges::none_of(earlier, is_alike)) earlier.push_back(&action);
   }
 }
 
-bool Done::in_transaction(ActionKind kind, const ObjectName& object, std::string_view part) const {
-  return held_.contains(key(kind, object, part));
+bool Done::holds_constraint(const ObjectName& table, std::string_view name) const {
+  return held_.contains(key(table, name));
 }
 
-const Action* Done::find(ActionKind kind, const ObjectName& object, std::string_view part) const {
-  const auto found = first_.find(key(kind, object, part));
-  return found != first_.end() ? found->second : nullptr;
+std::span<const Action* const> Done::actions_on(const ObjectName& object, std::string_view part) const {
+  const auto found = first_.find(key(object, part));
+  return found != first_.end() ? found->second : std::span<const Action* const>();
 }
 
 }  // namespace syzygy::migration

@@ -32,8 +32,8 @@ void check_missing_between_commits(const Action& action, const Subject& subject,
   const auto again = subject.given.next(subject.index, *name);
   if (!again || subject.given.in_one_transaction(subject.index, again->statement)) return;
   const Action& made = *again->action;
-  const bool overload =
-      name->kind == ObjectKind::kFunction && !action.type.empty() && !made.type.empty() && action.type != made.type;
+  const bool overload = name->kind == ObjectKind::kFunction && !signature_of(action).empty() &&
+                        !signature_of(made).empty() && signature_of(action) != signature_of(made);
   if (overload || !same_object(action.on, made.on)) return;
   // Before the deployment, the rules about drops and renames already report one that commits by itself.
   const bool reported = !subject.in_transaction && name->kind != ObjectKind::kTrigger;

@@ -6,15 +6,15 @@ namespace syzygy::migration {
 namespace {
 
 void check_move_or_rename_schema(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind == ActionKind::kSetSchema) {
+  if (action.is<op::SetSchema>()) {
     if (action.object.kind == ObjectKind::kExtension) return;
     // A view replaces it.
     if (is_recreated_later({ObjectKind::kView, action.object.schema, action.object.name}, subject)) return;
-    report.add("moves " + describe(action.object) + " to schema " + action.new_name +
+    report.add("moves " + describe(action.object) + " to schema " + name_after(action).schema +
                ", where old code does not look for it");
   }
   if (renames(action, ObjectKind::kSchema))
-    report.add("renames " + describe(action.object) + " to " + action.new_name + ", which old code does not know");
+    report.add("renames " + describe(action.object) + " to " + new_name_of(action) + ", which old code does not know");
 }
 
 }  // namespace

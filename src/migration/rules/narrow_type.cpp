@@ -6,17 +6,18 @@ namespace syzygy::migration {
 namespace {
 
 void check_narrow_type(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAlterColumnType) return;
+  const auto* const changed = action.as<op::AlterColumnType>();
+  if (changed == nullptr) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
   if (column == nullptr) {
-    const TypeChange to_any = type_change(subject.schema, "", action.type);
+    const TypeChange to_any = type_change(subject.schema, "", changed->type);
     if (to_any.narrows)
-      report.add("changes the type of " + part_of(action) + " to " + action.type +
+      report.add("changes the type of " + part_of(action) + " to " + changed->type +
                  ", which may not hold every value that old code writes");
     return;
   }
-  if (!type_change(subject.schema, column->type, action.type).narrows) return;
-  report.add("changes the type of " + part_of(action) + " from " + column->type + " to " + action.type +
+  if (!type_change(subject.schema, column->type, changed->type).narrows) return;
+  report.add("changes the type of " + part_of(action) + " from " + column->type + " to " + changed->type +
              ", which cannot hold every value that old code writes");
 }
 

@@ -8,12 +8,13 @@ namespace {
 
 void check_new_check(const Action& action, const Subject& subject, Report& report) {
   if (!adds(action, ConstraintKind::kCheck) || action.object.kind != ObjectKind::kTable) return;
+  const auto& check = action.get<op::AddConstraint>();
   // Old code omits new columns, so its rows get their defaults or NULL.
   const auto is_kept = [&](const std::string& column) {
-    const Action* added = subject.done.find(ActionKind::kAddColumn, action.object, column);
-    return added != nullptr && (action.null_passes || added->fills_itself);
+    const Action* added = subject.done.find<op::AddColumn>(action.object, column);
+    return added != nullptr && (check.null_passes || added->get<op::AddColumn>().fills_itself);
   };
-  if (!action.columns.empty() && std::ranges::all_of(action.columns, is_kept)) return;
+  if (!check.columns.empty() && std::ranges::all_of(check.columns, is_kept)) return;
   report.add("adds a CHECK constraint" + (action.part.empty() ? "" : " " + action.part) + " to " +
              describe(action.object) + ", which old code may violate");
 }

@@ -6,8 +6,8 @@ namespace {
 
 void check_new_foreign_key(const Action& action, const Subject& subject, Report& report) {
   if (!adds(action, ConstraintKind::kForeignKey) || action.object.kind != ObjectKind::kTable) return;
-  if (!action.columns.empty() &&
-      subject.done.find(ActionKind::kAddColumn, action.object, action.columns.front()) != nullptr) {
+  if (!columns_of(action).empty() &&
+      subject.done.find<op::AddColumn>(action.object, columns_of(action).front()) != nullptr) {
     return;  // old code does not know the column
   }
   report.add("adds a foreign key" + (action.part.empty() ? "" : " " + action.part) + " to " + describe(action.object) +

@@ -5,17 +5,16 @@ namespace syzygy::migration {
 namespace {
 
 void check_new_unique(const Action& action, const Subject& subject, Report& report) {
-  const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex &&
-                     action.constraint == ConstraintKind::kUnique;
+  const bool index = action.is<op::CreateIndex>() && constraint_kind(action) == ConstraintKind::kUnique;
   const bool constraint = adds(action, ConstraintKind::kUnique) || adds(action, ConstraintKind::kPrimaryKey) ||
                           adds(action, ConstraintKind::kExclude);
-  if (!index && (!constraint || !action.using_index.empty())) return;
+  if (!index && (!constraint || !action.get<op::AddConstraint>().using_index.empty())) return;
+  const auto& key = action.get<op::Constraint>();
   const ObjectName& table = index ? action.on : action.object;
-  for (const std::string& column : action.columns) {
-    if (subject.done.find(ActionKind::kAddColumn, table, column) != nullptr)
-      return;  // old code does not know the column
+  for (const std::string& column : key.columns) {
+    if (subject.done.find<op::AddColumn>(table, column) != nullptr) return;  // old code does not know the column
   }
-  report.add("makes " + sql_names(action.columns) + " of " + describe(table) + " unique, which old code may violate");
+  report.add("makes " + sql_names(key.columns) + " of " + describe(table) + " unique, which old code may violate");
 }
 
 }  // namespace

@@ -6,7 +6,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_no_lock_timeout(const Action& action, const Subject& subject, Report& report) {
-  if (subject.lock_timeout || lock_of(action, subject.server) < LockMode::kShare) return;
+  if (subject.lock_timeout || !is_blocking(subject.effects.lock_on(action.table()))) return;
   report.add("waits for its lock on " + describe(table_of(action, subject.schema)) +
                  " without a lock_timeout, blocking the queries queued behind it",
              "SET lock_timeout = '2s';");

@@ -11,14 +11,15 @@ bool is_key(ConstraintKind kind) { return kind == ConstraintKind::kUnique || kin
 
 // A unique key must include the partition key.
 void check_key(const Action& key, const ObjectName& table, const std::vector<std::string>& placed_by, Report& report) {
-  if (!is_key(key.constraint) || !key.using_index.empty()) return;
+  const auto* const added = key.as<op::AddConstraint>();
+  if (!is_key(constraint_kind(key)) || (added != nullptr && !added->using_index.empty())) return;
+  const std::vector<std::string> columns(columns_of(key).begin(), columns_of(key).end());
   for (const std::string& column : placed_by) {
-    if (std::ranges::find(key.columns, column) != key.columns.end()) continue;
-    const std::string word = key.constraint == ConstraintKind::kUnique ? "UNIQUE" : "PRIMARY KEY";
-    return report.add("makes (" + sql_names(key.columns) + ") unique in " + describe(table) +
-                          ", which is partitioned by " + column +
-                          ", and PostgreSQL requires the key to include that column",
-                      word + " (" + sql_names(key.columns) + ", " + sql_name(column) + ")");
+    if (std::ranges::find(columns, column) != columns.end()) continue;
+    const std::string word = constraint_kind(key) == ConstraintKind::kUnique ? "UNIQUE" : "PRIMARY KEY";
+    return report.add("makes (" + sql_names(columns) + ") unique in " + describe(table) + ", which is partitioned by " +
+                          column + ", and PostgreSQL requires the key to include that column",
+                      word + " (" + sql_names(columns) + ", " + sql_name(column) + ")");
   }
 }
 
@@ -31,11 +32,32 @@ void check_partition(const Action& action, const Subject& subject, Report& repor
       "Run it on " + sql_name(table->parent) + ", which changes all partitions.");
 }
 
+// `of` describes the table.
+void check_constraint(const Action& action, const std::string& of, const Subject& subject, Report& report) {
+  const auto& added = action.get<op::AddConstraint>();
+  if (added.kind == ConstraintKind::kForeignKey && added.not_valid && subject.server < 18) {
+    report.add("adds a foreign key NOT VALID to " + of,
+               "Add the foreign key NOT VALID to each partition and validate it there, then add it to the parent "
+               "without NOT VALID.");
+  }
+  if (is_key(added.kind) && !added.using_index.empty()) {
+    Action its = action;
+    if (const KnownIndex* taken = subject.schema.index_taken_by(action))
+      its.as<op::Constraint>()->columns = taken->columns;
+    report.add("makes a constraint of an index on " + of,
+               key_by_partitions(its, added.kind == ConstraintKind::kUnique ? "UNIQUE" : "PRIMARY KEY"));
+  }
+  if (added.kind == ConstraintKind::kExclude && subject.server < 17) {
+    report.add("adds EXCLUDE to " + of, "Add the constraint to each partition, if that is sufficient.");
+  }
+}
+
 void check_upkeep(const Action& action, const Subject& subject, Report& report) {
-  const bool detaches = action.kind == ActionKind::kDetachPartition && action.concurrently;
-  const bool reindexes = action.kind == ActionKind::kReindex && !action.concurrently && subject.in_transaction;
-  const bool sets = action.kind == ActionKind::kAlterOther && action.object.kind == ObjectKind::kTable &&
-                    action.detail == ActionDetail::kSetOptions;
+  const bool detaches = action.is<op::Detach>() && action.concurrently;
+  const bool reindexes = action.is<op::Reindex>() && !action.concurrently && subject.in_transaction;
+  const auto* const change = action.as<op::AlterRelation>();
+  const bool sets = change != nullptr && action.object.kind == ObjectKind::kTable &&
+                    change->property == op::AlterRelation::Property::kOptions;
   const KnownTable* table = detaches || reindexes || sets ? partitioned_table(action, subject) : nullptr;
   if (table == nullptr) return;
   if (!detaches) {
@@ -51,22 +73,21 @@ void check_upkeep(const Action& action, const Subject& subject, Report& report) 
 }
 
 void check_not_on_partitioned(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind == ActionKind::kCreate && action.new_name == "PARTITION BY") {
-    for (const Action& part : action.parts) {
-      if (part.kind == ActionKind::kAddConstraint) check_key(part, action.object, action.computed_from, report);
+  if (const auto* const created = action.as<op::CreateTable>(); created != nullptr && created->partitioned) {
+    for (const Action& part : parts_of(action)) {
+      if (part.is<op::AddConstraint>()) check_key(part, action.object, created->partition_key, report);
     }
     return;
   }
-  const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex;
-  const bool alters = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kDropColumn ||
-                      action.kind == ActionKind::kAlterColumnType || action.kind == ActionKind::kAddConstraint;
+  const bool index = action.is<op::CreateIndex>();
+  const bool alters = action.is<op::AddColumn, op::DropColumn, op::AlterColumnType, op::AddConstraint>();
   if (!index && !alters && !drops(action, ObjectKind::kIndex)) return check_upkeep(action, subject, report);
-  if (alters && action.kind != ActionKind::kAddConstraint) check_partition(action, subject, report);
+  if (alters && !action.is<op::AddConstraint>()) check_partition(action, subject, report);
   const KnownTable* table = partitioned_table(action, subject);
   if (table == nullptr) return;
   const std::string of = describe(table->name) + ", which is partitioned, and PostgreSQL refuses that";
   const bool has_partitions = !subject.is_new(table->name);
-  if (index || action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kAddColumn) {
+  if (index || action.is<op::AddConstraint, op::AddColumn>()) {
     check_key(action, table->name, table->placed_by, report);
     if (!report.empty()) return;
   }
@@ -79,35 +100,19 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
   if (drops(action, ObjectKind::kIndex) && action.concurrently) {
     report.add("drops an index CONCURRENTLY of " + of, "DROP INDEX " + sql_name(action.object) + ";");
   }
-  if (adds(action, ConstraintKind::kForeignKey) && action.not_valid && subject.server < 18) {
-    report.add("adds a foreign key NOT VALID to " + of,
-               "Add the foreign key NOT VALID to each partition and validate it there, then add it to the parent "
-               "without NOT VALID.");
-  }
-  if (action.kind == ActionKind::kAddConstraint && is_key(action.constraint) && !action.using_index.empty()) {
-    Action its = action;
-    if (const KnownIndex* taken =
-            subject.schema.index({ObjectKind::kIndex, action.object.schema, action.using_index})) {
-      its.columns = taken->columns;
-    }
-    report.add("makes a constraint of an index on " + of,
-               key_by_partitions(its, action.constraint == ConstraintKind::kUnique ? "UNIQUE" : "PRIMARY KEY"));
-  }
-  if (adds(action, ConstraintKind::kExclude) && subject.server < 17) {
-    report.add("adds EXCLUDE to " + of, "Add the constraint to each partition, if that is sufficient.");
-  }
+  if (action.is<op::AddConstraint>()) check_constraint(action, of, subject, report);
   const bool placed = std::ranges::find(table->placed_by, action.part) != table->placed_by.end();
-  if (placed && (action.kind == ActionKind::kDropColumn || action.kind == ActionKind::kAlterColumnType)) {
-    report.add((action.kind == ActionKind::kDropColumn ? "drops " : "changes the type of ") + part_of(action) +
+  if (placed && action.is<op::DropColumn, op::AlterColumnType>()) {
+    report.add((action.is<op::DropColumn>() ? "drops " : "changes the type of ") + part_of(action) +
                    ", which is part of the partition key, and PostgreSQL refuses that",
                "Create a new table with the intended partitioning, and move the rows in batches.");
   }
-  if (action.kind == ActionKind::kAddColumn && action.identity && has_partitions && subject.server < 17) {
+  if (action.is<op::AddColumn>() && action.get<op::AddColumn>().identity && has_partitions && subject.server < 17) {
     report.add("adds an identity column to " + of, "Use a column with DEFAULT nextval(...) on a dedicated sequence.");
   }
-  const bool all_need_it = action.kind == ActionKind::kAddColumn || adds(action, ConstraintKind::kCheck) ||
-                           adds(action, ConstraintKind::kForeignKey);
-  if (all_need_it && has_partitions && on_only(subject)) {
+  const bool all_need_it =
+      action.is<op::AddColumn>() || adds(action, ConstraintKind::kCheck) || adds(action, ConstraintKind::kForeignKey);
+  if (all_need_it && has_partitions && action.only) {
     report.add("adds to ONLY " + of + ": its partitions need the same", "Omit ONLY.");
   }
 }

@@ -5,12 +5,13 @@ namespace syzygy::migration {
 namespace {
 
 void check_not_understood(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kUnknown) return;
-  report.add(describe_detail(action), action.new_name.empty()
+  const auto* const unknown = action.as<op::Unknown>();
+  if (unknown == nullptr) return;
+  report.add(describe_detail(action), unknown->since == 0
                                           ? ""
                                           : "-- set the stage and suppress this finding\n-- syzygy:stage "
-                                            "pre_deploy\n-- syzygy:ignore not-understood because " +
-                                                action.new_name + " reads it");
+                                            "pre_deploy\n-- syzygy:ignore not-understood because PostgreSQL " +
+                                                std::to_string(unknown->since) + " reads it");
 }
 
 }  // namespace

@@ -8,20 +8,21 @@ namespace syzygy::migration {
 namespace {
 
 void check_overwritten_data(const Action& action, const Subject& subject, Report& report) {
+  const auto* const update = action.as<op::Update>();
   if (subject.has_down) return;
-  if (action.kind == ActionKind::kDelete) {
-    if (!action.whole_table)
+  if (action.is<op::Delete>()) {
+    if (!action.get<op::Delete>().whole_table)
       report.add("deletes rows of " + describe(action.object) + ", and there is no down migration to restore them");
     return;
   }
-  if (action.kind != ActionKind::kUpdate || action.columns.empty()) return;
+  if (update == nullptr || update->assigned.empty()) return;
   // Filling a column that this migration adds overwrites nothing, and split fills no other.
   if (is_split_block(subject.statement().text)) return;
-  const bool fills = std::ranges::all_of(action.columns, [&](const std::string& column) {
-    return subject.done.find(ActionKind::kAddColumn, action.object, column) != nullptr;
+  const bool fills = std::ranges::all_of(update->assigned, [&](const std::string& column) {
+    return subject.done.find<op::AddColumn>(action.object, column) != nullptr;
   });
   if (!fills) {
-    report.add("overwrites " + sql_names(action.columns) + " in " + describe(action.object) +
+    report.add("overwrites " + sql_names(update->assigned) + " in " + describe(action.object) +
                ", and there is no down migration to restore the old values");
   }
 }

@@ -10,12 +10,8 @@ namespace syzygy::migration {
 
 // The action's table if it is known to be partitioned; otherwise nullptr.
 const KnownTable* partitioned_table(const Action& action, const Subject& subject);
-// Whether the statement is ALTER TABLE ONLY, which does not change the partitions.
-bool on_only(const Subject& subject);
+
 // Advice for adding a key to a partitioned table, partition by partition. `key` is "UNIQUE" or "PRIMARY KEY".
 std::string key_by_partitions(const Action& action, std::string_view key);
-
-// Whether every known partition already has this index or foreign key, so that the parent reuses them without a scan.
-bool partitions_have(const Action& index_or_foreign_key, const Subject& subject);
 
 }  // namespace syzygy::migration

@@ -5,17 +5,19 @@ namespace syzygy::migration {
 namespace {
 
 bool changes_column_type(const Action& action, const Subject& subject) {
-  if (action.kind != ActionKind::kAlterColumnType || action.object.kind != ObjectKind::kTable) return false;
+  const auto* const changed = action.as<op::AlterColumnType>();
+  if (changed == nullptr || action.object.kind != ObjectKind::kTable) return false;
   if (subject.schema.use_of_column(action.object, action.part) == Use::kNew) return false;
   const KnownColumn* known = subject.schema.column(action.object, action.part);
-  return known == nullptr || known->type != action.type || known->collation.value_or("") != action.collation;
+  return known == nullptr || known->type != changed->type || known->collation.value_or("") != changed->collation;
 }
 
 bool changes_function_result(const Action& action, const Subject& subject) {
   const Routine* old = drops(action, ObjectKind::kFunction) ? subject.schema.routine(action) : nullptr;
   if (old == nullptr) return false;
   const auto again = subject.given.next(subject.index, action.object);
-  return again && again->action->type == old->signature && again->action->returns != old->returns;
+  const auto* const created = again ? again->action->as<op::CreateRoutine>() : nullptr;
+  return created != nullptr && created->signature == old->signature && created->returns != old->returns;
 }
 
 void check_prepared_result_type(const Action& action, const Subject& subject, Report& report) {

@@ -17,11 +17,12 @@ std::string proof_of(const Action& key, const std::string& name, const Subject& 
 }
 
 void check_primary_key_scan(const Action& action, const Subject& subject, Report& report) {
-  if (!adds(action, ConstraintKind::kPrimaryKey)) return;
+  if (!adds(action, ConstraintKind::kPrimaryKey) || subject.effects.passes.empty()) return;
+  const auto& key = action.get<op::AddConstraint>();
   const bool parted = partitioned_table(action, subject) != nullptr;
-  if (parted && (!action.using_index.empty() || on_only(subject))) return;  // rejected, or scans nothing
-  if (!action.using_index.empty()) {                                        // builds nothing, but sets NOT NULL
-    const KnownIndex* index = subject.schema.index({ObjectKind::kIndex, action.object.schema, action.using_index});
+  if (parted && !key.using_index.empty()) return;  // rejected
+  if (!key.using_index.empty()) {                  // builds nothing, but sets NOT NULL
+    const KnownIndex* index = subject.schema.index_taken_by(action);
     for (const std::string& name : index != nullptr ? index->columns : std::vector<std::string>()) {
       const std::string proof = proof_of(action, name, subject);
       if (proof.empty()) continue;
@@ -33,7 +34,7 @@ void check_primary_key_scan(const Action& action, const Subject& subject, Report
     return;
   }
   std::string proofs;  // without these the safe form would still scan the table
-  for (const std::string& name : action.columns) proofs += proof_of(action, name, subject);
+  for (const std::string& name : key.columns) proofs += proof_of(action, name, subject);
   report.add(
       "adds PRIMARY KEY to " + describe(action.object) + " and builds its index while blocking reads and writes",
       proofs + (parted ? key_by_partitions(action, "PRIMARY KEY") : with_index_before(action, subject, "PRIMARY KEY")));

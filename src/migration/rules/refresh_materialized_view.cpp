@@ -5,7 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_refresh_materialized_view(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kMaintenance || action.detail != ActionDetail::kRefresh || action.concurrently) return;
+  if (!action.is<op::Refresh>() || action.concurrently) return;
   report.add("refreshes " + describe(action.object) + " while blocking its readers",
              "REFRESH MATERIALIZED VIEW CONCURRENTLY " + sql_name(action.object) +
                  ";  -- needs a unique index on it: CREATE UNIQUE INDEX CONCURRENTLY first, if it has none");

@@ -205,13 +205,6 @@ std::string_view to_string(HazardGroup group) {
   return "quality";
 }
 
-std::string_view to_string(LockMode mode) {
-  static constexpr std::array<std::string_view, 9> kNames = {
-      "none",  "ACCESS SHARE",        "ROW SHARE", "ROW EXCLUSIVE",   "SHARE UPDATE EXCLUSIVE",
-      "SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"};
-  return kNames.at(static_cast<std::size_t>(mode));
-}
-
 std::string describe(const Claim& claim) {
   const auto lock = [](LockMode mode, std::string_view table) {
     return std::string(to_string(mode)) + " on " + std::string(table);

@@ -22,7 +22,7 @@ bool is_of_system(const Subject& subject) {
 }
 
 void check_reindex(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kReindex || action.concurrently) return;
+  if (!action.is<op::Reindex>() || action.concurrently) return;
   if (is_of_system(subject)) {
     return report.add("rebuilds the indexes of the system's catalogue while blocking reads and writes",
                       "Run it manually during a maintenance window: PostgreSQL cannot build these CONCURRENTLY.");

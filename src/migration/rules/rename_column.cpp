@@ -5,16 +5,14 @@ namespace syzygy::migration {
 namespace {
 
 void check_rename_column(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kRename || action.part.empty() || action.detail != ActionDetail::kColumn ||
-      action.object.kind != ObjectKind::kTable)
-    return;
+  if (!action.is<op::RenameColumn>() || action.object.kind != ObjectKind::kTable) return;
   // It replaces a dropped column, which drop-column reports.
-  if (subject.in_transaction && subject.done.find(ActionKind::kDropColumn, action.object, action.new_name) != nullptr) {
+  if (subject.in_transaction && subject.done.find<op::DropColumn>(action.object, new_name_of(action)) != nullptr) {
     return;
   }
-  report.add("renames " + part_of(action) + " to " + action.new_name +
+  report.add("renames " + part_of(action) + " to " + new_name_of(action) +
                  ": old code uses only the old name, new code only the new one",
-             "add " + sql_name(action.new_name) + ", keep both equal by a trigger, move the code, then drop " +
+             "add " + sql_name(new_name_of(action)) + ", keep both equal by a trigger, move the code, then drop " +
                  sql_name(action.part) + " (see syzygy split)");
 }
 

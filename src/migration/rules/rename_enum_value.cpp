@@ -5,8 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_rename_enum_value(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kRename || action.detail != ActionDetail::kEnumValue) return;
-  report.add("renames value " + action.part + " of " + describe(action.object) + " to " + action.new_name +
+  if (!action.is<op::RenameEnumValue>()) return;
+  report.add("renames value " + action.part + " of " + describe(action.object) + " to " + new_name_of(action) +
              ", which old code still writes");
 }
 

@@ -6,15 +6,14 @@ namespace syzygy::migration {
 namespace {
 
 void check_rename_routine_or_type(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kRename || action.detail == ActionDetail::kEnumValue ||
-      action.detail == ActionDetail::kConstraint)
-    return;
+  if (!action.is<op::Rename>() || action.is<op::RenameEnumValue, op::RenameConstraint>()) return;
   const ObjectKind kind = action.object.kind;
   if (kind != ObjectKind::kFunction && kind != ObjectKind::kType && kind != ObjectKind::kDomain &&
       kind != ObjectKind::kSequence)
     return;
   if (action.part.empty() && is_recreated_later(action.object, subject)) return;
-  report.add("renames " + part_of(action, "attribute") + " to " + action.new_name + ", which old code does not know");
+  report.add("renames " + part_of(action, "attribute") + " to " + new_name_of(action) +
+             ", which old code does not know");
 }
 
 }  // namespace

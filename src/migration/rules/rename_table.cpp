@@ -10,13 +10,13 @@ void check_rename_table(const Action& action, const Subject& subject, Report& re
   // A view or another table replaces it in the same transaction.
   if (is_recreated_later({ObjectKind::kView, action.object.schema, action.object.name}, subject)) return;
   // New code has used a view under the new name until now.
-  const ObjectName view{ObjectKind::kView, action.object.schema, action.new_name};
-  const Action* dropped = subject.done.find(ActionKind::kDrop, view, "");
+  const ObjectName view{ObjectKind::kView, action.object.schema, new_name_of(action)};
+  const Action* dropped = subject.done.find<op::Drop>(view, "");
   if (subject.in_transaction && dropped != nullptr && dropped->object.kind == ObjectKind::kView) return;
-  report.add("renames " + describe(action.object) + " to " + action.new_name +
+  report.add("renames " + describe(action.object) + " to " + new_name_of(action) +
                  ": old code uses only the old name, new code only the new one",
              "in the same transaction: CREATE VIEW " + sql_name(action.object) + " AS SELECT * FROM " +
-                 sql_name(action.new_name) + ";");
+                 sql_name(new_name_of(action)) + ";");
 }
 
 }  // namespace

@@ -7,9 +7,9 @@ namespace {
 
 void check_rename_view(const Action& action, const Subject& subject, Report& report) {
   const bool view = action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
-  if (action.kind != ActionKind::kRename || !view) return;
+  if (!action.is<op::Rename>() || !view) return;
   if (action.part.empty() && is_recreated_later(action.object, subject)) return;
-  report.add("renames " + part_of(action) + " to " + action.new_name +
+  report.add("renames " + part_of(action) + " to " + new_name_of(action) +
              ": old code uses only the old name, new code only the new one");
 }
 

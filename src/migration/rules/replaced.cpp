@@ -22,14 +22,11 @@ Given::Given(std::span<const Analysis> migration, bool as_written)
   for (std::size_t i = 0; i < migration.size(); ++i) {
     for (const Action& action : migration[i].actions) {
       privileges_.apply(action);
-      if (action.kind == ActionKind::kDrop && is_view(action.object.kind)) privileges_.create(action.object);
-      any_gone = any_gone || action.kind == ActionKind::kDrop || action.kind == ActionKind::kRename ||
-                 action.kind == ActionKind::kSetSchema || action.kind == ActionKind::kOpaque;
-      const bool renames = action.kind == ActionKind::kRename && action.part.empty();
-      if (!any_gone || (!renames && action.kind != ActionKind::kCreate && action.kind != ActionKind::kReplace))
-        continue;
-      ObjectName named = action.object;
-      if (renames) named.name = action.new_name;
+      if (action.is<op::Drop>() && is_view(action.object.kind)) privileges_.create(action.object);
+      any_gone = any_gone || action.is<op::Drop, op::Rename, op::SetSchema, op::Opaque>();
+      const bool renames = action.is<op::RenameObject>();
+      if (!any_gone || (!renames && !action.is<op::Create>())) continue;
+      const ObjectName named = name_after(action);
       givers_[key(named.kind, named)].push_back({i, &action});
     }
   }

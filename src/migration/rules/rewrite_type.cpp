@@ -6,7 +6,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_rewrite_type(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAlterColumnType || action.object.kind != ObjectKind::kTable) return;
+  const auto* const changed = action.as<op::AlterColumnType>();
+  if (changed == nullptr || action.object.kind != ObjectKind::kTable) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
   const std::string table = "ALTER TABLE " + sql_name(action.object);
   const std::string name = sql_name(action.part);
@@ -16,18 +17,18 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
     case TypeWork::kNone:
       return;
     case TypeWork::kRewrite: {
-      const TypeChange change = type_change(subject.schema, column != nullptr ? column->type : "", action.type);
-      std::string message = changes + (column != nullptr ? " from " + column->type : "") + " to " + action.type +
+      const TypeChange change = type_change(subject.schema, column != nullptr ? column->type : "", changed->type);
+      std::string message = changes + (column != nullptr ? " from " + column->type : "") + " to " + changed->type +
                             ", which rewrites the table while blocking reads and writes";
       if (!change.known) message += " (assumed: the old type is not known)";
-      if (change.unless_utc && !action.converts && action.casts.empty())
+      if (change.unless_utc && !changed->converts && changed->casts.empty())
         message += " (unless the session's TimeZone is UTC)";
       return report.add(std::move(message));
     }
     case TypeWork::kSortedIndexes: {
-      const std::string collation = action.collation.empty() ? "" : " COLLATE " + sql_name(action.collation);
+      const std::string collation = changed->collation.empty() ? "" : " COLLATE " + sql_name(changed->collation);
       return report.add("changes the collation of " + part_of(action) + " to " +
-                            (action.collation.empty() ? "its type's own" : "\"" + action.collation + "\"") +
+                            (changed->collation.empty() ? "its type's own" : "\"" + changed->collation + "\"") +
                             ", which rebuilds every index on it and blocks reads and writes until it finishes",
                         "-- build a second index with the new collation, outside a transaction; drop the old one "
                         "before the change\nCREATE INDEX CONCURRENTLY ... ON " +
@@ -39,11 +40,11 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
       // PostgreSQL refuses CONCURRENTLY on a partitioned table.
       const std::string beside = known != nullptr && known->partitioned ? "" : " CONCURRENTLY";
       return report.add(
-          changes + " to " + action.type + ", which rebuilds " +
+          changes + " to " + changed->type + ", which rebuilds " +
               (work == TypeWork::kIndexes ? "every index on it" : "its indexes with an expression or a WHERE") +
               " and blocks reads and writes until it finishes",
           "-- drop these indexes first\n-- syzygy:no-transaction\nDROP INDEX" + beside +
-              " ...;\n-- then, in a separate migration\n" + table + " ALTER COLUMN " + name + " TYPE " + action.type +
+              " ...;\n-- then, in a separate migration\n" + table + " ALTER COLUMN " + name + " TYPE " + changed->type +
               ";\n-- and build them again\n-- syzygy:no-transaction\nCREATE INDEX" + beside + " ...;");
     }
     case TypeWork::kPartitions:
@@ -55,10 +56,10 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
     case TypeWork::kChecks: {
       const KnownConstraint* check = subject.schema.check_on(action.object, action.part);
       const std::string its = sql_name(check->name);
-      return report.add(changes + " to " + action.type + ", and checks " + check->name +
+      return report.add(changes + " to " + changed->type + ", and checks " + check->name +
                             " for every row again while blocking reads and writes",
                         table + " DROP CONSTRAINT " + its + ";\n" + table + " ALTER COLUMN " + name + " TYPE " +
-                            action.type + ";\n" + table + " ADD CONSTRAINT " + its +
+                            changed->type + ";\n" + table + " ADD CONSTRAINT " + its +
                             " CHECK (...) NOT VALID;\n-- in a separate transaction\n" + table +
                             " VALIDATE CONSTRAINT " + its + ";");
     }

@@ -5,9 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_row_security(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kRestrict || action.object.name.empty()) return;
-  report.add(describe_detail(action) + " for " + describe(action.on.name.empty() ? action.object : action.on) +
-             ", which old code may not expect");
+  if (!action.is<op::Restrict>() || action.object.name.empty()) return;
+  report.add(describe_detail(action) + " for " + describe(action.table()) + ", which old code may not expect");
 }
 
 }  // namespace

@@ -5,10 +5,10 @@ namespace syzygy::migration {
 namespace {
 
 void check_rows_hidden_by_policy(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kUpdate && action.kind != ActionKind::kDelete) return;
+  if (!action.is<op::ChangeRows>()) return;
   const KnownTable* table = subject.schema.find_table(action.object);
   if (table == nullptr || !table->row_security || !table->forces_row_security || subject.row_security_off) return;
-  report.add((action.kind == ActionKind::kUpdate ? "updates " : "deletes from ") + describe(action.object) +
+  report.add((action.is<op::Update>() ? "updates " : "deletes from ") + describe(action.object) +
              ", which has forced row-level security: rows that its policies hide are skipped without an error");
 }
 

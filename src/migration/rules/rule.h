@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/plan.h"
+#include "migration/effects/effects.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
 #include "migration/sql/analysis.h"
@@ -34,19 +35,6 @@ enum class HazardGroup : std::uint8_t {
   kCannotWork,
   kLosesData,
   kQuality,  // off by default
-};
-
-// PostgreSQL's table locks, in its order.
-enum class LockMode : std::uint8_t {
-  kNone,
-  kAccessShare,
-  kRowShare,
-  kRowExclusive,
-  kShareUpdateExclusive,
-  kShare,
-  kShareRowExclusive,
-  kExclusive,
-  kAccessExclusive,
 };
 
 // What a firing example does to two of the tables of kExampleTables.
@@ -97,16 +85,24 @@ enum class When : std::uint8_t {
 class Done {
  public:
   void note(const Analysis& analysis);
-  // The first action of `kind` on that part of the object; nullptr if none. Without a part, only drops and row copies
-  // are recorded.
-  [[nodiscard]] const Action* find(ActionKind kind, const ObjectName& object, std::string_view part) const;
-  // Like find(), within the current transaction.
-  [[nodiscard]] bool in_transaction(ActionKind kind, const ObjectName& object, std::string_view part) const;
+  // The first action of that kind on that part of the object; nullptr if none. Without a part, only drops and row
+  // copies are recorded.
+  template <class Kind>
+  [[nodiscard]] const Action* find(const ObjectName& object, std::string_view part) const {
+    for (const Action* action : actions_on(object, part)) {
+      if (action->is<Kind>()) return action;
+    }
+    return nullptr;
+  }
+  // Whether the current transaction has added the constraint.
+  [[nodiscard]] bool holds_constraint(const ObjectName& table, std::string_view name) const;
   void end_transaction() { held_.clear(); }
 
  private:
-  static std::string key(ActionKind kind, const ObjectName& object, std::string_view part);
-  std::unordered_map<std::string, const Action*> first_;
+  static std::string key(const ObjectName& object, std::string_view part);
+  [[nodiscard]] std::span<const Action* const> actions_on(const ObjectName& object, std::string_view part) const;
+
+  std::unordered_map<std::string, std::vector<const Action*>> first_;  // of each kind
   std::unordered_set<std::string> held_;
 };
 
@@ -147,6 +143,7 @@ struct Subject {
   const Schema& schema;     // before this statement
   const Done& done;         // including this statement
   const Given& given;
+  Effects effects = {};             // of the action, as far as they are known
   LockMode held = LockMode::kNone;  // the strongest lock that the transaction holds already, on a table in use
   std::size_t held_since = 0;       // the statement that took it
   ObjectName held_on;               // and the table
@@ -221,7 +218,7 @@ extern const std::string_view kExampleTables;
 
 std::string_view to_string(Severity severity);  // "off", "note", "warning", "error"
 std::string_view to_string(HazardGroup group);  // "breaks old code"
-std::string_view to_string(LockMode mode);      // "ACCESS EXCLUSIVE"
+
 std::optional<Severity> severity_of(std::string_view word);
 
 // "ACCESS EXCLUSIVE on orders; reads all of orders"

@@ -4,9 +4,9 @@
 namespace syzygy::migration {
 namespace {
 
-void check_serial_column(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAddColumn || !action.serial) return;
-  report.add("adds " + part_of(action) + ", a " + action.type +
+void check_serial_column(const Action& action, const Subject& subject, Report& report) {
+  if (!subject.effects.has_pass(FullPass::Cause::kSerial)) return;
+  report.add("adds " + part_of(action) + ", a " + action.get<op::AddColumn>().type +
              ", which rewrites the table while blocking reads and writes");
 }
 

@@ -5,8 +5,9 @@ namespace syzygy::migration {
 namespace {
 
 void check_serial_key(const Action& action, const Subject&, Report& report) {
-  if (action.kind == ActionKind::kAddColumn && action.serial)
-    report.add(part_of(action) + " is " + action.type + "; prefer an identity column, which manages its own sequence");
+  const auto* const column = action.as<op::AddColumn>();
+  if (column != nullptr && column->serial)
+    report.add(part_of(action) + " is " + column->type + "; prefer an identity column, which manages its own sequence");
 }
 
 }  // namespace

@@ -5,7 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_set_access_method(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAlterOther || action.detail != ActionDetail::kSetAccessMethod) return;
+  const auto* const change = action.as<op::AlterRelation>();
+  if (change == nullptr || change->property != op::AlterRelation::Property::kAccessMethod) return;
   report.add("SET ACCESS METHOD rewrites " + describe(action.object) +
              " and blocks reads and writes until it finishes");
 }

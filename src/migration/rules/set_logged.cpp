@@ -5,11 +5,11 @@ namespace syzygy::migration {
 namespace {
 
 void check_set_logged(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAlterOther ||
-      (action.detail != ActionDetail::kSetLogged && action.detail != ActionDetail::kSetUnlogged))
-    return;
-  report.add(describe_detail(action) + " rewrites " + describe(action.object) +
-             " and blocks reads and writes until it finishes");
+  using enum op::AlterRelation::Property;
+  const auto* const change = action.as<op::AlterRelation>();
+  if (change == nullptr || (change->property != kLogged && change->property != kUnlogged)) return;
+  report.add((change->property == kLogged ? "SET LOGGED rewrites " : "SET UNLOGGED rewrites ") +
+             describe(action.object) + " and blocks reads and writes until it finishes");
 }
 
 }  // namespace

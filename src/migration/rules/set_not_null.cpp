@@ -5,8 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_set_not_null(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kSetNotNull || action.object.kind != ObjectKind::kTable) return;
-  if (subject.done.find(ActionKind::kAddColumn, action.object, action.part) != nullptr) {
+  if (!action.is<op::SetNotNull>() || action.object.kind != ObjectKind::kTable) return;
+  if (subject.done.find<op::AddColumn>(action.object, action.part) != nullptr) {
     const KnownColumn* column = subject.schema.column(action.object, action.part);
     if (column != nullptr && column->has_default) return;  // the default fills what old code omits
   }

@@ -11,28 +11,26 @@ bool is_proved_by_another(const Action& action, const Subject& subject) {
   constexpr std::size_t kNear = 8;  // statements
   const std::span<const Analysis> all = subject.analyses;
   const std::size_t first = subject.index - std::min(subject.index, kNear);
-  const auto does = [&](ActionKind kind, std::span<const Analysis> there, std::string_view constraint) {
+  const auto is_dropped = [&](std::span<const Analysis> there, std::string_view constraint) {
     return std::ranges::any_of(there, [&](const Analysis& analysis) {
       return std::ranges::any_of(analysis.actions, [&](const Action& one) {
-        return one.kind == kind && one.part == constraint && same_object(one.object, action.object);
+        return one.is<op::DropConstraint>() && one.part == constraint && same_object(one.object, action.object);
       });
     });
   };
   return std::ranges::any_of(all.subspan(first, subject.index - first), [&](const Analysis& analysis) {
     return std::ranges::any_of(analysis.actions, [&](const Action& one) {
-      return one.kind == ActionKind::kValidateConstraint && same_object(one.object, action.object) &&
+      return one.is<op::ValidateConstraint>() && same_object(one.object, action.object) &&
              subject.schema.constraint(one.object, one.part) == nullptr &&
-             does(ActionKind::kDropConstraint, all.subspan(subject.index, std::min(kNear, all.size() - subject.index)),
-                  one.part);
+             is_dropped(all.subspan(subject.index, std::min(kNear, all.size() - subject.index)), one.part);
     });
   });
 }
 
 void check_set_not_null_scan(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kSetNotNull || action.object.kind != ObjectKind::kTable) return;
-  const KnownColumn* column = subject.schema.column(action.object, action.part);
-  if (column != nullptr && column->not_null) return;
-  if (subject.server >= 12 && subject.schema.is_proved_not_null(action.object, action.part)) return;
+  if (!action.is<op::SetNotNull>() || action.object.kind != ObjectKind::kTable ||
+      !subject.effects.has_pass(FullPass::Cause::kNotNull))
+    return;
   if (subject.server >= 12 && is_proved_by_another(action, subject)) return;
   const std::string table = "ALTER TABLE " + sql_name(action.object);
   const std::string name = sql_name(action.object.name + "_" + action.part + "_present");

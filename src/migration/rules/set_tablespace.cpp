@@ -5,7 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_set_tablespace(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAlterOther || action.detail != ActionDetail::kSetTablespace) return;
+  const auto* const change = action.as<op::AlterRelation>();
+  if (change == nullptr || change->property != op::AlterRelation::Property::kTablespace) return;
   report.add("moves " + describe(action.object) +
              " to another tablespace, copying all of it while blocking reads and writes");
 }

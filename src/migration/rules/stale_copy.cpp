@@ -5,20 +5,20 @@ namespace syzygy::migration {
 namespace {
 
 bool fills_new_table(const Action& action, const Subject& subject) {
-  if (!action.reads_rows || action.object.kind != ObjectKind::kTable || action.temporary) return false;
-  return action.kind == ActionKind::kCreate || (action.kind == ActionKind::kInsert && subject.is_new(action.object));
+  if (!reads_rows(action) || action.object.kind != ObjectKind::kTable || action.temporary) return false;
+  return creates_new(action) || (action.is<op::Insert>() && subject.is_new(action.object));
 }
 
 // Whether old code's later writes to `source` would have changed the copy, and no new trigger forwards them.
 bool misses_writes_to(const ObjectName& source, const Action& copy, const Subject& subject) {
+  const auto& query = copy.get<op::Query>();
   if (source.kind != ObjectKind::kTable || is_of_catalogue(source) || same_object(source, copy.object)) return false;
   if (subject.is_new(source)) return false;
   const KnownTable* known = subject.schema.table(source);
-  const bool looks_up_seed = !copy.found_by.empty() && known != nullptr && known->seeded_in != 0;
-  if (looks_up_seed || subject.schema.finds_one(source, copy.found_by)) return false;
+  const bool looks_up_seed = !query.found_by.empty() && known != nullptr && known->seeded_in != 0;
+  if (looks_up_seed || subject.schema.finds_one(source, query.found_by)) return false;
   return !subject.any_nearby([&](const Action& action, const Statement&) {
-    return action.object.kind == ObjectKind::kTrigger && action.kind != ActionKind::kDrop &&
-           same_object(action.on, source);
+    return action.object.kind == ObjectKind::kTrigger && !action.is<op::Drop>() && same_object(action.on, source);
   });
 }
 

@@ -13,7 +13,7 @@ namespace {
 // Whether the migration defines a trigger function that sets the column.
 bool is_kept_current(const ObjectName& table, const std::string& column, const Subject& subject) {
   return subject.any_nearby([&](const Action& action, const Statement& statement) {
-    if (action.detail != ActionDetail::kTriggerFunction) return false;
+    if (!is_trigger_function(action)) return false;
     Lexer lexer(subject.dialect, statement.text);
     while (const auto token = lexer.next_visible()) {
       const auto body = string_value(*token);
@@ -24,8 +24,8 @@ bool is_kept_current(const ObjectName& table, const std::string& column, const S
 }
 
 void check_stale_fill(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kUpdate || !fills_from_existing_data(action, subject.schema)) return;
-  for (const std::string& column : action.columns) {
+  if (!action.is<op::Update>() || !fills_from_existing_data(action, subject.schema)) return;
+  for (const std::string& column : columns_of(action)) {
     if (subject.schema.use_of_column(action.object, column) == Use::kInUse) continue;
     if (is_kept_current(action.object, column, subject)) continue;
     return report.add({.message = "fills the new column " + column + " of " + describe(action.object) +
@@ -39,9 +39,10 @@ void check_stale_fill(const Action& action, const Subject& subject, Report& repo
 }  // namespace
 
 bool fills_from_existing_data(const Action& update, const Schema& schema) {
-  const bool by_key = schema.finds_one(update.object, update.found_by);
-  return std::ranges::any_of(update.computed_from, [&](const std::string& column) {
-    if (by_key && std::ranges::count(update.found_by, column) > 0) return false;
+  const auto& change = update.get<op::Update>();
+  const bool by_key = schema.finds_one(update.object, change.found_by);
+  return std::ranges::any_of(change.inputs, [&](const std::string& column) {
+    if (by_key && std::ranges::count(change.found_by, column) > 0) return false;
     return schema.use_of_column(update.object, column) == Use::kInUse;
   });
 }

@@ -5,9 +5,10 @@ namespace syzygy::migration {
 namespace {
 
 void check_timestamp_without_zone(const Action& action, const Subject&, Report& report) {
-  const std::string& type = action.type;
-  if ((action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kAlterColumnType) &&
-      (type == "timestamp" || type == "timestamp[]" || type.starts_with("timestamp(")))
+  const auto* const column = action.as<op::ColumnType>();
+  if (column == nullptr) return;
+  const std::string& type = column->type;
+  if (type == "timestamp" || type == "timestamp[]" || type.starts_with("timestamp("))
     report.add(part_of(action) + " is timestamp without time zone");
 }
 

@@ -5,15 +5,14 @@ namespace syzygy::migration {
 namespace {
 
 void check_transaction_control(const Action& action, const Subject& subject, Report& report) {
-  const bool controls =
-      action.kind == ActionKind::kBegin || action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback;
+  const bool controls = action.is<op::Begin, op::Commit, op::Rollback>();
   if (!controls || subject.as_written) return;
-  const auto wraps = [](const Analysis& analysis, ActionKind kind) {
-    return analysis.plain_wrapper && analysis.actions.front().kind == kind;
-  };
+
   const std::size_t last = subject.analyses.size() - 1;
-  const bool wrapped = last > 0 && wraps(subject.analyses.front(), ActionKind::kBegin) &&
-                       wraps(subject.analyses.back(), ActionKind::kCommit);
+  const Analysis& first = subject.analyses.front();
+  const Analysis& final = subject.analyses.back();
+  const bool wrapped = last > 0 && first.plain_wrapper && first.actions.front().is<op::Begin>() &&
+                       final.plain_wrapper && final.actions.front().is<op::Commit>();
   if (wrapped && (subject.index == 0 || subject.index == last)) return;
   report.add(describe_detail(action) + " in a migration that runs in one transaction");
 }

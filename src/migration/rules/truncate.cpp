@@ -5,7 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_truncate(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kTruncate) return;
+  if (!action.is<op::Truncate>()) return;
   report.add("empties " + describe(action.object) + (action.cascade ? " and every table that references it" : ""));
 }
 

@@ -5,14 +5,15 @@ namespace syzygy::migration {
 namespace {
 
 void check_unbatched_update(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kUpdate || action.fills_nulls.empty() || is_backfill(subject)) return;
+  const auto* const update = action.as<op::Update>();
+  if (update == nullptr || update->fills_nulls.empty() || is_backfill(subject)) return;
   // Any column of an unknown table may be its key.
   const bool by_key = subject.schema.table(action.object) == nullptr
-                          ? !action.found_by.empty()
-                          : subject.schema.finds_one(action.object, action.found_by);
+                          ? !update->found_by.empty()
+                          : subject.schema.finds_one(action.object, update->found_by);
   if (by_key) return;
   report.add(
-      "updates every row of " + describe(action.object) + " where " + action.fills_nulls + " is NULL in one statement",
+      "updates every row of " + describe(action.object) + " where " + update->fills_nulls + " is NULL in one statement",
       as_backfill(subject));
 }
 

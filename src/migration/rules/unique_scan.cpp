@@ -6,15 +6,17 @@ namespace syzygy::migration {
 namespace {
 
 void check_unique_scan(const Action& action, const Subject& subject, Report& report) {
-  const bool adds_column = action.kind == ActionKind::kAddColumn && action.constraint == ConstraintKind::kUnique;
-  if (!adds_column && (!adds(action, ConstraintKind::kUnique) || !action.using_index.empty())) return;
+  const bool adds_column = action.is<op::AddColumn>();
+  if (action.is<op::Create>() || constraint_kind(action) != ConstraintKind::kUnique ||
+      !subject.effects.has_pass(FullPass::Cause::kIndex))
+    return;
   const bool parted = partitioned_table(action, subject) != nullptr;
-  if (parted && (adds_column || on_only(subject))) return;  // rejected, or scans nothing
+  if (parted && adds_column) return;  // rejected
   if (adds_column) {
     const std::string table = sql_name(action.object);
     const std::string column = sql_name(action.part);
     report.add("adds " + part_of(action) + ", UNIQUE, and builds its index while blocking reads and writes",
-               "ALTER TABLE " + table + " ADD COLUMN " + column + " " + action.type +
+               "ALTER TABLE " + table + " ADD COLUMN " + column + " " + action.get<op::AddColumn>().type +
                    ";\n-- then, in a separate migration\n-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " +
                    sql_name(action.object.name + "_" + action.part + "_key") + " ON " + table + " (" + column + ");");
     return;

@@ -5,8 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_unnamed_constraint(const Action& action, const Subject&, Report& report) {
-  if (action.kind == ActionKind::kAddConstraint && action.part.empty() &&
-      action.constraint != ConstraintKind::kPrimaryKey)
+  if (action.is<op::AddConstraint>() && action.part.empty() && constraint_kind(action) != ConstraintKind::kPrimaryKey)
     report.add("a constraint of " + describe(action.object) + " has no name");
 }
 

@@ -5,7 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_update_everything(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kUpdate || !action.whole_table || is_backfill(subject)) return;
+  const auto* const update = action.as<op::Update>();
+  if (update == nullptr || !update->whole_table || is_backfill(subject)) return;
   report.add("updates every row of " + describe(action.object) + " in one statement", as_backfill(subject));
 }
 

@@ -5,7 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 void check_vacuum_full(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kMaintenance || action.detail != ActionDetail::kVacuumFull) return;
+  if (!action.is<op::VacuumFull>()) return;
   report.add("VACUUM FULL rewrites " +
              (action.object.name.empty() ? std::string("every table") : describe(action.object)) +
              " and blocks reads and writes until it finishes");

@@ -5,8 +5,8 @@ namespace syzygy::migration {
 namespace {
 
 void check_validate_at_once(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kValidateConstraint || !subject.in_transaction) return;
-  if (!subject.done.in_transaction(ActionKind::kAddConstraint, action.object, action.part)) return;
+  if (!action.is<op::ValidateConstraint>() || !subject.in_transaction) return;
+  if (!subject.done.holds_constraint(action.object, action.part)) return;
   report.add("validates " + part_of(action, "constraint") + " while still holding the lock taken to add it",
              "in a separate migration: ALTER TABLE " + sql_name(action.object) + " VALIDATE CONSTRAINT " +
                  sql_name(action.part) + ";");

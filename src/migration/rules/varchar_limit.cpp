@@ -5,9 +5,9 @@ namespace syzygy::migration {
 namespace {
 
 void check_varchar_limit(const Action& action, const Subject&, Report& report) {
-  if ((action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kAlterColumnType) &&
-      action.type.starts_with("varchar("))
-    report.add(part_of(action) + " is " + action.type + "; text with a CHECK is easier to change");
+  const auto* const column = action.as<op::ColumnType>();
+  if (column != nullptr && column->type.starts_with("varchar("))
+    report.add(part_of(action) + " is " + column->type + "; text with a CHECK is easier to change");
 }
 
 }  // namespace

@@ -20,8 +20,8 @@ void check_view_loses_grants(const Action& action, const Subject& subject, Repor
   const ObjectName& view = action.object;
   if (view.kind != ObjectKind::kView && view.kind != ObjectKind::kMaterializedView) return;
   // OR REPLACE and IF NOT EXISTS keep a view that is still there.
-  const bool may_keep = action.kind == ActionKind::kReplace || action.if_exists;
-  if ((action.kind != ActionKind::kCreate && action.kind != ActionKind::kReplace) || action.temporary) return;
+  const bool may_keep = replaces(action) || action.if_exists;
+  if (!action.is<op::Create>() || action.temporary) return;
   const Privileges& before = subject.schema.privileges();
   if (!before.knows(view) || (may_keep && !subject.schema.was_dropped(view))) return;
   std::string roles;

@@ -1,38 +1,21 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/types.h"
-#include "migration/sql/builtins.h"
 
 namespace syzygy::migration {
 namespace {
 
-// Whether every function in the statement is stable or immutable, according to pg_proc or its own definition.
-bool calls_only_stable(const Subject& subject) {
-  bool own = false;
-  for (const ObjectName& name : subject.analyses[subject.index].names) {
-    if (name.kind != ObjectKind::kFunction) continue;
-    const bool stable = subject.schema.is_stable(name);
-    if (!stable && volatility_of(name.name).value_or(Volatility::kVolatile) == Volatility::kVolatile) return false;
-    own = own || stable;
-  }
-  return own && !subject.in_body;
-}
-
 void check_volatile_default(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAddColumn) return;
-  const DefaultKind of_domain = default_of_domain(subject.schema, action.type);
-  const bool own = action.fills_itself || action.default_kind != DefaultKind::kNone;
-  const DefaultKind kind = own ? action.default_kind : of_domain;
-  if (kind == DefaultKind::kNone || (own && !action.fills_itself)) return;
-  const bool volatile_one =
-      kind == DefaultKind::kVolatile || (kind == DefaultKind::kFunction && !(own && calls_only_stable(subject)));
-  if (!volatile_one && subject.server >= 11) return;
+  if (!subject.effects.has_pass(FullPass::Cause::kDefault)) return;
+  const auto& added = action.get<op::AddColumn>();
+  const DefaultKind of_domain = default_of_domain(subject.schema, added.type);
+  const DefaultKind kind = added.fills_itself ? added.default_kind : of_domain;
   const std::string table = "ALTER TABLE " + sql_name(action.object);
   const std::string column = sql_name(action.part);
   report.add("adds " + part_of(action) + " with a default that is computed for each row" +
                  (kind == DefaultKind::kFunction ? " (assumed of a function that is not known)" : "") +
                  ", which rewrites the table while blocking reads and writes",
-             table + " ADD COLUMN " + column + " " + action.type +
+             table + " ADD COLUMN " + column + " " + added.type +
                  (of_domain != DefaultKind::kNone ? " DEFAULT NULL" : "") + ";\n" + table + " ALTER COLUMN " + column +
                  " SET DEFAULT ...;\n-- then backfill the existing rows in batches");
 }

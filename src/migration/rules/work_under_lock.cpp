@@ -8,20 +8,18 @@ namespace {
 
 // Whether the action reads more than single rows by key from an existing table.
 bool reads_much(const Action& action, const Subject& subject) {
-  if (!action.reads_rows) return false;
-  const bool of_itself = action.kind == ActionKind::kInsert && action.detail == ActionDetail::kInsertsFromItself;
+  if (!reads_rows(action)) return false;
   const auto is_large = [&](const ObjectName& name) {
     return is_relation(name.kind) && !is_of_catalogue(name) && !subject.is_new(name) &&
-           !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.found_by);
+           !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.get<op::Query>().found_by);
   };
-  if (action.detail ==
-      ActionDetail::kReadInBody) {  // variables look like columns there, so assume that a WHERE uses the key
+  // Variables look like columns in a body, so assume that a WHERE uses the key.
+  if (const auto* const read = action.as<op::ReadInBody>()) {
     const bool keyed =
-        std::ranges::count(action.columns, "where") > 0 && subject.schema.finds_one(action.object, action.columns);
+        std::ranges::count(read->words, "where") > 0 && subject.schema.finds_one(action.object, read->words);
     return !keyed && is_large(action.object);
   }
-  return std::ranges::any_of(subject.analyses[subject.index].names, [&](const ObjectName& name) {
-    if (!of_itself && same_object(name, action.object)) return false;
+  return std::ranges::any_of(subject.effects.reads, [&](const ObjectName& name) {
     const auto* const below =
         subject.schema.kind_of(name) == ObjectKind::kView ? subject.schema.read_by(name) : nullptr;
     return below != nullptr ? std::ranges::any_of(*below, is_large) : is_large(name);
@@ -30,47 +28,34 @@ bool reads_much(const Action& action, const Subject& subject) {
 
 // A foreign key locks the referenced table while it checks rows, including rows just copied into a new table.
 bool checks_copied_rows(const Action& action, const Subject& subject) {
-  if (!adds(action, ConstraintKind::kForeignKey) || action.not_valid) return false;
+  if (!adds(action, ConstraintKind::kForeignKey) || action.get<op::AddConstraint>().not_valid) return false;
   if (!subject.is_new(action.object) || subject.is_new(action.other)) return false;
-  return subject.done.find(ActionKind::kInsert, action.object, "") != nullptr ||
-         subject.done.find(ActionKind::kCreate, action.object, "") != nullptr;
+  return subject.done.find<op::Insert>(action.object, "") != nullptr ||
+         subject.done.find<op::Create>(action.object, "") != nullptr;
 }
 
 // A description of the slow work; empty if there is none.
 std::string work_of(const Action& action, const Subject& subject) {
-  const bool weaker = subject.held != LockMode::kAccessExclusive;
-  switch (action.kind) {
-    case ActionKind::kCreate:
-      if (action.object.kind == ObjectKind::kIndex) {  // CONCURRENTLY is refused there anyway
-        // After another index build, create-index already reports it.
-        const bool more_of_it = subject.held == LockMode::kShare;
-        return action.concurrently || more_of_it || subject.is_new(action.on) ? "" : "builds an index";
-      }
-      return reads_much(action, subject) ? "copies rows into " + describe(action.object) : "";
-    case ActionKind::kInsert:
-      return reads_much(action, subject) ? "copies rows into " + describe(action.object) : "";
-    case ActionKind::kSelect:
-      return reads_much(action, subject) ? "reads tables" : "";
-    case ActionKind::kUpdate:
-    case ActionKind::kDelete:
-      if (subject.is_new(action.object)) return reads_much(action, subject) ? "reads tables" : "";
-      if (subject.schema.finds_one(action.object, action.found_by)) return "";
-      return "changes rows of " + describe(action.object);
-    case ActionKind::kValidateConstraint:
-      if (subject.is_new(action.object)) return "";
-      if (const auto* known = subject.schema.constraint(action.object, action.part); known != nullptr && known->valid) {
-        return "";
-      }
-      // Otherwise validate-at-once reports it.
-      return weaker && subject.in_transaction &&
-                     subject.done.in_transaction(ActionKind::kAddConstraint, action.object, action.part)
-                 ? ""
-                 : "validates a constraint";
-    case ActionKind::kMaintenance:
-      return action.detail == ActionDetail::kRefresh ? "refreshes " + describe(action.object) : "";
-    default:
-      return "";
+  if (action.is<op::CreateIndex>()) {  // CONCURRENTLY is refused there anyway
+    // After another index build, create-index already reports it.
+    const bool more_of_it = subject.held == LockMode::kShare;
+    return action.concurrently || more_of_it || subject.is_new(action.on) || subject.effects.passes.empty()
+               ? ""
+               : "builds an index";
   }
+  if (const auto* const change = action.as<op::ChangeRows>(); change != nullptr && !subject.is_new(action.object)) {
+    return subject.schema.finds_one(action.object, change->found_by) ? ""
+                                                                     : "changes rows of " + describe(action.object);
+  }
+  if (reads_much(action, subject)) {
+    return action.is<op::Create, op::Insert>() ? "copies rows into " + describe(action.object) : "reads tables";
+  }
+  if (subject.effects.has_pass(FullPass::Cause::kValidation) && !subject.is_new(action.object)) {
+    const bool reported = subject.held != LockMode::kAccessExclusive && subject.in_transaction &&
+                          subject.done.holds_constraint(action.object, action.part);  // by validate-at-once
+    return reported ? "" : "validates a constraint";
+  }
+  return action.is<op::Refresh>() ? "refreshes " + describe(action.object) : "";
 }
 
 void check_work_under_lock(const Action& action, const Subject& subject, Report& report) {

@@ -5,6 +5,7 @@
 
 #include "migration/schema/schema.h"
 #include "migration/sql/conditions.h"
+#include "migration/sql/visit.h"
 
 namespace syzygy::migration {
 namespace {
@@ -18,15 +19,15 @@ bool is_servers_own(std::string_view type) {
   return std::ranges::binary_search(kOwn, type);
 }
 
-KnownColumn column_of(const Action& action) {
-  return {.name = action.part,
-          .type = action.type,
-          .not_null = action.not_null,
-          .has_default = action.fills_itself,
-          .collation = action.collation,
-          .constant_default = action.constant_default,
-          .generated = action.generated,
-          .owns_sequence = action.serial || action.identity};
+KnownColumn column_of(const std::string& name, const op::AddColumn& column) {
+  return {.name = name,
+          .type = column.type,
+          .not_null = column.not_null,
+          .has_default = column.fills_itself,
+          .collation = column.collation,
+          .constant_default = column.constant_default,
+          .generated = column.generated,
+          .owns_sequence = column.serial || column.identity};
 }
 
 std::array<std::vector<std::string>*, 3> named_by(KnownIndex& index) {
@@ -76,7 +77,7 @@ void Schema::note_type(const std::string& key, const KnownColumn& column) {
 
 void Schema::apply(const Analysis& analysis) {
   for (const Action* action : in_order(analysis)) {
-    const auto* const body = action->kind == ActionKind::kOpaque ? body_of(action->object) : nullptr;
+    const auto* const body = action->is<op::Opaque>() ? body_of(action->object) : nullptr;
     if (body == nullptr) {
       apply(*action);
     } else {
@@ -89,10 +90,9 @@ void Schema::apply(const Analysis& analysis) {
 void Schema::note_readers(const Analysis& analysis) {
   if (analysis.actions.size() != 1) return;
   const ObjectName& view = analysis.actions.front().object;
-  if (view.kind != ObjectKind::kView && view.kind != ObjectKind::kMaterializedView) return;
-  const ActionKind kind = analysis.actions.front().kind;
+  if (!analysis.actions.front().is<op::View>()) return;
   const auto known = objects_.find(key_of(view));
-  if ((kind != ActionKind::kCreate && kind != ActionKind::kReplace) || known == objects_.end()) return;
+  if (known == objects_.end()) return;
   known->second.reads.clear();
   for (const ObjectName& name : analysis.names) {
     if (is_relation(name.kind) && !same_object(name, view)) known->second.reads.push_back(name);
@@ -100,26 +100,25 @@ void Schema::note_readers(const Analysis& analysis) {
 }
 
 void Schema::note_trigger(const Action& action) {
-  if (action.fires_on_update) {
-    touch(action.on).update_triggers.insert_or_assign(action.object.name, *action.fires_on_update);
+  if (const auto* const created = action.as<op::CreateTrigger>(); created != nullptr && created->fires_on_update) {
+    touch(action.on).update_triggers.insert_or_assign(action.object.name, *created->fires_on_update);
     return;
   }
   const auto table = tables_.find(key_of(action.on));
-  const bool ends =
-      action.kind == ActionKind::kDrop || action.kind == ActionKind::kReplace || action.kind == ActionKind::kRename;
+  const bool ends = action.is<op::Drop>() || replaces(action) || action.is<op::Rename>();
   if (table == tables_.end() || !ends) return;
   auto trigger = table->second.update_triggers.extract(action.object.name);
-  if (!trigger || action.kind != ActionKind::kRename) return;
-  trigger.key() = action.new_name;
+  if (!trigger || !action.is<op::Rename>()) return;
+  trigger.key() = new_name_of(action);
   table->second.update_triggers.insert(std::move(trigger));
 }
 
 void Schema::note_routine(const Action& action) {
   const std::string key = key_of(action.object);
-  if (action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace) {
-    routines_[key].insert_or_assign(action.type, Routine(action));
-  } else if (action.kind == ActionKind::kDrop && !action.type.empty()) {
-    routines_[key].erase(action.type);
+  if (const auto* const created = action.as<op::CreateRoutine>()) {
+    routines_[key].insert_or_assign(created->signature, Routine(*created));
+  } else if (action.is<op::Drop>() && !signature_of(action).empty()) {
+    routines_[key].erase(signature_of(action));
   } else if (takes_away(action)) {
     routines_.erase(key);
   }
@@ -131,148 +130,159 @@ void Schema::apply(const Action& action) {
   privileges_.apply(action);
   if (!any_partition_) return change(action);
   const KnownIndex* known = action.object.kind == ObjectKind::kIndex ? index(action.object) : nullptr;
-  const ObjectName table = known != nullptr ? known->table : action.on.name.empty() ? action.object : action.on;
+  const ObjectName table = known != nullptr ? known->table : action.table();
   change(action);
   recount(table);
 }
 
 void Schema::change(const Action& action) {
-  switch (action.kind) {
-    case ActionKind::kCreate:
-    case ActionKind::kReplace:
-      return create(action);
-    case ActionKind::kDrop:
-      revoked_.erase(key_of(action.object));
-      if (action.object.kind == ObjectKind::kFunction && !action.type.empty() && exists(action.object)) {
-        std::vector<std::string>& left = objects_.at(key_of(action.object)).parts;
-        std::erase(left, action.type);
-        if (!left.empty()) return;
-      }
-      return drop(action.object);
-    case ActionKind::kAttachPartition: {
-      // Even a new table has existing rows once another table is attached to it.
-      const bool inherits = action.detail == ActionDetail::kInherit;
-      if (inherits) touch(action.object).whole = false;
-      if (inherits) touch(action.other).children.push_back(action.object);
-      if (!inherits && action.object.kind == ObjectKind::kTable)
-        attach(action.other, action.object, action.default_partition);
-      const auto parent = objects_.find(key_of(inherits ? action.other : action.object));
-      if (parent != objects_.end() && use_of(inherits ? action.object : action.other) != Use::kNew) {
-        parent->second.perhaps = true;
-      }
-      return;
-    }
-    case ActionKind::kDetachPartition:
-      if (action.detail == ActionDetail::kNoInherit) {
-        std::erase_if(touch(action.other).children,
-                      [&](const ObjectName& child) { return same_object(child, action.object); });
-      } else {
-        detach(touch(action.other));
-      }
-      return;
-    case ActionKind::kRename:
-      return action.part.empty() ? rename(action) : rename_part(action);
-    case ActionKind::kSetSchema:
-      return rename(action);
-    case ActionKind::kOpaque:
-    case ActionKind::kUnknown:
-      // A rule, or disabling triggers, affects only a known table.
-      if (action.on.name.empty() && action.object.kind != ObjectKind::kTable) assume_anything();
-      return;
-    case ActionKind::kRestrict:
-      return action.object.kind == ObjectKind::kPolicy ? create(action) : alter(action);
-    case ActionKind::kAddEnumValue:
-      if (const auto known = objects_.find(key_of(action.object)); known != objects_.end()) {
-        if (!known->second.parts.empty()) known->second.parts.push_back(action.part);
-      }
-      return;
-    default:
-      return alter(action);
+  match(
+      action, [&](const InFamily<op::Create, op::CreateRestrictivePolicy> auto&) { create(action); },
+      [&](const op::Drop&) { drop_object(action); }, [&](const op::Attach&) { inherit(action); },
+      [&](const op::Detach&) { disinherit(action); },
+      [&](const OneOf<op::RenameObject, op::SetSchema> auto&) { rename(action); },
+      [&](const op::Rename&) { rename_part(action); },
+      [&](const InFamily<op::Opaque, op::Unknown> auto&) {
+        // A rule, or disabling triggers, affects only a known table.
+        if (action.on.name.empty() && action.object.kind != ObjectKind::kTable) assume_anything();
+      },
+      [&](const op::AddEnumValue&) {
+        const auto known = objects_.find(key_of(action.object));
+        if (known != objects_.end() && !known->second.parts.empty()) known->second.parts.push_back(action.part);
+      },
+      [&](const InFamily<op::ColumnType, op::DropColumn, op::SetNotNull, op::DropNotNull, op::SetDefault,
+                         op::DropDefault, op::AddConstraint, op::DropConstraint, op::ValidateConstraint,
+                         op::AlterRoutine, op::Grant, op::Revoke, op::RowSecurity, op::Insert> auto&) {
+        alter(action);
+      },
+      [](const op::Adjust&) {},
+      [](const InFamily<op::ChangeRows, op::Truncate, op::Select, op::Reindex, op::Maintenance, op::Session, op::Begin,
+                        op::Commit, op::Rollback, op::Savepoint> auto&) {});
+}
+
+void Schema::drop_object(const Action& action) {
+  revoked_.erase(key_of(action.object));
+  if (const std::string& signature = signature_of(action); !signature.empty() && exists(action.object)) {
+    std::vector<std::string>& left = objects_.at(key_of(action.object)).parts;
+    std::erase(left, signature);
+    if (!left.empty()) return;
+  }
+  drop(action.object);
+}
+
+void Schema::inherit(const Action& action) {
+  const auto* const partition = action.as<op::AttachPartition>();
+  const ObjectName& parent = partition != nullptr ? action.object : action.other;
+  const ObjectName& child = partition != nullptr ? action.other : action.object;
+  if (partition == nullptr) {
+    touch(child).whole = false;
+    touch(parent).children.push_back(child);
+  } else if (parent.kind == ObjectKind::kTable) {
+    attach(child, parent, partition->is_default);
+  }
+  // Even a new table has existing rows once another table is attached to it.
+  const auto known = objects_.find(key_of(parent));
+  if (known != objects_.end() && use_of(child) != Use::kNew) known->second.perhaps = true;
+}
+
+void Schema::disinherit(const Action& action) {
+  if (action.is<op::DetachPartition>()) {
+    detach(touch(action.other));
+  } else {
+    std::erase_if(touch(action.other).children,
+                  [&](const ObjectName& child) { return same_object(child, action.object); });
+  }
+}
+
+// Uses the name that the server would generate. Names of expression indexes are not guessed.
+void Schema::create_unnamed_index(const Action& action) {
+  const auto& index = action.get<op::CreateIndex>();
+  std::vector<std::string_view> words{action.on.name};
+  words.insert(words.end(), index.columns.begin(), index.columns.end());
+  words.emplace_back("idx");
+  Action named = action;
+  named.object.name = servers_name(words);
+  if (!exists(named.object) && std::ranges::find(index.columns, "") == index.columns.end()) return create(named);
+  unnamed_indexes_ = true;
+  touch(action.on).count_index({.columns = index.columns, .computed_from = index.computed_from}, 1);
+}
+
+// Gives the object the definition of a CREATE.
+void Schema::redefine(Known& old, const Action& action) {
+  if (const auto* const routine = action.as<op::CreateRoutine>()) {
+    old.stable = routine->stable;
+    old.type = routine->signature;
+    old.body = routine->parts;
+  } else {
+    const auto* const members = members_of(action);
+    old.parts = members != nullptr ? *members : std::vector<std::string>();
   }
 }
 
 void Schema::create(const Action& action) {
   const ObjectName& object = action.object;
   if (object.name.empty()) {
-    if (object.kind != ObjectKind::kIndex) return;
-    // Use the name that the server would generate. Names of expression indexes are not guessed.
-    std::vector<std::string_view> words{action.on.name};
-    words.insert(words.end(), action.columns.begin(), action.columns.end());
-    words.emplace_back("idx");
-    Action named = action;
-    named.object.name = servers_name(words);
-    if (!exists(named.object) && std::ranges::find(action.columns, "") == action.columns.end()) return create(named);
-    unnamed_indexes_ = true;
-    return touch(action.on).count_index({.columns = action.columns, .computed_from = action.computed_from}, 1);
+    if (action.is<op::CreateIndex>()) create_unnamed_index(action);
+    return;
   }
   const std::string key = key_of(object);
-  const bool routine = object.kind == ObjectKind::kFunction;
+  const bool routine = action.is<op::CreateRoutine>();
+  const std::string& signature = signature_of(action);
   Known known{.kind = object.kind, .migration = migration_, .plan = plan_, .stage = stage_};
-  known.stable = action.default_kind == DefaultKind::kStable;
   known.temporary = action.temporary;
-  known.perhaps = action.if_exists || action.kind == ActionKind::kReplace;
+  known.perhaps = action.if_exists || replaces(action);
   if (const auto found = objects_.find(key); found != objects_.end() && !found->second.gone) {
     Known& old = found->second;
-    if (routine && std::ranges::find(old.parts, action.type) == old.parts.end()) {  // an overload
-      old.parts.push_back(action.type);
-      old.stable = known.stable;
-      old.type = action.type;
-      old.body = action.parts;
-      if (!action.type.empty()) objects_.insert_or_assign(key + action.type, std::move(known));
+    if (routine && std::ranges::find(old.parts, signature) == old.parts.end()) {  // an overload
+      old.parts.push_back(signature);
+      redefine(old, action);
+      if (!signature.empty()) objects_.insert_or_assign(key + signature, std::move(known));
       return;
     }
     if (action.if_exists) return;
-    if (action.kind == ActionKind::kReplace) {
+    if (replaces(action)) {
       old.replaced_in = migration_;
-      old.stable = known.stable;
-      if (routine) {
-        old.type = action.type;
-        old.body = action.parts;
-      } else {
-        old.parts = action.columns;
-      }
-      return;
+      return redefine(old, action);
     }
   }
   if (const std::string detail = detail_of(action); !detail.empty()) objects_.insert_or_assign(key + detail, known);
-  if (object.kind != ObjectKind::kIndex) known.parts = action.columns;
-  if (routine) {
-    known.parts = {action.type};
-    known.type = action.type;
-    known.body = action.parts;
-  }
-  if (object.kind == ObjectKind::kDomain) {
-    known.type = action.type;
-    if (action.default_kind != DefaultKind::kNone) {
-      known.body = {action};
-    } else if (const Known* base = find(key_of(type_named(action.type)));
-               base != nullptr && !action.type.ends_with("[]")) {
-      known.body = base->body;
-    }
-    if (is_constrained_domain(action.type)) {
-      domains_.insert(object.name);
-    } else {
-      domains_.erase(object.name);
-    }
-  }
+  redefine(known, action);
+  if (routine) known.parts = {signature};
+  if (action.is<op::CreateDomain>()) create_domain(action, known);
   objects_.insert_or_assign(key, std::move(known));
   if (is_relation(object.kind) && object.kind != ObjectKind::kIndex) privileges_.create(object);
-  if (object.kind == ObjectKind::kTable || object.kind == ObjectKind::kDomain) create_table(action);
-  if (object.kind == ObjectKind::kIndex) create_index(action);
+  if (action.is<op::CreateTable, op::CreateDomain>()) create_table(action);
+  if (action.is<op::CreateIndex>()) create_index(action);
+}
+
+void Schema::create_domain(const Action& action, Known& known) {
+  const auto& domain = action.get<op::CreateDomain>();
+  known.type = domain.base_type;
+  if (domain.default_kind != DefaultKind::kNone) {
+    known.body = {action};
+  } else if (const Known* base = find(key_of(type_named(known.type))); base != nullptr && !known.type.ends_with("[]")) {
+    known.body = base->body;
+  }
+  if (is_constrained_domain(known.type)) {
+    domains_.insert(action.object.name);
+  } else {
+    domains_.erase(action.object.name);
+  }
 }
 
 void Schema::create_index(const Action& action) {
-  if (action.constraint == ConstraintKind::kUnique && exists(action.on)) objects_.at(key_of(action.on)).keyed = true;
-  KnownIndex index{.name = action.object,
-                   .table = action.on,
-                   .columns = action.columns,
-                   .unique = action.constraint == ConstraintKind::kUnique,
-                   .null_passes = action.null_passes,
-                   .computed_from = action.computed_from,
-                   .check = action.check,
-                   .method = action.type};
-  for (const Action& part : action.parts) std::ranges::copy(part.columns, std::back_inserter(index.included));
-  enter(std::move(index));
+  const auto& created = action.get<op::CreateIndex>();
+  const bool unique = created.kind == ConstraintKind::kUnique;
+  if (unique && exists(action.on)) objects_.at(key_of(action.on)).keyed = true;
+  enter({.name = action.object,
+         .table = action.on,
+         .columns = created.columns,
+         .unique = unique,
+         .null_passes = created.null_passes,
+         .computed_from = created.computed_from,
+         .check = created.check,
+         .included = created.included,
+         .method = created.method});
 }
 
 void Schema::enter(KnownIndex index) {
@@ -318,26 +328,29 @@ void Schema::lose(std::vector<KnownIndex> indexes) {
 void Schema::create_table(const Action& action) {
   KnownTable table;
   table.name = action.object;
-  table.partitioned = action.new_name == "PARTITION BY";
-  if (table.partitioned) table.placed_by = action.computed_from;
-  table.whole = action.detail != ActionDetail::kAsQuery;
+  if (const auto* const created = action.as<op::CreateTable>()) {
+    table.partitioned = created->partitioned;
+    table.placed_by = created->partition_key;
+  }
+  table.whole = !action.is<op::AsQuery>();
   if (!action.other.name.empty()) {
     unnamed_indexes_ = true;
     const KnownTable* like = this->table(action.other);
     table.whole = like != nullptr &&
-                  action.detail != ActionDetail::kInherits;  // it inherits any column that a parent has or gets later
+                  !action.is<op::CreateChildTable>();  // it inherits any column that a parent has or gets later
     for (const auto& [name, column] : like != nullptr ? like->columns : decltype(like->columns)()) {
       KnownColumn copied = column;
       copied.since = copied.nullable_since = 0;
-      copied.has_default = copied.has_default && action.detail != ActionDetail::kLike;
+      copied.has_default = copied.has_default && !action.is<op::CreateTableLike>();
       table.add(std::move(copied));
     }
   }
   if (const auto old = tables_.find(key_of(action.object)); old != tables_.end()) set_share(old->second, {});
   tables_.insert_or_assign(key_of(action.object), std::move(table));
-  if (action.detail == ActionDetail::kInherits) touch(action.other).children.push_back(action.object);
-  for (const Action& part : action.parts) alter(part);
-  if (action.detail == ActionDetail::kPartitionOf) attach(action.object, action.other, action.default_partition);
+  if (action.is<op::CreateChildTable>()) touch(action.other).children.push_back(action.object);
+  for (const Action& part : migration::parts_of(action)) alter(part);
+  if (const auto* const partition = action.as<op::CreatePartition>())
+    attach(action.object, action.other, partition->is_default);
 }
 
 void Schema::drop(const ObjectName& object) {
@@ -368,8 +381,7 @@ void Schema::drop(const ObjectName& object) {
 }
 
 void Schema::rename(const Action& action) {
-  ObjectName renamed = action.object;
-  (action.kind == ActionKind::kSetSchema ? renamed.schema : renamed.name) = action.new_name;
+  const ObjectName renamed = name_after(action);
   const std::string from = key_of(action.object);
   const std::string to = key_of(renamed);
   if (from == to) return;
@@ -437,43 +449,44 @@ void Schema::retype(const ObjectName& was, const ObjectName& is) {
 }
 
 void Schema::rename_part(const Action& action) {
+  const std::string& new_name = new_name_of(action);
   if (const auto known = objects_.find(key_of(action.object)); known != objects_.end()) {  // of an enum, of a view
-    std::ranges::replace(known->second.parts, action.part, action.new_name);
+    std::ranges::replace(known->second.parts, action.part, new_name);
   }
   const auto found = tables_.find(key_of(action.object));
   if (found == tables_.end()) return;
   KnownTable& table = found->second;
-  if (action.detail == ActionDetail::kConstraint) {
+  if (action.is<op::RenameConstraint>()) {
     const auto constraint = table.constraints.find(action.part);
     if (constraint == table.constraints.end()) return;
     KnownConstraint renamed = constraint->second;
     table.remove_constraint(action.part);
-    renamed.name = action.new_name;
+    renamed.name = new_name;
     return table.add(std::move(renamed));
   }
   if (auto column = table.columns.extract(action.part)) {
-    column.key() = column.mapped().name = action.new_name;
+    column.key() = column.mapped().name = new_name;
     note_type(found->first, column.mapped());
     table.columns.insert(std::move(column));
   }
-  std::ranges::replace(table.placed_by, action.part, action.new_name);
-  for (auto& [name, columns] : table.update_triggers) std::ranges::replace(columns, action.part, action.new_name);
+  std::ranges::replace(table.placed_by, action.part, new_name);
+  for (auto& [name, columns] : table.update_triggers) std::ranges::replace(columns, action.part, new_name);
   std::vector<KnownIndex> indexes = take_indexes(table, action.part);
-  if (auto count = table.indexed.extract(action.part)) table.indexed[action.new_name] = std::move(count.mapped());
+  if (auto count = table.indexed.extract(action.part)) table.indexed[new_name] = std::move(count.mapped());
   for (KnownIndex& index : indexes) {
-    for (auto* columns : named_by(index)) std::ranges::replace(*columns, action.part, action.new_name);
-    index.check = with_column_renamed(std::move(index.check), action.part, action.new_name);
+    for (auto* columns : named_by(index)) std::ranges::replace(*columns, action.part, new_name);
+    index.check = with_column_renamed(std::move(index.check), action.part, new_name);
     enter(std::move(index));
   }
   auto theirs = table.on_column.extract(action.part);
   if (!theirs) return;
   for (const std::string& name : theirs.mapped()) {
     KnownConstraint& constraint = table.constraints.at(name);
-    std::ranges::replace(constraint.columns, action.part, action.new_name);
-    if (constraint.only_not_null == action.part) constraint.only_not_null = action.new_name;
-    constraint.check = with_column_renamed(std::move(constraint.check), action.part, action.new_name);
+    std::ranges::replace(constraint.columns, action.part, new_name);
+    if (constraint.only_not_null == action.part) constraint.only_not_null = new_name;
+    constraint.check = with_column_renamed(std::move(constraint.check), action.part, new_name);
   }
-  theirs.key() = action.new_name;
+  theirs.key() = new_name;
   table.on_column.insert(std::move(theirs));
 }
 
@@ -481,33 +494,35 @@ void Schema::alter(const Action& action) {
   const ObjectName& object = action.object;
   if (object.kind == ObjectKind::kDomain) return alter_domain(action);
   if (action.on.kind == ObjectKind::kFunction) return note_rights(action);
-  if (action.kind == ActionKind::kGrant && exists(action.on)) objects_.at(key_of(action.on)).granted = true;
-  if (object.kind == ObjectKind::kFunction && action.default_kind != DefaultKind::kNone && exists(object)) {
-    objects_.at(key_of(object)).stable = action.default_kind == DefaultKind::kStable;
+  if (action.is<op::Permit>() && exists(action.on)) objects_.at(key_of(action.on)).granted = true;
+  if (const auto* const routine = action.as<op::AlterRoutine>();
+      routine != nullptr && routine->stable && exists(object)) {
+    objects_.at(key_of(object)).stable = *routine->stable;
   }
   if (object.kind == ObjectKind::kTable && !object.name.empty()) alter_table(action);
 }
 
 void Schema::note_rights(const Action& action) {
+  const auto& rights = action.get<op::Rights>();
   const std::string key = key_of(action.on);
-  if (action.detail == ActionDetail::kRevoke) {
-    for (const std::string& role : action.roles) revoked_[key].emplace(action.type, role);
+  if (is_revoke(action)) {
+    for (const std::string& role : rights.roles) revoked_[key].emplace(rights.signature, role);
   } else if (action.on.name.empty()) {  // to all of a schema
     revoked_.clear();
   } else if (const auto its = revoked_.find(key); its != revoked_.end()) {
-    std::erase_if(its->second, [&](const auto& one) { return std::ranges::count(action.roles, one.second) > 0; });
+    std::erase_if(its->second, [&](const auto& one) { return std::ranges::count(rights.roles, one.second) > 0; });
   }
 }
 
 // A domain is modelled as a table with one column.
 void Schema::alter_domain(const Action& action) {
   const ObjectName& domain = action.object;
-  const bool defaults = action.kind == ActionKind::kSetDefault || action.kind == ActionKind::kDropDefault;
+  const bool defaults = action.is<op::SetDefault, op::DropDefault>();
   if (defaults && exists(domain)) objects_.at(key_of(domain)).body = {action};
   KnownTable& its = touch(domain);
-  if (action.kind == ActionKind::kSetNotNull) its.add(KnownColumn{.name = "value", .not_null = true});
-  if (action.kind == ActionKind::kDropNotNull) its.columns.clear();
-  if (action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kDropConstraint) alter_table(action);
+  if (action.is<op::SetNotNull>()) its.add(KnownColumn{.name = "value", .not_null = true});
+  if (action.is<op::DropNotNull>()) its.columns.clear();
+  if (action.is<op::AddConstraint, op::DropConstraint>()) alter_table(action);
   const Known* known = find(key_of(domain));
   if (!its.columns.empty() || !its.constraints.empty()) {
     domains_.insert(domain.name);
@@ -559,126 +574,112 @@ bool Schema::detach(KnownTable& partition) {
 }
 
 void Schema::alter_table(const Action& action) {
-  const ObjectName& object = action.object;
-  const auto column = [&]() -> KnownColumn* {
-    const auto table = tables_.find(key_of(object));
-    return table != tables_.end() ? look_up(table->second.columns, action.part) : nullptr;
-  };
-  switch (action.kind) {
-    case ActionKind::kAddColumn: {
-      KnownTable& table = touch(object);
-      if (table.columns.contains(action.part)) {
-        if (action.if_exists) return;
-        table.remove_column(action.part);  // opaque code must have dropped it, or the statement would fail
-      }
-      KnownColumn added = column_of(action);
-      added.since = migration_;
-      const Known* made = find(key_of(object));
-      added.perhaps = action.if_exists && (!table.whole || (made != nullptr && made->perhaps));
-      if (action.serial || action.identity) {
-        Action sequence;
-        sequence.object = {ObjectKind::kSequence, object.schema, servers_name({object.name, action.part, "seq"})};
-        sequence.if_exists = true;  // where that name is taken, the server chooses another one
-        create(sequence);
-      }
-      note_type(key_of(object), added);
-      table.add(std::move(added));
-      for (const Action& part : action.parts) alter(part);
-      return;
-    }
-    case ActionKind::kDropColumn:
-      lose(take_indexes(touch(object), action.part));
-      return touch(object).remove_column(action.part);
-    case ActionKind::kAlterColumnType:
-      if (KnownColumn* known = column()) {
-        known->type = action.type;
-        known->collation = action.collation;
-        note_type(key_of(object), *known);
-      }
-      return;
-    case ActionKind::kSetNotNull:
-      if (KnownColumn* known = column()) known->not_null = true;
-      touch(object).omittable.erase(action.part);
-      return;
-    case ActionKind::kDropNotNull:
-      if (KnownColumn* known = column()) {
-        if (known->not_null) known->nullable_since = migration_;
-        known->not_null = false;
-      } else {
-        touch(object).omittable.insert(action.part);
-      }
-      return;
-    case ActionKind::kSetDefault:
-    case ActionKind::kDropDefault:
-      if (KnownColumn* known = column()) {
-        const bool sets = action.kind == ActionKind::kSetDefault;
-        if (sets && !known->has_default) known->default_since = migration_;
-        known->has_default = sets;
-        known->constant_default = false;
-        known->owns_sequence = action.identity || (known->owns_sequence && sets);
-        known->generated = known->generated && sets;
-      } else if (action.kind == ActionKind::kSetDefault) {
-        touch(object).omittable.insert(action.part);
-      } else {
-        touch(object).omittable.erase(action.part);
-      }
-      return;
-    case ActionKind::kAddConstraint: {
-      KnownConstraint added{.name = action.part.empty() ? servers_name(action) : action.part,
-                            .kind = action.constraint,
-                            .columns = action.columns,
-                            .only_not_null = action.only_not_null,
-                            .other = action.other,
-                            .valid = !action.not_valid,
-                            .null_passes = action.null_passes,
-                            .cascade = action.cascade,
-                            .deferrable = action.deferrable,
-                            .check = action.check,
-                            .since = migration_,
-                            .on_delete = action.on_delete};
-      if (const KnownIndex* taken =
-              action.using_index.empty() ? nullptr : index({ObjectKind::kIndex, object.schema, action.using_index})) {
-        added.columns = taken->columns;
-        if (action.part.empty()) added.name = action.using_index;
-      }
-      KnownTable& table = touch(object);
-      if (action.constraint == ConstraintKind::kPrimaryKey) {
-        for (const std::string& key : added.columns) {
-          if (KnownColumn* known = look_up(table.columns, key)) known->not_null = true;
-        }
-      }
-      return table.add(std::move(added));
-    }
-    case ActionKind::kDropConstraint: {
-      KnownTable& table = touch(object);
-      const KnownConstraint* known = look_up(table.constraints, action.part);
-      if (known == nullptr || known->since != migration_) {
-        table.note_dropped(known != nullptr ? *known : KnownConstraint{.name = action.part}, migration_);
-      }
-      // Dropping a constraint that was added USING INDEX drops that index.
-      if (const KnownIndex* its = known != nullptr ? index({ObjectKind::kIndex, object.schema, action.part}) : nullptr;
-          its != nullptr && its->unique && known->kind != ConstraintKind::kCheck &&
-          known->kind != ConstraintKind::kForeignKey) {
-        table.count_index(*its, -1);
-        lose({std::move(indexes_.extract(key_of(its->name)).mapped())});
-      }
-      return table.remove_constraint(action.part);
-    }
-    case ActionKind::kValidateConstraint:
-      if (KnownConstraint* known = look_up(touch(object).constraints, action.part)) known->valid = true;
-      return;
-    case ActionKind::kRestrict:
-    case ActionKind::kGrant:
-      if (action.new_name == "ENABLE") touch(object).row_security = action.kind == ActionKind::kRestrict;
-      if (action.new_name == "FORCE") touch(object).forces_row_security = action.kind == ActionKind::kRestrict;
-      return;
-    case ActionKind::kInsert:
-      if (action.detail == ActionDetail::kInsertsValues && touch(object).seeded_in == 0)
-        touch(object).seeded_in = migration_;
-      return;
-    default:
-      return;
+  if (const auto* const column = action.as<op::AddColumn>()) return add_column(action, *column);
+  if (const auto* const constraint = action.as<op::AddConstraint>()) return add_constraint(action, *constraint);
+  if (action.is<op::DropConstraint>()) return drop_constraint(action);
+  if (action.is<op::DropColumn>()) {
+    lose(take_indexes(touch(action.object), action.part));
+    touch(action.object).remove_column(action.part);
+  } else if (action.is<op::ValidateConstraint>()) {
+    if (KnownConstraint* known = look_up(touch(action.object).constraints, action.part)) known->valid = true;
+  } else if (const auto* const security = action.as<op::RowSecurity>()) {
+    KnownTable& table = touch(action.object);
+    (security->force ? table.forces_row_security : table.row_security) = action.is<op::EnableRowSecurity>();
+  } else if (const auto* const insert = action.as<op::Insert>()) {
+    if (insert->only_values && touch(action.object).seeded_in == 0) touch(action.object).seeded_in = migration_;
+  } else {
+    alter_column(action);
   }
+}
+
+void Schema::alter_column(const Action& action) {
+  const std::string key = key_of(action.object);
+  const auto table = tables_.find(key);
+  KnownColumn* const known = table != tables_.end() ? look_up(table->second.columns, action.part) : nullptr;
+  if (action.is<op::SetNotNull>() || (known == nullptr && action.is<op::DropDefault>())) {
+    touch(action.object).omittable.erase(action.part);
+  }
+  if (known == nullptr) {
+    if (action.is<op::DropNotNull, op::SetDefault>()) touch(action.object).omittable.insert(action.part);
+  } else if (const auto* const changed = action.as<op::AlterColumnType>()) {
+    known->type = changed->type;
+    known->collation = changed->collation;
+    note_type(key, *known);
+  } else if (action.is<op::SetNotNull, op::DropNotNull>()) {
+    if (known->not_null && action.is<op::DropNotNull>()) known->nullable_since = migration_;
+    known->not_null = action.is<op::SetNotNull>();
+  } else if (action.is<op::SetDefault, op::DropDefault>()) {
+    const bool has_one = action.is<op::SetDefault>();
+    if (has_one && !known->has_default) known->default_since = migration_;
+    known->has_default = has_one;
+    known->constant_default = false;
+    known->owns_sequence = action.is<op::AddIdentity>() || (known->owns_sequence && has_one);
+    known->generated = known->generated && has_one;
+  }
+}
+
+void Schema::add_column(const Action& action, const op::AddColumn& column) {
+  const ObjectName& object = action.object;
+  KnownTable& table = touch(object);
+  if (table.columns.contains(action.part)) {
+    if (action.if_exists) return;
+    table.remove_column(action.part);  // opaque code must have dropped it, or the statement would fail
+  }
+  KnownColumn added = column_of(action.part, column);
+  added.since = migration_;
+  const Known* made = find(key_of(object));
+  added.perhaps = action.if_exists && (!table.whole || (made != nullptr && made->perhaps));
+  if (column.serial || column.identity) {
+    Action sequence(op::CreateOther{},
+                    {ObjectKind::kSequence, object.schema, servers_name({object.name, action.part, "seq"})});
+    sequence.if_exists = true;  // where that name is taken, the server chooses another one
+    create(sequence);
+  }
+  note_type(key_of(object), added);
+  table.add(std::move(added));
+  for (const Action& part : column.parts) alter(part);
+}
+
+void Schema::add_constraint(const Action& action, const op::AddConstraint& constraint) {
+  KnownConstraint added{.name = action.part.empty() ? servers_name(action) : action.part,
+                        .kind = constraint.kind,
+                        .columns = constraint.columns,
+                        .only_not_null = constraint.only_not_null,
+                        .other = action.other,
+                        .valid = !constraint.not_valid,
+                        .null_passes = constraint.null_passes,
+                        .cascade = constraint.has_action,
+                        .deferrable = constraint.deferrable,
+                        .check = constraint.check,
+                        .since = migration_,
+                        .on_delete = constraint.on_delete};
+  if (const KnownIndex* taken = index_taken_by(action)) {
+    added.columns = taken->columns;
+    if (action.part.empty()) added.name = constraint.using_index;
+  }
+  KnownTable& table = touch(action.object);
+  if (constraint.kind == ConstraintKind::kPrimaryKey) {
+    for (const std::string& key : added.columns) {
+      if (KnownColumn* known = look_up(table.columns, key)) known->not_null = true;
+    }
+  }
+  table.add(std::move(added));
+}
+
+void Schema::drop_constraint(const Action& action) {
+  KnownTable& table = touch(action.object);
+  const KnownConstraint* known = look_up(table.constraints, action.part);
+  if (known == nullptr || known->since != migration_) {
+    table.note_dropped(known != nullptr ? *known : KnownConstraint{.name = action.part}, migration_);
+  }
+  // Dropping a constraint that was added USING INDEX drops that index.
+  const KnownIndex* its = known != nullptr ? index({ObjectKind::kIndex, action.object.schema, action.part}) : nullptr;
+  if (its != nullptr && its->unique && known->kind != ConstraintKind::kCheck &&
+      known->kind != ConstraintKind::kForeignKey) {
+    table.count_index(*its, -1);
+    lose({std::move(indexes_.extract(key_of(its->name)).mapped())});
+  }
+  table.remove_constraint(action.part);
 }
 
 }  // namespace syzygy::migration

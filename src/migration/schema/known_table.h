@@ -17,7 +17,7 @@ namespace syzygy::migration {
 
 struct KnownColumn {
   std::string name = {};
-  std::string type = {};  // as Action::type spells it
+  std::string type = {};  // as op::ColumnType spells it
   bool not_null = false;
   bool has_default = false;
   std::optional<std::string> collation = {};  // empty: the type's own; nullopt: not known
@@ -42,7 +42,7 @@ struct KnownConstraint {
   bool deferrable = false;
   std::string check = {};      // its condition, for implies()
   std::size_t since = 0;       // the migration that added it
-  std::string on_delete = {};  // as in Action
+  std::string on_delete = {};  // as in op::AddConstraint
 };
 
 struct KnownIndex {
@@ -54,7 +54,7 @@ struct KnownIndex {
   std::vector<std::string> computed_from = {};
   std::string check = {};                  // its WHERE
   std::vector<std::string> included = {};  // INCLUDE
-  std::string method = {};                 // as Action::type
+  std::string method = {};                 // as in op::CreateIndex
 };
 
 struct KnownTable {

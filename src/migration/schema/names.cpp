@@ -52,22 +52,23 @@ std::string servers_name(const std::vector<std::string_view>& words) {
 }
 
 std::string servers_name(const Action& constraint) {
+  const auto& added = constraint.get<op::Constraint>();
   std::vector<std::string_view> words{constraint.object.name};
-  switch (constraint.constraint) {
+  switch (added.kind) {
     case ConstraintKind::kPrimaryKey:
       words.emplace_back("pkey");
       return servers_name(words);
     case ConstraintKind::kCheck:
-      if (constraint.columns.size() == 1 && constraint.object.kind != ObjectKind::kDomain) {
-        words.push_back(constraint.columns.front());
+      if (added.columns.size() == 1 && constraint.object.kind != ObjectKind::kDomain) {
+        words.push_back(added.columns.front());
       }
       words.emplace_back("check");
       return servers_name(words);
     default:
-      words.insert(words.end(), constraint.columns.begin(), constraint.columns.end());
-      words.emplace_back(constraint.constraint == ConstraintKind::kForeignKey ? "fkey"
-                         : constraint.constraint == ConstraintKind::kExclude  ? "excl"
-                                                                              : "key");
+      words.insert(words.end(), added.columns.begin(), added.columns.end());
+      words.emplace_back(added.kind == ConstraintKind::kForeignKey ? "fkey"
+                         : added.kind == ConstraintKind::kExclude  ? "excl"
+                                                                   : "key");
       return servers_name(words);
   }
 }

@@ -20,7 +20,7 @@ bool is_relation(ObjectKind kind);  // relations share one namespace
 std::string key_of(const ObjectName& object);
 inline bool same_object(const ObjectName& a, const ObjectName& b) { return a.name == b.name && key_of(a) == key_of(b); }
 
-// A type as Action::type spells it: "public.mood[]" -> {"public", "mood"}.
+// A type as op::ColumnType spells it: "public.mood[]" -> {"public", "mood"}.
 ObjectName type_named(std::string_view spelled);
 
 // The name that PostgreSQL generates from a table, columns and a suffix, such as {"users", "email", "key"}, with the

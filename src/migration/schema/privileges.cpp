@@ -34,18 +34,18 @@ Privileges::Set all_privileges_on(ObjectKind kind) {
   }
 }
 
-bool names_all(const Action& action) { return action.columns.empty() && action.parts.empty(); }
+bool names_all(const op::Rights& rights) { return rights.privileges.empty() && rights.on_columns.empty(); }
 
-Privileges::Set privileges_named_by(const Action& action, ObjectKind kind) {
-  if (kind == ObjectKind::kFunction) return {"execute" + action.type};
-  if (names_all(action)) return all_privileges_on(kind);
-  // Action::columns lists a privilege even if it is limited to columns.
-  std::multiset<std::string> whole(action.columns.begin(), action.columns.end());
+Privileges::Set privileges_named_by(const op::Rights& rights, ObjectKind kind) {
+  if (kind == ObjectKind::kFunction) return {"execute" + rights.signature};
+  if (names_all(rights)) return all_privileges_on(kind);
+  // A privilege is listed even if it is limited to columns.
+  std::multiset<std::string> whole(rights.privileges.begin(), rights.privileges.end());
   Privileges::Set named;
-  for (const Action& part : action.parts) {
-    if (const auto listed = whole.find(part.part); listed != whole.end()) whole.erase(listed);
+  for (const op::ColumnPrivilege& part : rights.on_columns) {
+    if (const auto listed = whole.find(part.privilege); listed != whole.end()) whole.erase(listed);
     for (const char* privilege : {"select", "insert", "update", "references"}) {
-      if (!part.part.empty() && part.part != privilege) continue;
+      if (!part.privilege.empty() && part.privilege != privilege) continue;
       for (const std::string& column : part.columns) named.insert(std::string(privilege) + "(" + column + ")");
     }
   }
@@ -56,20 +56,23 @@ Privileges::Set privileges_named_by(const Action& action, ObjectKind kind) {
 }  // namespace
 
 bool is_revoke(const Action& action) {
-  return action.kind == ActionKind::kRestrict && action.detail == ActionDetail::kRevoke;
+  const auto* const revoke = action.as<op::Revoke>();
+  return revoke != nullptr && !revoke->only_grant_option;
 }
 
 void Privileges::apply(const Action& action) {
-  if (action.roles.empty()) return;
-  if (action.detail == ActionDetail::kDefaultPrivileges) {
-    for (const std::string& role : action.roles) defaults_[role].merge(privileges_named_by(action, ObjectKind::kTable));
+  const auto* const rights = action.as<op::Rights>();
+  if (rights == nullptr || rights->roles.empty()) return;
+  if (action.is<op::DefaultPrivileges>()) {
+    for (const std::string& role : rights->roles)
+      defaults_[role].merge(privileges_named_by(*rights, ObjectKind::kTable));
     return;
   }
-  const bool grants = action.kind == ActionKind::kGrant;
+  const bool grants = action.is<op::Permit>();
   if (!grants && !is_revoke(action)) return;
-  const Set named = privileges_named_by(action, action.on.kind);
+  const Set named = privileges_named_by(*rights, action.on.kind);
   ++clock_;
-  for (const std::string& role : action.roles) {
+  for (const std::string& role : rights->roles) {
     Changes& changes = records_[record_key(action.on)].roles[role];
     for (const std::string& privilege : named) changes[privilege] = {clock_, grants};
     if (grants) in_schema_[key_of_all_like(action.on) + role].insert(named.begin(), named.end());
@@ -125,14 +128,15 @@ Privileges::Set Privileges::by_default(const std::string& role) const {
 }
 
 Privileges::Set Privileges::taken_by(const Action& revoke, const std::string& role) const {
+  const auto& rights = revoke.get<op::Rights>();
   Set known;
-  if (names_all(revoke) && revoke.on.kind != ObjectKind::kFunction) {
+  if (names_all(rights) && revoke.on.kind != ObjectKind::kFunction) {
     known = held(revoke.on, role);
     const auto anywhere = in_schema_.find(key_of_all_like(revoke.on) + role);
     if (revoke.on.name.empty() && anywhere != in_schema_.end()) known = anywhere->second;
     if (!known.empty() && revoke.on.kind == ObjectKind::kTable) known.merge(by_default(role));
   }
-  return known.empty() ? privileges_named_by(revoke, revoke.on.kind) : known;
+  return known.empty() ? privileges_named_by(rights, revoke.on.kind) : known;
 }
 
 bool Privileges::covers(const Set& set, const std::string& privilege) {

@@ -4,9 +4,9 @@
 
 namespace syzygy::migration {
 
-Routine::Routine(const Action& created)
-    : signature(created.type),
-      parameters(created.columns),
+Routine::Routine(const op::CreateRoutine& created)
+    : signature(created.signature),
+      parameters(created.parameters),
       returns(created.returns),
       arguments_min(created.arguments_min),
       arguments_max(created.arguments_max) {}

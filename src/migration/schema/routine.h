@@ -10,15 +10,14 @@
 namespace syzygy::migration {
 
 struct Routine {
-  // REQUIRES: the action creates or replaces a routine.
-  explicit Routine(const Action& created);
+  explicit Routine(const op::CreateRoutine& created);
 
   // Whether every call of `old` is also a call of this routine, with a result of the same type.
   [[nodiscard]] bool accepts_calls_of(const Routine& old) const;
   // Whether some number of arguments fits both. While both exist, such a call may be ambiguous or reach the other one.
   [[nodiscard]] bool shares_calls_with(const Routine& other) const;
 
-  std::string signature;                // as Action::type
+  std::string signature;                // as in op::Overload
   std::vector<std::string> parameters;  // the names of the input parameters; "" if unnamed
   std::string returns;
   std::size_t arguments_min = 0;

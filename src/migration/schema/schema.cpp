@@ -10,14 +10,10 @@ namespace {
 
 constexpr std::size_t kLivedWithMax = 32;  // constraints compared with a new one
 
-bool belongs_to_table(ObjectKind kind) {
-  return kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy || kind == ObjectKind::kRule;
-}
-
 }  // namespace
 
 std::string Schema::detail_of(const Action& action) {
-  if (action.object.kind == ObjectKind::kFunction) return action.type;
+  if (action.object.kind == ObjectKind::kFunction) return signature_of(action);
   return belongs_to_table(action.object.kind) && !action.on.name.empty() ? "\n" + action.on.name : std::string();
 }
 
@@ -51,6 +47,12 @@ const KnownIndex* Schema::index(const ObjectName& name) const {
   return found != indexes_.end() ? &found->second : nullptr;
 }
 
+const KnownIndex* Schema::index_taken_by(const Action& action) const {
+  const auto* const key = action.as<op::AddConstraint>();
+  if (key == nullptr || key->using_index.empty()) return nullptr;
+  return index({ObjectKind::kIndex, action.object.schema, key->using_index});
+}
+
 const KnownIndex* Schema::former_index(const ObjectName& name) const {
   const auto found = former_indexes_.find(key_of(name));
   return found != former_indexes_.end() ? &found->second : nullptr;
@@ -81,7 +83,7 @@ KnownTable::ColumnUse Schema::use_in_partitions(const ObjectName& name, std::str
   return use;
 }
 
-bool Schema::has_index_like(const KnownTable& table, const Action& created) const {
+bool Schema::has_index_like(const KnownTable& table, const op::CreateIndex& created) const {
   const auto* const its = created.columns.empty() ? nullptr : look_up(table.indexed, created.columns.front());
   if (its == nullptr || std::ranges::find(created.columns, "") != created.columns.end()) return false;
   return std::ranges::any_of(its->keys, [&](const std::string& key) {
@@ -89,8 +91,8 @@ bool Schema::has_index_like(const KnownTable& table, const Action& created) cons
     if (found == indexes_.end()) return false;
     const KnownIndex& one = found->second;
     return same_object(one.table, table.name) && one.columns == created.columns && one.check == created.check &&
-           one.method == created.type && one.included.size() == created.parts.size() &&
-           one.unique == (created.constraint == ConstraintKind::kUnique);
+           one.method == created.method && one.included.size() == created.included.size() &&
+           one.unique == (created.kind == ConstraintKind::kUnique);
   });
 }
 
@@ -120,7 +122,8 @@ const std::map<std::string, Routine>& Schema::overloads_of(const ObjectName& rou
 
 const Routine* Schema::routine(const Action& action) const {
   const auto& overloads = overloads_of(action.object);
-  const auto found = action.type.empty() && overloads.size() == 1 ? overloads.begin() : overloads.find(action.type);
+  const std::string& signature = signature_of(action);
+  const auto found = signature.empty() && overloads.size() == 1 ? overloads.begin() : overloads.find(signature);
   return found != overloads.end() ? &found->second : nullptr;
 }
 
@@ -129,9 +132,11 @@ bool Schema::is_stable(const ObjectName& routine) const {
 }
 
 bool Schema::is_revoked(const Action& revoke) const {
+  if (!revoke.is<op::Rights>()) return false;
+  const auto& rights = revoke.get<op::Rights>();
   const auto found = revoked_.find(key_of(revoke.on));
-  return found != revoked_.end() && std::ranges::all_of(revoke.roles, [&](const std::string& role) {
-           return found->second.contains({revoke.type, role});
+  return found != revoked_.end() && std::ranges::all_of(rights.roles, [&](const std::string& role) {
+           return found->second.contains({rights.signature, role});
          });
 }
 
@@ -286,7 +291,8 @@ Use Schema::use_of(const ObjectName& object) const {
 }
 
 Use Schema::use_of(const Action& action) const {
-  if (action.on.kind == ObjectKind::kFunction) return use_of(key_of(action.on) + action.type);  // privileges on it
+  if (action.on.kind == ObjectKind::kFunction)
+    return use_of(key_of(action.on) + signature_of(action));  // privileges on it
   return action.object.name.empty() ? Use::kInUse : use_of(key_of(action.object) + detail_of(action));
 }
 
@@ -311,19 +317,20 @@ bool Schema::starts_null(const ObjectName& table, std::string_view name) const {
   return known != nullptr && known->since == migration_ && !known->not_null && !known->has_default;
 }
 
-std::vector<const KnownConstraint*> Schema::lived_with(const Action& constraint) const {
+std::vector<const KnownConstraint*> Schema::lived_with(const ObjectName& of, const std::string& constraint,
+                                                       const std::vector<std::string>& columns) const {
   std::vector<const KnownConstraint*> found;
-  const KnownTable* table = find_table(constraint.object);
+  const KnownTable* table = find_table(of);
   if (table == nullptr) return found;
   if (table->dropped_in == migration_) {
-    if (const auto* const same = look_up(table->dropped, constraint.part)) found.push_back(same);
+    if (const auto* const same = look_up(table->dropped, constraint)) found.push_back(same);
     for (const auto& [name, gone] : table->dropped) {
       if (found.size() >= kLivedWithMax / 2) break;
-      if (name != constraint.part) found.push_back(&gone);
+      if (name != constraint) found.push_back(&gone);
     }
   }
   std::size_t looked = 0;
-  for (const std::string& column : constraint.columns) {
+  for (const std::string& column : columns) {
     const auto* const named = look_up(table->on_column, column);
     if (named == nullptr) continue;
     for (const std::string& name : *named) {
@@ -336,32 +343,25 @@ std::vector<const KnownConstraint*> Schema::lived_with(const Action& constraint)
 }
 
 bool takes_away(const Action& action) {
-  switch (action.kind) {
-    case ActionKind::kDrop:
-    case ActionKind::kRename:
-    case ActionKind::kSetSchema:
-    case ActionKind::kDropColumn:
-    case ActionKind::kAlterColumnType:
-    case ActionKind::kDropDefault:
-    case ActionKind::kDropConstraint:
-    case ActionKind::kDetachPartition:
-    case ActionKind::kUpdate:
-    case ActionKind::kDelete:
-    case ActionKind::kTruncate:
-      return true;
-    default:
-      return false;
-  }
+  return action.is<op::Drop, op::Rename, op::SetSchema, op::DropColumn, op::AlterColumnType, op::DropDefault,
+                   op::DropConstraint, op::Detach, op::ChangeRows, op::Truncate>();
+}
+
+const std::vector<std::string>* members_of(const Action& created) {
+  if (const auto* const view = created.as<op::View>()) return &view->columns;
+  const auto* const type = created.as<op::CreateEnum>();
+  return type != nullptr ? &type->values : nullptr;
 }
 
 bool starts_null(const Action& added) {
-  return added.kind == ActionKind::kAddColumn && !added.not_null && !added.fills_itself;
+  const auto* const column = added.as<op::AddColumn>();
+  return column != nullptr && !column->not_null && !column->fills_itself;
 }
 
-bool holds_for_old_code(const Action& constraint, const std::function<bool(const std::string&)>& is_null) {
+bool holds_for_old_code(const op::Constraint& constraint, const std::function<bool(const std::string&)>& is_null) {
   if (!constraint.null_passes || constraint.columns.empty()) return false;
-  return constraint.constraint == ConstraintKind::kCheck ? std::ranges::all_of(constraint.columns, is_null)
-                                                         : std::ranges::any_of(constraint.columns, is_null);
+  return constraint.kind == ConstraintKind::kCheck ? std::ranges::all_of(constraint.columns, is_null)
+                                                   : std::ranges::any_of(constraint.columns, is_null);
 }
 
 }  // namespace syzygy::migration

@@ -63,6 +63,8 @@ class Schema {
   [[nodiscard]] const KnownColumn* column(const ObjectName& table, std::string_view column) const;
   [[nodiscard]] const KnownConstraint* constraint(const ObjectName& table, std::string_view name) const;
   [[nodiscard]] const KnownIndex* index(const ObjectName& name) const;
+  // The index of ADD CONSTRAINT ... USING INDEX; nullptr for other actions, or if it is not known.
+  [[nodiscard]] const KnownIndex* index_taken_by(const Action& action) const;
   // An index of that name that was dropped with its table or column.
   [[nodiscard]] const KnownIndex* former_index(const ObjectName& name) const;
   // The partitions that migrations attached. Linear in their number.
@@ -71,7 +73,7 @@ class Schema {
   // How many of those partitions have each kind of index or CHECK on the column.
   [[nodiscard]] KnownTable::ColumnUse use_in_partitions(const ObjectName& table, std::string_view column) const;
   // Whether the table has an index with the same columns, predicate and uniqueness as the one being created.
-  [[nodiscard]] bool has_index_like(const KnownTable& table, const Action& created) const;
+  [[nodiscard]] bool has_index_like(const KnownTable& table, const op::CreateIndex& created) const;
   // Whether a known index or key uses the column, directly or in an expression.
   [[nodiscard]] bool is_indexed(const ObjectName& table, std::string_view column) const;
   // Whether the column has an expression or partial index, which any type change rebuilds.
@@ -133,9 +135,10 @@ class Schema {
   [[nodiscard]] Use use_of_column(const ObjectName& table, std::string_view column) const;
   // Whether it is also NULL in the rows that old code inserts.
   [[nodiscard]] bool starts_null(const ObjectName& table, std::string_view column) const;
-  // The table's constraints that old code has satisfied so far and that share a column with this one or were dropped by
-  // this migration. The result is capped, but always includes the one with the same name.
-  [[nodiscard]] std::vector<const KnownConstraint*> lived_with(const Action& constraint) const;
+  // The table's constraints that old code has satisfied so far and that use one of the columns or were dropped by
+  // this migration. The result is capped, but always includes the one with that name.
+  [[nodiscard]] std::vector<const KnownConstraint*> lived_with(const ObjectName& of, const std::string& constraint,
+                                                               const std::vector<std::string>& columns) const;
 
   static constexpr std::int64_t kSmallBytes = 8 << 20;
 
@@ -167,6 +170,9 @@ class Schema {
   KnownTable& touch(const ObjectName& name);  // registers the table as at least partly known
   void change(const Action& action);
   void create(const Action& action);
+  void redefine(Known& old, const Action& action);
+  void create_unnamed_index(const Action& action);
+  void create_domain(const Action& action, Known& known);
   void create_table(const Action& action);
   void create_index(const Action& action);
   void enter(KnownIndex index);
@@ -179,6 +185,13 @@ class Schema {
   void rename_part(const Action& action);
   void alter(const Action& action);
   void alter_table(const Action& action);
+  void alter_column(const Action& action);
+  void add_column(const Action& action, const op::AddColumn& column);
+  void add_constraint(const Action& action, const op::AddConstraint& constraint);
+  void drop_constraint(const Action& action);
+  void drop_object(const Action& action);
+  void inherit(const Action& action);
+  void disinherit(const Action& action);
   void alter_domain(const Action& action);
   void note_rights(const Action& action);
   void note_trigger(const Action& action);
@@ -213,10 +226,13 @@ class Schema {
 // Whether the action removes or changes something that users of the object rely on.
 bool takes_away(const Action& action);
 
+// The columns of a new view, or the values of a new enum; nullptr for other actions.
+const std::vector<std::string>* members_of(const Action& created);
+
 // Whether an added column is NULL unless a statement sets it.
 bool starts_null(const Action& added);
 // Whether old code, which omits the new columns, always satisfies this constraint or unique index. `is_null` identifies
 // the new columns that it leaves NULL.
-bool holds_for_old_code(const Action& constraint, const std::function<bool(const std::string&)>& is_null);
+bool holds_for_old_code(const op::Constraint& constraint, const std::function<bool(const std::string&)>& is_null);
 
 }  // namespace syzygy::migration

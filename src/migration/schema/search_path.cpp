@@ -6,8 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "migration/sql/readers.h"
-
 namespace syzygy::migration {
 namespace {
 
@@ -38,30 +36,33 @@ class Path {
   }
 
   void qualify(Action& action) {
-    if (action.kind == ActionKind::kSession &&
-        (action.setting == "search_path" || action.detail == ActionDetail::kResetAll)) {
-      if (action.part != kSetLocal) lasting_ = action.columns;
-      return set(action.columns);
+    if (action.is<op::ResetAll>() || sets(action, "search_path")) {
+      const std::vector<std::string> path =
+          action.is<op::Set>() ? action.get<op::Set>().search_path : std::vector<std::string>();
+      if (!is_set_local(action)) lasting_ = path;
+      return set(path);
     }
-    if (action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback) {
+    if (action.is<op::Commit, op::Rollback>()) {
       for (const std::string& table : until_commit_) temporary_.erase(table);
       until_commit_.clear();
       return set(lasting_);
     }
     look_for(action.on);
     look_for(action.other);
-    const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
+    const bool creates = action.is<op::Create>();
     if (!action.on.name.empty()) {
       if (action.object.schema.empty()) action.object.schema = action.on.schema;  // it is in its table's schema
     } else if (creates) {
       create(action);
     } else {
       look_for(action.object);
-      if (action.kind == ActionKind::kDrop) temporary_.erase(action.object.name);
+      if (action.is<op::Drop>()) temporary_.erase(action.object.name);
       if (action.part.empty()) move(action);
     }
     look_for_type(action);
-    for (Action& part : action.parts) {
+    auto* const whole = action.as<op::Parts>();
+    if (whole == nullptr) return;
+    for (Action& part : whole->parts) {
       look_for_type(part);
       const bool of_it = action.object.kind == ObjectKind::kTable;
       if (of_it) part.object = action.object;
@@ -71,9 +72,7 @@ class Path {
 
   // Records the object under its new name.
   void move(const Action& action) {
-    ObjectName moved = action.object;
-    if (action.kind == ActionKind::kRename) moved.name = action.new_name;
-    if (action.kind == ActionKind::kSetSchema) moved.schema = action.new_name;
+    const ObjectName moved = name_after(action);
     if (moved != action.object) made_.insert(key_of(moved));
     if (moved.schema == "pg_temp" && temporary_.erase(action.object.name) != 0) temporary_.insert(moved.name);
   }
@@ -81,7 +80,8 @@ class Path {
   void create(Action& action) {
     if (action.temporary) {
       temporary_.insert(action.object.name);
-      if (action.type == kEndsAtCommit) until_commit_.insert(action.object.name);
+      const auto* const table = action.as<op::CreateTable>();
+      if (table != nullptr && table->ends_at_commit) until_commit_.insert(action.object.name);
       return;
     }
     ObjectName& object = action.object;
@@ -107,13 +107,14 @@ class Path {
 
   // Qualifies a column's type if a migration created it.
   void look_for_type(Action& action) const {
-    if (action.kind != ActionKind::kAddColumn && action.kind != ActionKind::kAlterColumnType) return;
-    const ObjectName type = type_named(action.type);
+    auto* const column = action.as<op::ColumnType>();
+    if (column == nullptr) return;
+    const ObjectName type = type_named(column->type);
     if (schemas_.empty() || !type.schema.empty()) return;
     for (const std::string& schema : schemas_) {
       const ObjectName there{type.kind, schema, type.name};
       if (!made_.contains(key_of(there)) && !before_.exists(there)) continue;
-      if (schema != "public") action.type.insert(0, schema + ".");
+      if (schema != "public") column->type.insert(0, schema + ".");
       return;
     }
   }
@@ -141,44 +142,32 @@ class OwnCalls {
 
   void add_to(Analysis& analysis) {
     for (const Action& action : analysis.actions) {
-      const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
+      const bool creates = action.is<op::Create>();
       if (creates && action.object.kind == ObjectKind::kFunction) made_.emplace(key_of(action.object), &action);
     }
     if (!std::ranges::all_of(analysis.actions, writes_rows)) return;
     for (const ObjectName& name : analysis.names) {
       looked_ = 0;
       if (name.kind != ObjectKind::kFunction || !may_change(name)) continue;
-      Action call;
-      call.kind = ActionKind::kOpaque;
-      call.object = name;
-      call.detail = ActionDetail::kCallsFunction;
-      analysis.actions.push_back(std::move(call));
+      analysis.actions.emplace_back(op::Call{}, name);
     }
   }
 
  private:
   static constexpr int kCallsMax = 256;  // followed per function; beyond that it may change anything
 
-  static bool writes_rows(const Action& action) {
-    if (action.kind == ActionKind::kCreate) {
-      const bool select_into =
-          action.object.kind == ObjectKind::kTable && action.parts.empty() && action.detail == ActionDetail::kNone;
-      return select_into || action.detail == ActionDetail::kAsQuery;
-    }
-    return action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
-           action.kind == ActionKind::kDelete;
-  }
+  static bool writes_rows(const Action& action) { return action.is<op::Write, op::AsQuery, op::SelectInto>(); }
 
   bool may_change(const ObjectName& function) {
     if (++looked_ > kCallsMax) return true;
     const auto changes = [&](const Action& inner) {
-      if (inner.kind != ActionKind::kOpaque || inner.object.kind != ObjectKind::kFunction) {
-        return inner.kind != ActionKind::kSession && inner.kind != ActionKind::kSelect;
+      if (!inner.is<op::Opaque>() || inner.object.kind != ObjectKind::kFunction) {
+        return !inner.is<op::Session, op::Select>();
       }
       return !same_object(inner.object, function) && may_change(inner.object);
     };
     for (auto [one, end] = made_.equal_range(key_of(function)); one != end; ++one) {
-      if (++looked_ > kCallsMax || std::ranges::any_of(one->second->parts, changes)) return true;
+      if (++looked_ > kCallsMax || std::ranges::any_of(parts_of(*one->second), changes)) return true;
     }
     const auto* const body = before_.body_of(function);
     return body != nullptr ? std::ranges::any_of(*body, changes) : before_.exists(function);
@@ -207,9 +196,8 @@ void qualify(Dialect dialect, std::vector<Analysis>& migration, const Schema& be
   }
   if (own == "public") own = {};
   const bool needed = !own.empty() || std::ranges::any_of(migration, [](const Analysis& analysis) {
-    return std::ranges::any_of(analysis.actions, [](const Action& action) {
-      return action.temporary || (action.kind == ActionKind::kSession && action.setting == "search_path");
-    });
+    return std::ranges::any_of(analysis.actions,
+                               [](const Action& action) { return action.temporary || sets(action, "search_path"); });
   });
   Path path(before, own);
   OwnCalls calls(before);

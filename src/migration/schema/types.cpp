@@ -206,23 +206,25 @@ DefaultKind default_of_domain(const Schema& schema, std::string_view type) {
   ObjectName domain = type_named(type);
   domain.kind = ObjectKind::kDomain;
   const auto* const set = type.ends_with("[]") ? nullptr : schema.body_of(domain);
-  return set != nullptr ? set->front().default_kind : DefaultKind::kNone;
+  const auto* const given = set != nullptr ? set->front().as<op::Default>() : nullptr;
+  return given != nullptr ? given->default_kind : DefaultKind::kNone;
 }
 
 TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
+  const auto& changed = action.get<op::AlterColumnType>();
   const KnownColumn* column = schema.column(action.object, action.part);
-  const TypeChange change = type_change(schema, column != nullptr ? column->type : "", action.type);
-  if (action.converts || (change.rewrites && !(change.unless_utc && utc))) return TypeWork::kRewrite;
-  if (!action.casts.empty()) {  // every intermediate cast must be free too
+  const TypeChange change = type_change(schema, column != nullptr ? column->type : "", changed.type);
+  if (changed.converts || (change.rewrites && !(change.unless_utc && utc))) return TypeWork::kRewrite;
+  if (!changed.casts.empty()) {  // every intermediate cast must be free too
     std::string_view from = column != nullptr ? std::string_view(column->type) : std::string_view();
-    for (const std::string& next : action.casts) {
+    for (const std::string& next : changed.casts) {
       if (type_change(schema, from, next).rewrites) return TypeWork::kRewrite;
       from = next;
     }
-    if (type_change(schema, from, action.type).rewrites) return TypeWork::kRewrite;
+    if (type_change(schema, from, changed.type).rewrites) return TypeWork::kRewrite;
   }
   const bool collates =
-      column != nullptr && column->collation ? *column->collation != action.collation : !action.collation.empty();
+      column != nullptr && column->collation ? *column->collation != changed.collation : !changed.collation.empty();
   const bool indexed = schema.is_indexed(action.object, action.part);
   // Any column of an unknown table may be indexed.
   if (collates && (indexed || schema.table(action.object) == nullptr)) return TypeWork::kSortedIndexes;

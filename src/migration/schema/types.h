@@ -19,7 +19,7 @@ struct TypeChange {
   bool reindexes = false;   // indexes on the column are rebuilt even without a rewrite
 };
 
-// Types as Action::type spells them: "varchar(20)", "int8", "numeric(10,2)", "text[]". An empty `from` is unknown.
+// Types as op::ColumnType spells them: "varchar(20)", "int8", "numeric(10,2)", "text[]". An empty `from` is unknown.
 TypeChange type_change(std::string_view from, std::string_view to);
 // The same, resolving domains through the schema.
 TypeChange type_change(const Schema& schema, std::string_view from, std::string_view to);

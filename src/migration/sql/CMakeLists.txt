@@ -1,10 +1,11 @@
 # postgres/ reads PostgreSQL's statements from their trees, one file for each family. generated/ recognises the SQL that split writes.
-syzygy_library(syzygy_migration_sql builtins.cpp clauses.cpp detail.cpp dialect.cpp hidden_characters.cpp json.cpp lexer.cpp analysis.cpp newer_syntax.cpp postgres_analysis.cpp postgres_parser.cpp
+syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
+  builtins.cpp clauses.cpp detail.cpp dialect.cpp hidden_characters.cpp json.cpp lexer.cpp analysis.cpp newer_syntax.cpp postgres_analysis.cpp postgres_parser.cpp
   conditions.cpp deduplication.cpp sqlite_analysis.cpp sqlite_replay.cpp statements.cpp
   copy_rows.cpp
   batched_statement.cpp references.cpp
   generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
-  postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
+  postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
   postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp
   split_output.cpp own_conditions.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite::SQLite3)

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/escaping.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/readers.h"
@@ -28,21 +27,10 @@ std::vector<const Action*> in_order(const Analysis& analysis) {
   for (const Action& action : analysis.actions) actions.push_back(&action);
   if (!analysis.alters_table || actions.size() < 2) return actions;
   const auto pass = [](const Action* action) {
-    switch (action->kind) {
-      case ActionKind::kDropColumn:
-      case ActionKind::kDropConstraint:
-      case ActionKind::kDropNotNull:
-      case ActionKind::kDropDefault:
-        return 0;
-      case ActionKind::kAlterColumnType:
-        return 1;
-      case ActionKind::kAddColumn:
-        return 2;
-      case ActionKind::kValidateConstraint:  // under the strongest lock of all the others
-        return 4;
-      default:
-        return 3;
-    }
+    if (action->is<op::DropColumn, op::DropConstraint, op::DropNotNull, op::DropDefault>()) return 0;
+    if (action->is<op::AlterColumnType>()) return 1;
+    if (action->is<op::AddColumn>()) return 2;
+    return action->is<op::ValidateConstraint>() ? 4 : 3;  // a validation runs under the strongest lock of the others
   };
   std::ranges::sort(actions, [&](const Action* a, const Action* b) {
     return pass(a) != pass(b) ? pass(a) < pass(b) : a->position < b->position;
@@ -58,69 +46,7 @@ bool is_setting(Dialect dialect, std::string_view statement, const Analysis& ana
   Lexer lexer(dialect, statement);
   const auto word = lexer.next_visible();
   return word && (word->is("SET") || word->is("RESET") ||
-                  (word->is("SELECT") && analysis.actions.back().kind == ActionKind::kSession));  // set_config()
-}
-
-bool is_temporary(const Action& action) {
-  const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
-  return creates &&
-         (action.temporary || (action.object.kind == ObjectKind::kFunction && action.object.schema == "pg_temp"));
-}
-
-bool is_of_catalogue(const ObjectName& relation) {
-  return relation.schema == "information_schema" || relation.name.starts_with("pg_");
-}
-
-std::string_view to_string(ObjectKind kind) {
-  switch (kind) {
-    case ObjectKind::kTable:
-      return "table";
-    case ObjectKind::kView:
-      return "view";
-    case ObjectKind::kMaterializedView:
-      return "materialized view";
-    case ObjectKind::kIndex:
-      return "index";
-    case ObjectKind::kSequence:
-      return "sequence";
-    case ObjectKind::kSchema:
-      return "schema";
-    case ObjectKind::kType:
-      return "type";
-    case ObjectKind::kDomain:
-      return "domain";
-    case ObjectKind::kFunction:
-      return "function";
-    case ObjectKind::kTrigger:
-      return "trigger";
-    case ObjectKind::kPolicy:
-      return "policy";
-    case ObjectKind::kRule:
-      return "rule";
-    case ObjectKind::kExtension:
-      return "extension";
-    case ObjectKind::kDatabase:
-      return "database";
-    case ObjectKind::kRole:
-      return "role";
-    case ObjectKind::kNone:
-    case ObjectKind::kOther:
-      break;
-  }
-  return "object";
-}
-
-std::string describe(const ObjectName& object) {
-  const std::string_view kind = to_string(object.kind);
-  std::string text;
-  text.reserve(kind.size() + object.schema.size() + object.name.size() + 2);
-  text += kind;
-  if (!object.name.empty()) {
-    text += ' ';
-    if (!object.schema.empty()) (text += object.schema) += '.';
-    text += object.name;
-  }
-  return shown(text);
+                  (word->is("SELECT") && analysis.actions.back().is<op::Session>()));  // set_config()
 }
 
 }  // namespace syzygy::migration

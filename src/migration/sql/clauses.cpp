@@ -21,7 +21,7 @@ Clauses::Clauses(Dialect dialect, std::string_view statement) : lexer_(dialect, 
 }
 
 std::size_t Clauses::begin_of(const Action& action) {
-  const bool element = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kAddConstraint;
+  const bool element = action.is<op::AddColumn, op::AddConstraint>();
   if (kind_ == Kind::kOne || (kind_ == Kind::kCreate && !element)) return 0;
   while (begins_.size() <= action.position && read_next()) {
   }

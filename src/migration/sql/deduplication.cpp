@@ -102,7 +102,7 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
     if (shape.empty()) {
       seen_shapes.clear();  // the same text may mean something else from here on
       adds_values = adds_values || std::ranges::any_of(read.analyses.back().actions, [](const Action& action) {
-                      return action.kind == ActionKind::kAddEnumValue;
+                      return action.is<op::AddEnumValue>();
                     });
       continue;
     }

@@ -14,4 +14,6 @@ std::string parser_version(Dialect dialect) {
   return dialect == Dialect::kPostgres ? PG_VERSION : sqlite3_libversion();
 }
 
+int grammar_version() { return PG_VERSION_NUM / 10'000; }
+
 }  // namespace syzygy::migration

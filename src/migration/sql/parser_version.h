@@ -9,5 +9,7 @@ namespace syzygy::migration {
 
 // The PostgreSQL release from which libpg_query was taken, such as "17.4", or the version of SQLite. (dialect.cpp)
 std::string parser_version(Dialect dialect);
+// The major version of that PostgreSQL release.
+int grammar_version();
 
 }  // namespace syzygy::migration

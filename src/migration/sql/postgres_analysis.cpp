@@ -25,7 +25,7 @@ constexpr std::size_t kTogetherBytesMax = 4 << 10;  // per batch of statements, 
 const std::unordered_map<std::string_view, Reader>& readers() {
   static const std::unordered_map<std::string_view, Reader> kReaders = [] {
     std::unordered_map<std::string_view, Reader> all;
-    for (const Family& family : {tables(), definitions(), rights(), data(), sessions(), servers()}) {
+    for (const Family& family : {tables(), alter_table(), definitions(), rights(), data(), sessions(), servers()}) {
       all.insert(family.begin(), family.end());
     }
     return all;
@@ -38,6 +38,7 @@ Analysis read_as_statements(const Validation& validation, int depth) {
   Analysis analysis = read_nested(validation.add(), depth + 1);
   analysis.actions.push_back(read_nested(validation.validate(), depth + 1).actions.front());
   analysis.alters_table = false;
+  analysis.is_block = true;
   refused_in_transaction(analysis, "a DO block that commits or rolls back");
   return analysis;
 }
@@ -49,9 +50,18 @@ Analysis read_tree(const JsonValue& tree, std::string_view statement, int depth)
   Analysis analysis;
   read_statement(tree, analysis);
   look_into_body(tree, statement, analysis, depth);
-  if (analysis.actions.empty()) analysis.actions.push_back(act(ActionKind::kAlterOther));
+  if (analysis.actions.empty()) add(analysis, op::AlterOther{});
   add_names(tree, analysis);
   return analysis;
+}
+
+op::Unknown why_not_understood(std::string_view statement, const NotParsed& error,
+                               const std::optional<NewerSyntax>& newer) {
+  using enum op::Unknown::Reason;
+  if (error.why != NotParsed::Why::kSyntax) return {kNotParsed, error.message};
+  if (newer && newer->older.empty()) return {kNewerSyntax, error.message, std::string(newer->what), newer->since};
+  if (const std::string_view sign = sign_of_mysql(statement); !sign.empty()) return {kMysqlSyntax, std::string(sign)};
+  return {kSyntaxError, error.message};
 }
 
 // Whether the parser found each statement at its expected offset, in which case parsing the batch equals parsing each
@@ -64,13 +74,8 @@ bool are_all(const JsonValue& parsed, const std::vector<std::size_t>& begins) {
 
 }  // namespace
 
-Action act(ActionKind kind, ObjectName object, ActionDetail detail, std::string detail_text) {
-  Action action;
-  action.kind = kind;
-  action.object = std::move(object);
-  action.detail = detail;
-  action.detail_text = std::move(detail_text);
-  return action;
+Action& add(Analysis& analysis, Operation operation, ObjectName object) {
+  return analysis.actions.emplace_back(std::move(operation), std::move(object));
 }
 
 void refused_in_transaction(Analysis& analysis, std::string what) {
@@ -80,12 +85,12 @@ void refused_in_transaction(Analysis& analysis, std::string what) {
 
 void read_statement(const JsonValue& statement, Analysis& analysis) {
   if (statement.empty()) {
-    analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kEmptyStatement));
+    add(analysis, op::Unknown{op::Unknown::Reason::kEmpty});
     return;
   }
   const auto found = readers().find(statement.front().key());
   if (found == readers().end()) {
-    analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kUnclassified));
+    add(analysis, op::Unknown{op::Unknown::Reason::kUnclassified});
     return;
   }
   found->second(statement.front(), analysis);
@@ -115,29 +120,18 @@ Analysis read_nested(std::string_view statement, int depth) {
     const Lexeme first = lexer.next_visible().value_or(Lexeme{});
     if (first.is("COMMIT") || first.is("END") || first.is("ROLLBACK") || first.is("ABORT") || first.is("BEGIN") ||
         first.is("START")) {
-      analysis.actions.push_back(
-          act(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, std::string(first.text)));
+      add(analysis, op::Commit{.keyword = std::string(first.text)});
       return analysis;
     }
-    const NotParsed& error = *refused;
-    analysis.stopped_at = error.position;
-    if (error.why != NotParsed::Why::kSyntax) {
-      analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kNotParsed, error.message));
-    } else if (newer && newer->older.empty()) {
-      Action action = act(ActionKind::kUnknown, {}, ActionDetail::kNewerSyntax, error.message);
-      action.type = newer->what;
-      action.new_name = "PostgreSQL " + std::to_string(newer->since);
-      analysis.actions.push_back(std::move(action));
-    } else if (const std::string_view sign = sign_of_mysql(statement); !sign.empty()) {
-      analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kMysqlSyntax, std::string(sign)));
-    } else {
-      analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kSyntaxError, error.message));
-    }
+    analysis.stopped_at = refused->position;
+    add(analysis, why_not_understood(statement, *refused, newer));
     return analysis;
   }
   analysis = read_tree(tree->root(), older.empty() ? statement : older, depth);
   for (const std::size_t command : expressions) {
-    if (command < analysis.actions.size()) analysis.actions[command].detail = ActionDetail::kSetExpression;
+    const auto* const written_as =
+        command < analysis.actions.size() ? analysis.actions[command].as<op::SetDefault>() : nullptr;
+    if (written_as != nullptr) analysis.actions[command].operation = op::SetExpression{*written_as};
   }
   return analysis;
 }

@@ -9,11 +9,6 @@
 
 namespace syzygy::migration {
 
-// Action::part of a setting that ends with its transaction.
-inline constexpr std::string_view kSetLocal = "LOCAL";
-// Action::type of a temporary table that is dropped at commit.
-inline constexpr std::string_view kEndsAtCommit = "ON COMMIT DROP";
-
 Analysis read_postgres(std::string_view statement);  // from the parse tree
 std::vector<Analysis> read_postgres(const std::vector<Statement>& statements);
 Analysis read_sqlite(std::string_view statement);  // from the tokens

@@ -1,4 +1,4 @@
-// Reads SQLite statements from their tokens, which suffices for its small DDL grammar. Anything else is kUnknown. Table
+// Reads SQLite statements from their tokens, which suffices for its small DDL grammar. Anything else is unknown. Table
 // rebuilds are analysed in sqlite_replay.cpp.
 #include <array>
 #include <deque>
@@ -68,34 +68,35 @@ class Tokens {
   std::deque<Lexeme> window_;
 };
 
-Action sqlite_action(ActionKind kind, ObjectName object = {}, ActionDetail detail = ActionDetail::kNone,
-                     std::string detail_text = {}) {
-  Action action;
-  action.kind = kind;
-  action.object = std::move(object);
-  action.detail = detail;
-  action.detail_text = std::move(detail_text);
-  return action;
+Action unknown() { return Action(op::Unknown{op::Unknown::Reason::kSqliteSyntax}); }
+
+ObjectKind accept_kind(Tokens& tokens) {
+  if (tokens.accept("TABLE")) return ObjectKind::kTable;
+  if (tokens.accept("INDEX")) return ObjectKind::kIndex;
+  if (tokens.accept("VIEW")) return ObjectKind::kView;
+  return tokens.accept("TRIGGER") ? ObjectKind::kTrigger : ObjectKind::kNone;
 }
 
-Action unknown() { return sqlite_action(ActionKind::kUnknown, {}, ActionDetail::kSqliteSyntax); }
+Operation creation_of(ObjectKind kind, bool unique) {
+  if (kind == ObjectKind::kTable) return op::CreateTable{};
+  if (kind == ObjectKind::kView) return op::CreateView{};
+  if (kind == ObjectKind::kTrigger) return op::CreateTrigger{};
+  op::CreateIndex index;
+  if (unique) index.kind = ConstraintKind::kUnique;
+  return index;
+}
 
 Action read_create(Tokens& tokens) {
   const bool temporary = tokens.accept("TEMP") || tokens.accept("TEMPORARY");
   const bool unique = tokens.accept("UNIQUE");
   tokens.accept("VIRTUAL");
-  const ObjectKind kind = tokens.accept("TABLE")     ? ObjectKind::kTable
-                          : tokens.accept("INDEX")   ? ObjectKind::kIndex
-                          : tokens.accept("VIEW")    ? ObjectKind::kView
-                          : tokens.accept("TRIGGER") ? ObjectKind::kTrigger
-                                                     : ObjectKind::kNone;
+  const ObjectKind kind = accept_kind(tokens);
   if (kind == ObjectKind::kNone) return unknown();
   const bool if_not_exists = tokens.accept_all("IF", "NOT", "EXISTS");
-  Action action = sqlite_action(ActionKind::kCreate, tokens.object(kind));
+  Action action(creation_of(kind, unique), tokens.object(kind));
   action.if_exists = if_not_exists;
   action.temporary = temporary;
   if (temporary && action.object.schema.empty()) action.object.schema = "temp";
-  if (unique) action.constraint = ConstraintKind::kUnique;
   if (kind == ObjectKind::kIndex || kind == ObjectKind::kTrigger) {
     while (!tokens.at_end() && !tokens.accept("ON")) tokens.take();
     action.on = tokens.object(ObjectKind::kTable);
@@ -104,14 +105,10 @@ Action read_create(Tokens& tokens) {
 }
 
 Action read_drop(Tokens& tokens) {
-  const ObjectKind kind = tokens.accept("TABLE")     ? ObjectKind::kTable
-                          : tokens.accept("INDEX")   ? ObjectKind::kIndex
-                          : tokens.accept("VIEW")    ? ObjectKind::kView
-                          : tokens.accept("TRIGGER") ? ObjectKind::kTrigger
-                                                     : ObjectKind::kNone;
+  const ObjectKind kind = accept_kind(tokens);
   if (kind == ObjectKind::kNone) return unknown();
   tokens.accept_all("IF", "EXISTS");
-  return sqlite_action(ActionKind::kDrop, tokens.object(kind));
+  return Action(op::Drop{}, tokens.object(kind));
 }
 
 bool starts_column_constraint(const Lexeme& token) {
@@ -124,26 +121,27 @@ bool starts_column_constraint(const Lexeme& token) {
 }
 
 Action read_add_column(Tokens& tokens, ObjectName table) {
-  Action action = sqlite_action(ActionKind::kAddColumn, std::move(table));
+  Action action(op::AddColumn{}, std::move(table));
+  op::AddColumn& column = *action.as<op::AddColumn>();
   action.part = tokens.name();
   while (!tokens.at_end() && !starts_column_constraint(tokens.peek())) {
     const Lexeme token = tokens.take();
-    action.type += (action.type.empty() || token.kind != LexemeKind::kWord ? "" : " ") + std::string(token.text);
+    column.type += (column.type.empty() || token.kind != LexemeKind::kWord ? "" : " ") + std::string(token.text);
   }
   while (!tokens.at_end()) {
     if (tokens.accept_all("NOT", "NULL")) {
-      action.not_null = true;
+      column.not_null = true;
     } else if (tokens.accept("DEFAULT")) {
-      action.fills_itself = !tokens.peek().is("NULL");
-      action.constant_default =
-          action.fills_itself && tokens.peek().kind != LexemeKind::kOpen && !tokens.peek().text.starts_with("CURRENT");
+      column.fills_itself = !tokens.peek().is("NULL");
+      column.constant_default =
+          column.fills_itself && tokens.peek().kind != LexemeKind::kOpen && !tokens.peek().text.starts_with("CURRENT");
       if (tokens.take().kind == LexemeKind::kOpen) tokens.skip_parenthesis();
     } else if (tokens.accept("GENERATED") || tokens.accept("AS")) {
-      action.fills_itself = action.generated = true;
+      column.fills_itself = column.generated = true;
     } else if (tokens.accept("REFERENCES")) {
-      action.constraint = ConstraintKind::kForeignKey;
+      column.constraint = ConstraintKind::kForeignKey;
     } else if (tokens.accept("CHECK")) {
-      action.constraint = ConstraintKind::kCheck;
+      column.constraint = ConstraintKind::kCheck;
     } else if (tokens.take().kind == LexemeKind::kOpen) {
       tokens.skip_parenthesis();
     }
@@ -160,19 +158,17 @@ Action read_alter(Tokens& tokens) {
   }
   if (tokens.accept("DROP")) {
     tokens.accept("COLUMN");
-    Action action = sqlite_action(ActionKind::kDropColumn, std::move(table));
+    Action action(op::DropColumn{}, std::move(table));
     action.part = tokens.name();
     return action;
   }
   if (!tokens.accept("RENAME")) return unknown();
-  Action action = sqlite_action(ActionKind::kRename, std::move(table));
-  if (!tokens.accept("TO")) {
-    tokens.accept("COLUMN");
-    action.part = tokens.name();
-    action.detail = ActionDetail::kColumn;
-    if (!tokens.accept("TO")) return unknown();
-  }
-  action.new_name = tokens.name();
+  if (tokens.accept("TO")) return Action(op::RenameObject{{tokens.name()}}, std::move(table));
+  tokens.accept("COLUMN");
+  std::string column = tokens.name();
+  if (!tokens.accept("TO")) return unknown();
+  Action action(op::RenameColumn{{tokens.name()}}, std::move(table));
+  action.part = std::move(column);
   return action;
 }
 
@@ -183,24 +179,24 @@ Action read_data(Tokens& tokens) {
     if (token.kind == LexemeKind::kOpen) ++depth;
     if (token.kind == LexemeKind::kClose) --depth;
     if (depth > 0) continue;
-    if (token.is("SELECT") || token.is("VALUES")) return sqlite_action(ActionKind::kSelect);
+    if (token.is("SELECT") || token.is("VALUES")) return Action(op::Select{});
     if (token.is("INSERT") || token.is("REPLACE")) {
       bool spells = token.is("INSERT");
       while (!tokens.at_end() && !tokens.accept("INTO")) spells = !tokens.take().is("REPLACE") && spells;
-      Action action = sqlite_action(ActionKind::kInsert, tokens.object(ObjectKind::kTable));
+      Action action(op::Insert{}, tokens.object(ObjectKind::kTable));
       while (spells && !tokens.at_end()) {
         const Lexeme next = tokens.take();
         spells = !next.is("SELECT") && !next.is("UPDATE");
       }
-      if (spells) action.detail = ActionDetail::kInsertsValues;
+      action.as<op::Insert>()->only_values = spells;
       return action;
     }
     if (token.is("UPDATE")) {
       if (tokens.accept("OR")) tokens.take();
-      return sqlite_action(ActionKind::kUpdate, tokens.object(ObjectKind::kTable));
+      return Action(op::Update{}, tokens.object(ObjectKind::kTable));
     }
     if (token.is("DELETE") && tokens.accept("FROM")) {
-      return sqlite_action(ActionKind::kDelete, tokens.object(ObjectKind::kTable));
+      return Action(op::Delete{}, tokens.object(ObjectKind::kTable));
     }
   }
   return unknown();
@@ -218,9 +214,8 @@ Analysis read_pragma(Tokens& tokens) {
     analysis.in_transaction = InTransaction::kRefused;
     analysis.transaction_note = "PRAGMA " + name;
   }
-  analysis.actions.push_back(sets && name == "writable_schema"
-                                 ? sqlite_action(ActionKind::kOpaque, {}, ActionDetail::kWritableSchema)
-                                 : sqlite_action(ActionKind::kSession));
+  const op::HiddenCode writable{{}, op::HiddenCode::Reason::kWritableSchema};
+  analysis.actions.emplace_back(sets && name == "writable_schema" ? Operation(writable) : op::OtherSession{});
   return analysis;
 }
 
@@ -233,10 +228,10 @@ Analysis read_sqlite(std::string_view statement) {
     analysis.actions.push_back(std::move(action));
     return analysis;
   };
-  const auto refused = [&](ActionKind kind, const char* what) {
+  const auto refused = [&](Operation operation, const char* what) {
     analysis.in_transaction = InTransaction::kRefused;
     analysis.transaction_note = what;
-    return means(sqlite_action(kind));
+    return means(Action(std::move(operation)));
   };
   if (tokens.accept("CREATE")) return means(read_create(tokens));
   if (tokens.accept("DROP")) return means(read_drop(tokens));
@@ -244,24 +239,22 @@ Analysis read_sqlite(std::string_view statement) {
   if (tokens.accept("PRAGMA")) return read_pragma(tokens);
   if (tokens.accept("BEGIN")) {
     analysis.plain_wrapper = true;  // DEFERRED, IMMEDIATE and EXCLUSIVE only say when to lock; ours locks at once
-    return means(sqlite_action(ActionKind::kBegin, {}, ActionDetail::kTransactionControl, "BEGIN"));
+    return means(Action(op::Begin{}));
   }
   if (tokens.accept("COMMIT") || tokens.accept("END")) {
     analysis.plain_wrapper = true;
-    return means(sqlite_action(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, "COMMIT"));
+    return means(Action(op::Commit{}));
   }
   if (tokens.accept("ROLLBACK")) {
     tokens.accept("TRANSACTION");
-    return means(tokens.accept("TO")
-                     ? sqlite_action(ActionKind::kSavepoint)
-                     : sqlite_action(ActionKind::kRollback, {}, ActionDetail::kTransactionControl, "ROLLBACK"));
+    return means(tokens.accept("TO") ? Action(op::Savepoint{}) : Action(op::Rollback{}));
   }
-  if (tokens.accept("SAVEPOINT") || tokens.accept("RELEASE")) return means(sqlite_action(ActionKind::kSavepoint));
-  if (tokens.accept("VACUUM")) return refused(ActionKind::kMaintenance, "VACUUM");
-  if (tokens.accept("DETACH")) return refused(ActionKind::kSession, "DETACH");
-  if (tokens.accept("ATTACH") || tokens.accept("EXPLAIN")) return means(sqlite_action(ActionKind::kSession));
-  if (tokens.accept("ANALYZE")) return means(sqlite_action(ActionKind::kMaintenance));
-  if (tokens.accept("REINDEX")) return means(sqlite_action(ActionKind::kReindex));
+  if (tokens.accept("SAVEPOINT") || tokens.accept("RELEASE")) return means(Action(op::Savepoint{}));
+  if (tokens.accept("VACUUM")) return refused(op::OtherMaintenance{}, "VACUUM");
+  if (tokens.accept("DETACH")) return refused(op::OtherSession{}, "DETACH");
+  if (tokens.accept("ATTACH") || tokens.accept("EXPLAIN")) return means(Action(op::OtherSession{}));
+  if (tokens.accept("ANALYZE")) return means(Action(op::OtherMaintenance{}));
+  if (tokens.accept("REINDEX")) return means(Action(op::Reindex{}));
   return means(read_data(tokens));
 }
 

@@ -62,12 +62,10 @@ std::string_view affinity(std::string_view type) {
   return has("real") || has("floa") || has("doub") ? "REAL" : "NUMERIC";
 }
 
-Action change(ActionKind kind, const ObjectName& table, std::string part = {}) {
-  Action action;
-  action.kind = kind;
-  action.object = table;
+Action change(Operation operation, const ObjectName& table, std::string part = {}) {
+  Action action(std::move(operation), table);
   action.part = std::move(part);
-  action.detail = ActionDetail::kRebuild;
+  action.of_rebuild = true;
   return action;
 }
 
@@ -75,16 +73,11 @@ Action change(ActionKind kind, const ObjectName& table, std::string part = {}) {
 void describe_dropped(Action& drop, const Shape& table) {
   const auto column = std::ranges::find(table.columns, small(drop.part), [](const Column& c) { return small(c.name); });
   if (column == table.columns.end()) return;
-  drop.fills_itself = !column->not_null || column->fallback || column->generated;
-  drop.not_null = column->not_null;
+  drop.operation = op::DropColumn{.not_null = column->not_null,
+                                  .omittable = !column->not_null || column->fallback || column->generated};
 }
 
-Action nothing() {
-  Action action;
-  action.kind = ActionKind::kAlterOther;
-  action.detail = ActionDetail::kRebuild;
-  return action;
-}
+Action nothing() { return change(op::AlterOther{}, {}); }
 
 void compare_columns(const ObjectName& table, const Shape& before, const Shape& after, std::vector<Action>& actions) {
   const auto named = [](const Shape& in, const std::string& name) {
@@ -93,28 +86,28 @@ void compare_columns(const ObjectName& table, const Shape& before, const Shape& 
   };
   for (const Column& old : before.columns) {
     if (named(after, old.name) != nullptr) continue;
-    describe_dropped(actions.emplace_back(change(ActionKind::kDropColumn, table, old.name)), before);
+    describe_dropped(actions.emplace_back(change(op::DropColumn{}, table, old.name)), before);
   }
   for (const Column& now : after.columns) {
     const Column* old = named(before, now.name);
     if (old == nullptr) {
-      Action action = change(ActionKind::kAddColumn, table, now.name);
-      action.type = now.type;
-      action.not_null = now.not_null;
-      action.fills_itself = now.fallback.has_value() || now.generated;
-      actions.push_back(std::move(action));
+      op::AddColumn added;
+      added.type = now.type;
+      added.not_null = now.not_null;
+      added.fills_itself = now.fallback.has_value() || now.generated;
+      actions.push_back(change(std::move(added), table, now.name));
       continue;
     }
     if (affinity(old->type) != affinity(now.type)) {
-      Action action = change(ActionKind::kAlterColumnType, table, now.name);
-      action.type = now.type;
-      actions.push_back(std::move(action));
+      op::AlterColumnType changed;
+      changed.type = now.type;
+      actions.push_back(change(std::move(changed), table, now.name));
     }
     if (old->not_null != now.not_null) {
-      actions.push_back(change(now.not_null ? ActionKind::kSetNotNull : ActionKind::kDropNotNull, table, now.name));
+      actions.push_back(change(now.not_null ? Operation(op::SetNotNull{}) : op::DropNotNull{}, table, now.name));
     }
     if (old->fallback != now.fallback) {
-      actions.push_back(change(now.fallback ? ActionKind::kSetDefault : ActionKind::kDropDefault, table, now.name));
+      actions.push_back(change(now.fallback ? Operation(op::SetDefault{}) : op::DropDefault{}, table, now.name));
     }
   }
 }
@@ -123,17 +116,16 @@ void compare_columns(const ObjectName& table, const Shape& before, const Shape& 
 template <class Set, class Columns>
 void compare(ConstraintKind kind, const ObjectName& table, const Set& before, const Set& after, const Columns& columns,
              std::vector<Action>& actions) {
-  const auto tell = [&](ActionKind what, const Set& those, const Set& others) {
-    for (const auto& one : those) {
-      if (others.contains(one)) continue;
-      Action action = change(what, table);
-      action.constraint = kind;
-      action.columns = columns(one);
-      actions.push_back(std::move(action));
-    }
-  };
-  tell(ActionKind::kDropConstraint, before, after);
-  tell(ActionKind::kAddConstraint, after, before);
+  for (const auto& one : before) {
+    if (!after.contains(one)) actions.push_back(change(op::DropConstraint{kind, columns(one)}, table));
+  }
+  for (const auto& one : after) {
+    if (before.contains(one)) continue;
+    op::AddConstraint added;
+    added.kind = kind;
+    added.columns = columns(one);
+    actions.push_back(change(std::move(added), table));
+  }
 }
 
 std::vector<Action> difference(const ObjectName& table, const Shape& before, const Shape& after) {
@@ -311,7 +303,7 @@ struct SqliteReplay::State {
 
   bool replay(const Statement& statement, const Action& action) {
     std::vector<std::string> names = names_in(statement.text, true);
-    if (action.kind == ActionKind::kRename && !action.part.empty()) {
+    if (action.is<op::Rename>() && !action.part.empty()) {
       // Renaming a column rewrites every object that reads the table, and fails if one cannot be resolved.
       if (!temporary) put_away();
       const auto its = readers.find(small(action.object.name));
@@ -414,7 +406,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     if (!is_table(action.object)) continue;
     named.insert(small(action.object.name));
     if (!action.part.empty()) continue;
-    if (action.kind == ActionKind::kDrop || action.kind == ActionKind::kRename) {
+    if (action.is<op::Drop, op::Rename>()) {
       rebuilt.insert(small(action.object.name));
     }
   }
@@ -424,13 +416,11 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   for (std::size_t i = 0; i < statements.size(); ++i) {
     if (state_->quit.stop_requested()) return analyses;
     Action& action = analyses[i].actions.front();
-    const ActionKind kind = action.kind;
-    if (kind == ActionKind::kDropColumn) {
+    if (action.is<op::DropColumn>()) {
       for (const auto& [name, table] : state_->tables({small(action.object.name)})) describe_dropped(action, table);
     }
     // There are no rows or transactions; only schema statements are run.
-    const bool makes_schema = kind == ActionKind::kCreate || kind == ActionKind::kDrop || kind == ActionKind::kRename ||
-                              kind == ActionKind::kAddColumn || kind == ActionKind::kDropColumn;
+    const bool makes_schema = action.is<op::Create, op::Drop, op::Rename, op::AddColumn, op::DropColumn>();
     if (makes_schema && !state_->replay(statements[i], action)) sound = false;
   }
   if (!sound || rebuilt.empty()) return analyses;
@@ -442,8 +432,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   for (Analysis& analysis : analyses) {
     Action& action = analysis.actions.front();
     // An index is dropped and recreated with its table. Any new uniqueness shows in the comparison.
-    if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex &&
-        rebuilt.contains(small(action.on.name))) {
+    if (action.is<op::CreateIndex>() && rebuilt.contains(small(action.on.name))) {
       analysis.actions = {nothing()};
       continue;
     }
@@ -451,9 +440,9 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     const std::string name = small(action.object.name);
     const bool helper = !before.contains(name) && !after.contains(name);
     if (!helper && !rebuilt.contains(name)) continue;
-    const bool goes = action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
-    const bool fills = action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate;
-    if (!goes && !fills && action.kind != ActionKind::kCreate) continue;
+    const bool goes = action.is<op::Drop>() || (action.is<op::RenameObject>());
+    const bool fills = action.is<op::Insert, op::Update>();
+    if (!goes && !fills && !creates_new(action)) continue;
     if (goes && rebuilt.contains(name) && reported.insert(name).second) {
       analysis.actions = difference(action.object, before.at(name), after.at(name));
     } else {

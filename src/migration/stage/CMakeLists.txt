@@ -1,2 +1,2 @@
 syzygy_library(syzygy_migration_stage classifier.cpp context.cpp stage.cpp lookahead.cpp transaction.cpp unmatched.cpp)
-target_link_libraries(syzygy_migration_stage PUBLIC syzygy_migration_schema syzygy_migration_source syzygy_migration_sql)
+target_link_libraries(syzygy_migration_stage PUBLIC syzygy_migration_effects syzygy_migration_source syzygy_migration_sql)

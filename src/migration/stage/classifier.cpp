@@ -11,6 +11,7 @@
 #include "migration/schema/types.h"
 #include "migration/sql/conditions.h"
 #include "migration/sql/sqlite_replay.h"
+#include "migration/sql/visit.h"
 #include "migration/stage/lookahead.h"
 
 namespace syzygy::migration {
@@ -48,31 +49,32 @@ std::string_view word(ConstraintKind kind) {
   return "constraint";
 }
 
-bool creates(const Action& action) { return action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace; }
-
 template <class Items>
 bool holds_all(const Items& all, const Items& of) {
   return std::ranges::all_of(of, [&](const auto& one) { return std::ranges::find(all, one) != all.end(); });
 }
 
 Classification classify_added_column(const Action& action) {
+  const auto& column = action.get<op::AddColumn>();
   const std::string what = "adds " + part_of(action, "column");
-  if (action.not_null && !action.fills_itself) {
+  if (column.not_null && !column.fills_itself) {
     return ambiguous(
         what +
         " as NOT NULL without a default: before the deployment it breaks old code's inserts, and after it new code "
         "lacks the column; add it with a DEFAULT, and drop the default in a post_deploy migration");
   }
-  const bool one_value_for_all = action.constant_default && (action.constraint == ConstraintKind::kUnique ||
-                                                             action.constraint == ConstraintKind::kPrimaryKey);
+  const bool one_value_for_all = column.constant_default && (constraint_kind(action) == ConstraintKind::kUnique ||
+                                                             constraint_kind(action) == ConstraintKind::kPrimaryKey);
   if (one_value_for_all) {
     return ambiguous(what +
                      " as unique with the same default for all rows, so the second row that old code inserts fails");
   }
-  for (const Action& part : action.parts) {
-    if (action.fills_itself || part.null_passes || part.constraint == ConstraintKind::kForeignKey) continue;
+  for (const Action& part : parts_of(action)) {
+    if (column.fills_itself || part.get<op::Constraint>().null_passes ||
+        constraint_kind(part) == ConstraintKind::kForeignKey)
+      continue;
     return ambiguous(
-        what + " with a " + std::string(word(part.constraint)) +
+        what + " with a " + std::string(word(constraint_kind(part))) +
         " that may reject the NULL that old code leaves there; add the constraint in a post_deploy migration");
   }
   return pre(what);
@@ -80,7 +82,7 @@ Classification classify_added_column(const Action& action) {
 
 // An object that is dropped and recreated is safe for old code only if the new one is compatible.
 Classification classify_recreated(const Action& gone) {
-  const bool renames = gone.kind == ActionKind::kRename;
+  const bool renames = gone.is<op::Rename>();
   const std::string what = (renames ? "renames " : "drops ") + describe(gone.object) + (renames ? " away" : "") +
                            (gone.if_exists ? ", if it exists," : "") +
                            " and recreates it, and it is not known whether ";
@@ -149,7 +151,7 @@ class Classifier {
   // Classifies the action against the current schema, then applies it.
   ClassifiedAction look(const Action& action) {
     ClassifiedAction classified;
-    const auto* const body = action.kind == ActionKind::kOpaque ? schema_.body_of(action.object) : nullptr;
+    const auto* const body = action.is<op::Opaque>() ? schema_.body_of(action.object) : nullptr;
     if (body != nullptr) {  // a call has the effects of the routine's body
       Sum sum;
       for (const Action& inner : std::vector(*body)) {
@@ -162,7 +164,7 @@ class Classifier {
     }
     classified.use = use_of(action);
     classified.recreated = lookahead_.is_recreated(action);
-    classified.restored = action.kind == ActionKind::kDropConstraint && is_added_again(action);
+    classified.restored = action.is<op::DropConstraint>() && is_added_again(action);
     classified.classification = classify(action, classified.use);
     if (const Verdict verdict = classified.classification.verdict; classified.use == Use::kInUse) {
       classified.given_back = lookahead_.grants_again(action, schema_.privileges()) || is_superseded(action);
@@ -171,49 +173,51 @@ class Classifier {
     }
     if (witness_) witness_(action, action, statement_, classified);
     schema_.apply(action);
-    if (action.constraint != ConstraintKind::kNone && classified.use == Use::kInUse) note_relied_on(action);
+    if (constraint_kind(action) != ConstraintKind::kNone && classified.use == Use::kInUse) note_relied_on(action);
     return classified;
   }
 
   // The transaction that drops a routine creates one that old code can call in the same way. Its dependents and
   // privileges would not come back.
   [[nodiscard]] bool is_superseded(const Action& action) const {
-    if (action.kind != ActionKind::kDrop || action.object.kind != ObjectKind::kFunction || action.cascade) return false;
+    if (!action.is<op::Drop>() || action.object.kind != ObjectKind::kFunction || action.cascade) return false;
     const Action* again = lookahead_.restored_by(action);
     const Routine* old = schema_.routine(action);
-    return again != nullptr && old != nullptr && creates(*again) && Routine(*again).accepts_calls_of(*old) &&
+    return again != nullptr && old != nullptr && again->is<op::CreateRoutine>() &&
+           Routine(again->get<op::CreateRoutine>()).accepts_calls_of(*old) &&
            schema_.privileges().roles_of(action.object).empty();
   }
 
   // DELETE without WHERE counts as TRUNCATE. A new column is unfilled in the rows that old code writes, so a change
   // that sets it or selects by it has another effect in each stage.
   [[nodiscard]] bool changes_only_rows(const Action& action) const {
-    const bool writes = action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
-                        (action.kind == ActionKind::kDelete && !action.whole_table);
+    const auto* const change = action.as<op::ChangeRows>();
+    if (change == nullptr) return action.is<op::Insert>();
+    if (action.is<op::Delete>() && change->whole_table) return false;
     const auto in_use = [&](const std::string& column) {
       return schema_.use_of_column(action.object, column) == Use::kInUse;
     };
-    return writes && std::ranges::all_of(action.columns, in_use) && std::ranges::all_of(action.filtered_by, in_use);
+    return std::ranges::all_of(columns_of(action), in_use) && std::ranges::all_of(change->filtered_by, in_use);
   }
 
   [[nodiscard]] bool restricts(const Action& action, Verdict verdict) const {
-    if (action.kind == ActionKind::kSetNotNull) return verdict == Verdict::kPostDeploy;
-    const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex &&
-                       action.constraint != ConstraintKind::kNone;
-    if (!index && action.kind != ActionKind::kAddConstraint) return false;
-    return verdict == Verdict::kPostDeploy || (verdict == Verdict::kPreDeploy && new_constraint_ == Stage::kPreDeploy &&
-                                               !old_code_keeps(action, index ? action.on : action.object));
+    if (action.is<op::SetNotNull>()) return verdict == Verdict::kPostDeploy;
+    const bool index = action.is<op::CreateIndex>() && constraint_kind(action) != ConstraintKind::kNone;
+    if (!index && !action.is<op::AddConstraint>()) return false;
+    return verdict == Verdict::kPostDeploy ||
+           (verdict == Verdict::kPreDeploy && new_constraint_ == Stage::kPreDeploy && !old_code_keeps(action));
   }
 
   // Records the new columns that must stay NULL for old code to satisfy the constraint.
-  void note_relied_on(const Action& constraint) {
-    const ObjectName& table = constraint.on.name.empty() ? constraint.object : constraint.on;
+  void note_relied_on(const Action& action) {
+    const ObjectName& table = action.table();
     const auto is_null = [&](const std::string& column) { return schema_.starts_null(table, column); };
-    for (const std::string& column : constraint.columns) {
-      if (constraint.constraint == ConstraintKind::kUnique && is_null(column)) unique_.insert(key_of(table) + column);
+    for (const std::string& column : columns_of(action)) {
+      if (constraint_kind(action) == ConstraintKind::kUnique && is_null(column)) unique_.insert(key_of(table) + column);
     }
-    if (holds_for_old_code(constraint, is_null)) return;
-    for (const std::string& column : constraint.spared_by) {
+    const auto* const constraint = action.as<op::Constraint>();
+    if (constraint == nullptr || holds_for_old_code(*constraint, is_null)) return;
+    for (const std::string& column : constraint->spared_by) {
       if (is_null(column)) left_null_.insert(key_of(table) + column);
     }
   }
@@ -226,13 +230,12 @@ class Classifier {
   }
 
   [[nodiscard]] Use use_of(const Action& action) const {
-    const bool writes =
-        action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete;
+    const bool writes = action.is<op::Write>();
     if (writes && schema_.kind_of(action.object) == ObjectKind::kView)
       return Use::kInUse;  // the rows belong to a table
     if (passes(action.object) || passes(action.on)) return Use::kTemporary;
     // An object on a table is in use if the table is, even if the object itself is new.
-    const bool put_on = creates(action) && !action.on.name.empty();
+    const bool put_on = action.is<op::Create>() && !action.on.name.empty();
     Use use = put_on ? Use::kInUse : schema_.use_of(action);
     if (use == Use::kInUse) use = schema_.use_of(action.on);
     // After IF NOT EXISTS the object may have existed, so destructive actions assume that it did.
@@ -240,24 +243,24 @@ class Classifier {
   }
 
   Classification classify(const Action& action, Use use) {
-    if (action.kind == ActionKind::kUnknown) return ambiguous(describe_detail(action));
+    if (action.is<op::Unknown>()) return ambiguous(describe_detail(action));
     const bool of_table = !action.on.name.empty() || action.object.kind == ObjectKind::kTable;
-    if (action.kind == ActionKind::kOpaque && (use == Use::kInUse || !of_table)) {
+    if (action.is<op::Opaque>() && (use == Use::kInUse || !of_table)) {
       if (lookahead_.restored_by(action) != nullptr) return neutral("disables triggers only within its transaction");
       return ambiguous(describe_detail(action));
     }
-    if (action.kind == ActionKind::kCreate && action.temporary) {
+    if (creates_new(action) && action.temporary) {
       return neutral("creates a temporary " + std::string(to_string(action.object.kind)));
     }
     if (use != Use::kTemporary && lookahead_.is_recreated(action)) {
-      const bool ends = action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
+      const bool ends = action.is<op::Drop>() || (action.is<op::RenameObject>());
       if (ends && use == Use::kInUse) return classify_replaced(action);
-      const bool unique = creates(action) && action.object.kind == ObjectKind::kIndex &&
-                          action.constraint != ConstraintKind::kNone && use == Use::kInUse;
-      if (unique && !old_code_keeps(action, action.on)) return classify_new_index(action);  // stricter than before
-      if (creates(action) || use != Use::kInUse) return neutral("is part of recreating an object");
+      const bool unique = action.is<op::Create>() && action.object.kind == ObjectKind::kIndex &&
+                          constraint_kind(action) != ConstraintKind::kNone && use == Use::kInUse;
+      if (unique && !old_code_keeps(action)) return classify_new_index(action);  // stricter than before
+      if (action.is<op::Create>() || use != Use::kInUse) return neutral("is part of recreating an object");
     }
-    if ((creates(action) || use != Use::kInUse) &&
+    if ((action.is<op::Create>() || use != Use::kInUse) &&
         (lookahead_.takes_place_of_dropped(action.object) || lookahead_.takes_place_of_dropped(action.on))) {
       return neutral("is part of replacing a dropped table");
     }
@@ -308,126 +311,137 @@ class Classifier {
     const Action* again = lookahead_.restored_by(gone);
     if (again == nullptr) return false;
     const auto* const old = schema_.parts_of(gone.object);
-    const auto* const fresh = again->kind == ActionKind::kRename ? schema_.parts_of(again->object) : &again->columns;
+    const auto* const fresh = again->is<op::Rename>() ? schema_.parts_of(again->object) : members_of(*again);
     if (old != nullptr && fresh != nullptr) return !fresh->empty() && holds_all(*fresh, *old);
     const KnownIndex* index = schema_.index(gone.object);
-    const bool unique = again->constraint == ConstraintKind::kUnique;
-    return index != nullptr && again->object.kind == ObjectKind::kIndex && same_object(index->table, again->on) &&
-           index->unique == unique && index->columns == again->columns &&
-           (!unique ||
-            (index->check == again->check && index->null_passes == again->null_passes &&
-             std::ranges::find(index->columns, "") == index->columns.end()));  // an expression is not compared
+    const auto* const created = again->as<op::CreateIndex>();
+    if (index == nullptr || created == nullptr || !same_object(index->table, again->on)) return false;
+    if (index->unique != (created->kind == ConstraintKind::kUnique) || index->columns != created->columns) return false;
+    const bool has_expression = std::ranges::find(index->columns, "") != index->columns.end();  // it is not compared
+    return !index->unique ||
+           (index->check == created->check && index->null_passes == created->null_passes && !has_expression);
   }
 
   // The transaction that drops the constraint adds the same one.
   [[nodiscard]] bool is_added_again(const Action& dropped) const {
     const Action* again = lookahead_.restored_by(dropped);
     const KnownConstraint* known = again != nullptr ? schema_.constraint(dropped.object, dropped.part) : nullptr;
-    return known != nullptr && again->constraint == known->kind && again->columns == known->columns &&
-           same_object(again->other, known->other) && again->check == known->check;
+    if (known == nullptr) return false;
+    const auto& added = again->get<op::AddConstraint>();
+    return added.kind == known->kind && added.columns == known->columns && same_object(again->other, known->other) &&
+           added.check == known->check;
   }
 
-  // NOLINTNEXTLINE(readability-function-size): one case for each kind of action
   Classification classify_in_use(const Action& action) {
     const ObjectName& object = action.object;
-    switch (action.kind) {
-      case ActionKind::kCreate:
-        if (action.if_exists && schema_.exists(object))
-          return neutral("creates nothing: " + describe(object) + " already exists");
-        if (object.kind == ObjectKind::kPolicy && lookahead_.secures(action.on)) {
-          return neutral("is part of enabling row-level security");
-        }
-        if (action.constraint != ConstraintKind::kNone) return classify_new_index(action);
-        return pre("creates " + describe(object));
-      case ActionKind::kReplace:
-        if (action.constraint != ConstraintKind::kNone) {
-          return constrains("replaces " + describe(object) + ", a constraint on " + describe(action.on));
-        }
-        return pre("creates or replaces " + describe(object));
-      case ActionKind::kDrop:
-        if (lookahead_.is_replaced(action)) return pre("replaces " + describe(object));
-        // The name that old code uses was removed by the earlier rename.
-        if (schema_.is_renamed(object)) return neutral("drops a renamed object");
-        return post("drops " + (action.detail == ActionDetail::kNone ? describe(object)
-                                                                     : describe_detail(action) + " " + object.name));
-      case ActionKind::kRename:
-        if (action.detail == ActionDetail::kColumn && is_new_column(action))
-          return pre("renames " + part_of(action, "column") + ", which is new here");
-        if (action.detail == ActionDetail::kColumn) renamed_.insert(key_of(object) + action.new_name);
-        return post("renames " + (action.part.empty() ? describe(object) : part_of(action, describe_detail(action))) +
-                    " to " + action.new_name);
-      case ActionKind::kSetSchema:
-        return post("moves " + describe(object) + " to schema " + action.new_name);
-      case ActionKind::kAddColumn:
-        if (action.if_exists && schema_.column(object, action.part) != nullptr) {
+    return match(
+        action, [&](const op::Create&) { return classify_creation(action); },
+        [&](const op::Drop&) { return classify_drop(action); },
+        [&](const op::Rename&) { return classify_rename(action); },
+        [&](const op::SetSchema& move) { return post("moves " + describe(object) + " to schema " + move.schema); },
+        [&](const op::AddColumn&) {
+          if (!action.if_exists || schema_.column(object, action.part) == nullptr) return classify_added_column(action);
           return neutral("adds nothing: " + part_of(action, "column") + " already exists");
-        }
-        return classify_added_column(action);
-      case ActionKind::kDropColumn:
-        if (is_new_column(action)) return neutral("drops " + part_of(action, "column") + ", which is new here");
-        return post("drops " + part_of(action, "column"));
-      case ActionKind::kAlterColumnType:
-        return classify_type_change(action);
-      case ActionKind::kSetNotNull:
-        return classify_not_null(action);
-      case ActionKind::kDropNotNull:
-        return pre("drops NOT NULL from " + part_of(action, "column"));
-      case ActionKind::kSetDefault:
-        if (action.detail == ActionDetail::kSetExpression)
-          return pre("computes " + part_of(action, "column") + " in another way");
-        if (left_null_.contains(key_of(object) + action.part) ||
-            (action.default_kind == DefaultKind::kConstant && unique_.contains(key_of(object) + action.part))) {
-          return ambiguous("gives " + part_of(action, "column") +
-                           " a default, but old code satisfies its new constraint only while the column is NULL");
-        }
-        return pre("sets a default of " + part_of(action, "column"));
-      case ActionKind::kDropDefault:
-        return classify_dropped_default(action);
-      case ActionKind::kAddConstraint:
-        return classify_new_constraint(action);
-      case ActionKind::kValidateConstraint:
-        if (kept_.contains(key_of(object) + action.part)) return pre("validates " + part_of(action, "constraint"));
-        // Validation has the stage of the constraint, which it must follow.
-        return constrains("validates " + part_of(action, "constraint"));
-      case ActionKind::kDropConstraint:
-        return classify_dropped_constraint(action);
-      case ActionKind::kAddEnumValue:
-        return pre("adds value " + action.part + " to " + describe(object));
-      case ActionKind::kAttachPartition:
-        if (action.detail == ActionDetail::kInherit) {
+        },
+        [&](const op::DropColumn&) {
+          const std::string what = "drops " + part_of(action, "column");
+          return is_new_column(action) ? neutral(what + ", which is new here") : post(what);
+        },
+        [&](const op::AlterColumnType&) { return classify_type_change(action); },
+        [&](const op::SetNotNull&) { return classify_not_null(action); },
+        [&](const op::DropNotNull&) { return pre("drops NOT NULL from " + part_of(action, "column")); },
+        [&](const op::SetDefault&) { return classify_new_default(action); },
+        [&](const op::SetExpression&) { return pre("computes " + part_of(action, "column") + " in another way"); },
+        [&](const op::DropDefault&) { return classify_dropped_default(action); },
+        [&](const op::AddConstraint&) { return classify_new_constraint(action); },
+        [&](const op::ValidateConstraint&) {  // it has the stage of the constraint, which it must follow
+          const std::string what = "validates " + part_of(action, "constraint");
+          return kept_.contains(key_of(object) + action.part) ? pre(what) : constrains(what);
+        },
+        [&](const op::DropConstraint&) { return classify_dropped_constraint(action); },
+        [&](const op::AddEnumValue&) { return pre("adds value " + action.part + " to " + describe(object)); },
+        [&](const op::AttachPartition&) { return pre("attaches a partition to " + describe(object)); },
+        [&](const op::DetachPartition&) { return post("detaches a partition from " + describe(object)); },
+        [&](const op::Inherit&) {
           return pre("makes " + describe(object) + " inherit from " + describe(action.other));
-        }
-        return pre("attaches a partition to " + describe(object));
-      case ActionKind::kDetachPartition:
-        if (action.detail == ActionDetail::kNoInherit) {
+        },
+        [&](const op::NoInherit&) {
           return post("stops " + describe(object) + " from inheriting from " + describe(action.other));
-        }
-        return post("detaches a partition from " + describe(object));
-      case ActionKind::kGrant:
-        return classify_grant(action);
-      case ActionKind::kRestrict:
-        return classify_restriction(action);
-      case ActionKind::kInsert:
-        if (action.detail == ActionDetail::kInsertsValues && is_list_of_values(object)) {
-          return pre("adds rows to " + describe(object) + ", as earlier migrations did");
-        }
-        return ambiguous("inserts rows into " + describe(object) + ", which old or new code may depend on");
-      case ActionKind::kUpdate:
-        if (!action.columns.empty() && std::ranges::all_of(action.columns, [&](const std::string& column) {
-              return schema_.use_of_column(object, column) == Use::kNew &&
-                     !left_null_.contains(key_of(object) + column);
-            })) {
-          filled_.insert(key_of(object));
-          return pre("fills columns of " + describe(object) + " that are new here");
-        }
-        return ambiguous("updates rows of " + describe(object) + " (a backfill), which old or new code may depend on");
-      case ActionKind::kDelete:
-        return ambiguous("deletes rows of " + describe(object) + ", which old or new code may depend on");
-      case ActionKind::kTruncate:
-        return ambiguous("empties " + describe(object) + ", whose rows old or new code may depend on");
-      default:
-        return nothing_noticed();
+        },
+        [&](const op::Permit&) { return classify_grant(action); },
+        [&](const op::Restrict&) { return classify_restriction(action); },
+        [&](const op::Insert&) { return classify_insert(action); },
+        [&](const op::Update&) { return classify_update(action); },
+        [&](const op::Delete&) {
+          return ambiguous("deletes rows of " + describe(object) + ", which old or new code may depend on");
+        },
+        [&](const op::Truncate&) {
+          return ambiguous("empties " + describe(object) + ", whose rows old or new code may depend on");
+        },
+        // classify() has dealt with the opaque and unknown actions that matter.
+        [](const InFamily<op::Adjust, op::Select, op::Reindex, op::Maintenance, op::Session, op::Begin, op::Commit,
+                          op::Rollback, op::Savepoint, op::Opaque, op::Unknown> auto&) { return nothing_noticed(); });
+  }
+
+  [[nodiscard]] Classification classify_creation(const Action& action) const {
+    const ObjectName& object = action.object;
+    const bool is_constraint = constraint_kind(action) != ConstraintKind::kNone;
+    if (replaces(action)) {
+      if (is_constraint) return constrains("replaces " + describe(object) + ", a constraint on " + describe(action.on));
+      return pre("creates or replaces " + describe(object));
     }
+    if (action.if_exists && schema_.exists(object))
+      return neutral("creates nothing: " + describe(object) + " already exists");
+    if (action.is<op::CreatePolicy>() && lookahead_.secures(action.on))
+      return neutral("is part of enabling row-level security");
+    return is_constraint ? classify_new_index(action) : pre("creates " + describe(object));
+  }
+
+  [[nodiscard]] Classification classify_drop(const Action& action) const {
+    if (lookahead_.is_replaced(action)) return pre("replaces " + describe(action.object));
+    // The name that old code uses was removed by the earlier rename.
+    if (schema_.is_renamed(action.object)) return neutral("drops a renamed object");
+    const std::string kind = describe_detail(action);
+    return post("drops " + (kind.empty() ? describe(action.object) : kind + " " + action.object.name));
+  }
+
+  Classification classify_rename(const Action& action) {
+    if (action.is<op::RenameColumn>()) {
+      if (is_new_column(action)) return pre("renames " + part_of(action, "column") + ", which is new here");
+      renamed_.insert(key_of(action.object) + new_name_of(action));
+    }
+    return post("renames " +
+                (action.part.empty() ? describe(action.object) : part_of(action, describe_detail(action))) + " to " +
+                new_name_of(action));
+  }
+
+  [[nodiscard]] Classification classify_new_default(const Action& action) const {
+    const std::string column = key_of(action.object) + action.part;
+    const bool constant = action.get<op::Default>().default_kind == DefaultKind::kConstant;
+    if (left_null_.contains(column) || (constant && unique_.contains(column))) {
+      return ambiguous("gives " + part_of(action, "column") +
+                       " a default, but old code satisfies its new constraint only while the column is NULL");
+    }
+    return pre("sets a default of " + part_of(action, "column"));
+  }
+
+  [[nodiscard]] Classification classify_insert(const Action& action) const {
+    if (action.get<op::Insert>().only_values && is_list_of_values(action.object)) {
+      return pre("adds rows to " + describe(action.object) + ", as earlier migrations did");
+    }
+    return ambiguous("inserts rows into " + describe(action.object) + ", which old or new code may depend on");
+  }
+
+  Classification classify_update(const Action& action) {
+    const ObjectName& table = action.object;
+    const auto is_new = [&](const std::string& column) {
+      return schema_.use_of_column(table, column) == Use::kNew && !left_null_.contains(key_of(table) + column);
+    };
+    if (columns_of(action).empty() || !std::ranges::all_of(columns_of(action), is_new)) {
+      return ambiguous("updates rows of " + describe(table) + " (a backfill), which old or new code may depend on");
+    }
+    filled_.insert(key_of(table));
+    return pre("fills columns of " + describe(table) + " that are new here");
   }
 
   [[nodiscard]] Classification constrains(const std::string& why) const {
@@ -448,29 +462,29 @@ class Classifier {
 
   // Widening a type is pre-deploy, and narrowing it is post-deploy.
   [[nodiscard]] Classification classify_type_change(const Action& action) const {
+    const auto& changed = action.get<op::AlterColumnType>();
     static constexpr std::array kWide = {"text", "varchar", "numeric", "bytea", "int8"};
-    const std::string what = "changes the type of " + part_of(action, "column") + " to " + action.type;
+    const std::string what = "changes the type of " + part_of(action, "column") + " to " + changed.type;
     if (is_new_column(action)) return pre(what + ", and the column is new here");
-    if (action.converts) return ambiguous(what + " with USING, whose effect on the values is unknown");
-    const KnownColumn* known =
-        action.detail == ActionDetail::kRebuild ? nullptr : schema_.column(action.object, action.part);
+    if (changed.converts) return ambiguous(what + " with USING, whose effect on the values is unknown");
+    const KnownColumn* known = action.of_rebuild ? nullptr : schema_.column(action.object, action.part);
     if (known != nullptr && !known->type.empty()) {
-      const TypeChange change = type_change(schema_, known->type, action.type);
+      const TypeChange change = type_change(schema_, known->type, changed.type);
       const auto* const old_values = schema_.parts_of(type_named(known->type));
-      const auto* const values = schema_.parts_of(type_named(action.type));
+      const auto* const values = schema_.parts_of(type_named(changed.type));
       const bool enums = old_values != nullptr && values != nullptr;
       if (enums && holds_all(*values, *old_values)) return pre(what + ", which has every value of the old one");
       if (change.alike && !enums) {
         const std::string from = " from " + known->type;
         return change.narrows ? post(what + from + ", which narrows it") : pre(what + from + ", which widens it");
       }
-      if (std::ranges::find(kWide, action.type) != kWide.end()) {
+      if (std::ranges::find(kWide, changed.type) != kWide.end()) {
         return ambiguous(what + " from " + known->type +
                          ", and it is not known whether old code can read and compare it");
       }
     }
-    if (std::ranges::find(kWide, action.type) != kWide.end()) return pre(what + ", which widens it");
-    if (action.type == "int2" || action.type == "bool") return post(what + ", which narrows it");
+    if (std::ranges::find(kWide, changed.type) != kWide.end()) return pre(what + ", which widens it");
+    if (changed.type == "int2" || changed.type == "bool") return post(what + ", which narrows it");
     return ambiguous(what + ", and it is not known whether that holds every value that old code writes");
   }
 
@@ -505,14 +519,14 @@ class Classifier {
 
   // Whether old code satisfies the constraint: because it omits the new columns, or already obeyed one at least as
   // strict.
-  [[nodiscard]] bool old_code_keeps(const Action& constraint, const ObjectName& table) const {
-    Action its = constraint;
-    its.object = table;
-    if (const KnownIndex* index = constraint.using_index.empty()
-                                      ? nullptr
-                                      : schema_.index({ObjectKind::kIndex, table.schema, constraint.using_index})) {
+  [[nodiscard]] bool old_code_keeps(const Action& action) const {
+    if (!action.is<op::Constraint>()) return false;  // a constraint trigger
+    const ObjectName& table = action.table();
+    const auto* const added = action.as<op::AddConstraint>();
+    op::Constraint its = action.get<op::Constraint>();
+    if (const KnownIndex* index = schema_.index_taken_by(action)) {
       its.columns = index->columns;
-      its.null_passes = index->null_passes && constraint.constraint != ConstraintKind::kPrimaryKey;
+      its.null_passes = index->null_passes && its.kind != ConstraintKind::kPrimaryKey;
     }
     const auto is_null = [&](const std::string& column) { return schema_.starts_null(table, column); };
     if (holds_for_old_code(its, is_null)) return true;
@@ -520,16 +534,16 @@ class Classifier {
     const auto has_default = [&](const std::string& column) {
       return schema_.use_of_column(table, column) == Use::kNew && schema_.column(table, column)->constant_default;
     };
-    const bool proved = its.constraint == ConstraintKind::kCheck && !its.not_valid && !its.columns.empty() &&
+    const bool proved = its.kind == ConstraintKind::kCheck && !added->not_valid && !its.columns.empty() &&
                         std::ranges::all_of(its.columns, has_default);
     if ((proved || std::ranges::any_of(its.spared_by, is_null)) && !filled_.contains(key_of(table))) return true;
-    return std::ranges::any_of(schema_.lived_with(its), [&](const KnownConstraint* old) {
-      if (old->kind != its.constraint) return false;
-      switch (its.constraint) {
+    return std::ranges::any_of(schema_.lived_with(table, action.part, its.columns), [&](const KnownConstraint* old) {
+      if (old->kind != its.kind) return false;
+      switch (its.kind) {
         case ConstraintKind::kCheck:
           return implies(old->check, its.check);
         case ConstraintKind::kForeignKey:
-          return old->columns == its.columns && same_object(old->other, its.other);
+          return old->columns == its.columns && same_object(old->other, action.other);
         case ConstraintKind::kUnique:
           return !old->columns.empty() && old->null_passes <= its.null_passes && holds_all(its.columns, old->columns) &&
                  (old->check.empty() || implies(its.check, old->check));  // the predicate of a partial index
@@ -540,26 +554,27 @@ class Classifier {
   }
 
   [[nodiscard]] bool names_renamed(const Action& constraint, const ObjectName& table) const {
-    return std::ranges::any_of(constraint.columns,
+    return std::ranges::any_of(columns_of(constraint),
                                [&](const std::string& column) { return renamed_.contains(key_of(table) + column); });
   }
 
   Classification classify_new_constraint(const Action& action) {
-    const std::string what = "adds a " + std::string(word(action.constraint)) + " to ";
+    const auto& added = action.get<op::AddConstraint>();
+    const std::string what = "adds a " + std::string(word(constraint_kind(action))) + " to ";
     if (names_renamed(action, action.object)) return post(what + "a column that is renamed here");
-    if (old_code_keeps(action, action.object)) {
+    if (old_code_keeps(action)) {
       kept_.insert(key_of(action.object) + (action.part.empty() ? servers_name(action) : action.part));
       return pre(what + describe(action.object) + ", which old code cannot violate");
     }
     // When it replaces another CHECK, new code may need it to be looser, and old code needs it to be no stricter.
-    if (action.constraint == ConstraintKind::kCheck) {
-      for (const KnownConstraint* old : schema_.lived_with(action)) {
+    if (constraint_kind(action) == ConstraintKind::kCheck) {
+      for (const KnownConstraint* old : schema_.lived_with(action.object, action.part, added.columns)) {
         const bool in_its_place =
-            old->name == action.part || (old->kind == ConstraintKind::kCheck && old->columns == action.columns);
+            old->name == action.part || (old->kind == ConstraintKind::kCheck && old->columns == added.columns);
         const KnownColumn* proved = schema_.column(action.object, old->only_not_null);
         if (proved != nullptr && proved->not_null) continue;  // a helper for SET NOT NULL
         if (!in_its_place || schema_.constraint(action.object, old->name) != nullptr) continue;
-        if (old->kind == ConstraintKind::kCheck && implies(action.check, old->check)) break;  // stricter
+        if (old->kind == ConstraintKind::kCheck && implies(added.check, old->check)) break;  // stricter
         return ambiguous("replaces constraint " + old->name + " of " + describe(action.object) +
                          ", and it is not known whether the new one accepts everything that the old one did; if it "
                          "does, the stage is pre_deploy");
@@ -575,14 +590,15 @@ class Classifier {
                  ", into which no code writes");
     }
     if (names_renamed(action, action.on)) return post(what + " on a column that is renamed here");
-    if (old_code_keeps(action, action.on)) return pre(what + ", which old code cannot violate");
-    return constrains(what + ", a new " + std::string(word(action.constraint)) + " on " + describe(action.on) +
+    if (old_code_keeps(action)) return pre(what + ", which old code cannot violate");
+    return constrains(what + ", a new " + std::string(word(constraint_kind(action))) + " on " + describe(action.on) +
                       ", which is in use");
   }
 
   [[nodiscard]] Classification classify_dropped_constraint(const Action& action) const {
     const std::string what = "drops " + part_of(action, "constraint");
-    const Action* again = lookahead_.restored_by(action);
+    const Action* restored = lookahead_.restored_by(action);
+    const auto* const again = restored != nullptr ? restored->as<op::AddConstraint>() : nullptr;
     const KnownConstraint* known = schema_.constraint(action.object, action.part);
     if (known == nullptr) {
       const auto is_new = [&](const std::string& column) {
@@ -592,15 +608,15 @@ class Classifier {
           std::ranges::all_of(again->columns, is_new)) {
         return neutral(what + ", if it exists, and adds it to new columns");
       }
-      return again != nullptr && again->constraint == ConstraintKind::kCheck ? neutral(what + ", and adds another one")
-                                                                             : post(what);
+      return again != nullptr && again->kind == ConstraintKind::kCheck ? neutral(what + ", and adds another one")
+                                                                       : post(what);
     }
     if (schema_.is_this_migration(known->since)) return neutral(what + ", which is new here");
     const bool loosens =
         known->kind == ConstraintKind::kCheck || (known->kind == ConstraintKind::kForeignKey && !known->cascade);
     if (loosens) return neutral(what + ", which only allows more values");
-    const bool same = again != nullptr && again->constraint == known->kind && again->columns == known->columns &&
-                      again->cascade == known->cascade;
+    const bool same = again != nullptr && again->kind == known->kind && again->columns == known->columns &&
+                      again->has_action == known->cascade;
     return same ? neutral(what + ", and adds it again") : post(what);
   }
 
@@ -610,7 +626,7 @@ class Classifier {
     const Action* again = lookahead_.restored_by(action);
     if (again == nullptr) return pre("grants privileges");
     const KnownTable* table = schema_.table(action.object);
-    if (table != nullptr && !(action.new_name == "ENABLE" ? table->row_security : table->forces_row_security)) {
+    if (table != nullptr && !(action.get<op::RowSecurity>().force ? table->forces_row_security : table->row_security)) {
       secures_first_.insert(again);
       return neutral("disables row-level security, which is already disabled");
     }

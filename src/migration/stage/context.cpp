@@ -14,7 +14,7 @@ namespace {
 Verdict verdict_of(Stage stage) { return stage == Stage::kPreDeploy ? Verdict::kPreDeploy : Verdict::kPostDeploy; }
 
 bool is_unexplained_call(const Action& action, const ClassifiedAction& classified) {
-  return action.kind == ActionKind::kOpaque && action.object.kind == ObjectKind::kFunction &&
+  return action.is<op::Opaque>() && action.object.kind == ObjectKind::kFunction &&
          classified.classification.verdict == Verdict::kAmbiguous;
 }
 
@@ -24,9 +24,9 @@ std::string function_key(const ObjectName& function) {
 }
 
 std::string row_change(const Action& action) {
-  const char* verb = action.kind == ActionKind::kInsert   ? "inserts rows into "
-                     : action.kind == ActionKind::kUpdate ? "updates rows of "
-                                                          : "deletes rows of ";
+  const char* verb = action.is<op::Insert>()   ? "inserts rows into "
+                     : action.is<op::Update>() ? "updates rows of "
+                                               : "deletes rows of ";
   return verb + describe(action.object);
 }
 
@@ -75,7 +75,7 @@ class ContextReader {
     const ClassifiedAction& classified = alone(at);
     const Verdict verdict = classified.classification.verdict;
     if (classified.restricts) note_restriction(at);
-    if (classified.given_back && action.kind == ActionKind::kDrop) {
+    if (classified.given_back && action.is<op::Drop>()) {
       settle(at, Verdict::kPreDeploy, "replaces " + describe(action.object) + " with one that accepts the same calls");
     } else if (classified.given_back) {
       settle(at, Verdict::kNeutral, "revokes privileges that its transaction grants again");
@@ -83,17 +83,17 @@ class ContextReader {
       look_at_row_change(at);
     } else if (is_unexplained_call(action, classified)) {
       look_at_call(at);
-    } else if (action.kind == ActionKind::kInsert && action.reads_rows && verdict == Verdict::kPreDeploy) {
+    } else if (action.is<op::Insert>() && reads_rows(action) && verdict == Verdict::kPreDeploy) {
       // A work table must be filled at the same time as the data change that reads it.
       if (rules_.data && read_by_data_.contains(key_of(action.object))) settle_as_data(at);
-    } else if (action.kind == ActionKind::kSelect && verdict == Verdict::kPreDeploy) {
+    } else if (action.is<op::Select>() && verdict == Verdict::kPreDeploy) {
       // So must a check that reads it.
       if (rules_.data) settle(at, Verdict::kNeutral, "only reads " + describe(action.object));
     } else if (action.object.kind == ObjectKind::kFunction && is_temporary(action) && verdict != Verdict::kNeutral) {
       settle(at, Verdict::kNeutral, "creates a temporary function");
-    } else if (action.kind == ActionKind::kAddConstraint && action.constraint == ConstraintKind::kForeignKey) {
+    } else if (action.is<op::AddConstraint>() && constraint_kind(action) == ConstraintKind::kForeignKey) {
       if (verdict == Verdict::kPreDeploy) added_keys_.insert_or_assign(part_key(action.object, action.part), at);
-    } else if (action.kind == ActionKind::kDropConstraint && verdict == Verdict::kPostDeploy) {
+    } else if (action.is<op::DropConstraint>() && verdict == Verdict::kPostDeploy) {
       // Old code may rely on the old key's ON DELETE action, and the new key needs its name.
       const auto added = added_keys_.find(part_key(action.object, action.part));
       if (added == added_keys_.end()) return;
@@ -103,9 +103,11 @@ class ContextReader {
 
   void note_restriction(At at) {
     const Action& action = action_at(at);
-    const ObjectName& table = action.on.name.empty() ? action.object : action.on;
-    if (action.kind == ActionKind::kSetNotNull) restricted_[part_key(table, action.part)].push_back(at);
-    for (const auto* columns : {&action.columns, &action.computed_from}) {
+    const ObjectName& table = action.table();
+    if (action.is<op::SetNotNull>()) restricted_[part_key(table, action.part)].push_back(at);
+    const auto* const constraint = action.as<op::Constraint>();
+    if (constraint == nullptr) return;
+    for (const auto* columns : {&constraint->columns, &constraint->computed_from}) {
       for (const std::string& column : *columns) restricted_[part_key(table, column)].push_back(at);
     }
   }
@@ -115,8 +117,10 @@ class ContextReader {
   void look_at_row_change(At at) {
     const Action& action = action_at(at);
     std::optional<Verdict> verdict;
-    for (const std::string& column : action.filtered_by) {
-      if (action.kind == ActionKind::kUpdate && std::ranges::count(action.columns, column) == 0) continue;
+    const auto* const change = action.as<op::ChangeRows>();
+    for (const std::string& column :
+         change != nullptr ? std::span(change->filtered_by) : std::span<const std::string>()) {
+      if (action.is<op::Update>() && std::ranges::count(columns_of(action), column) == 0) continue;
       const auto restrictions = restricted_.find(part_key(action.object, column));
       if (restrictions == restricted_.end()) continue;
       std::vector<At>& later = restrictions->second;

@@ -8,12 +8,7 @@
 namespace syzygy::migration {
 namespace {
 
-bool makes(const Action& action) { return action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace; }
-bool renames(const Action& action) { return action.kind == ActionKind::kRename && action.part.empty(); }
-
 std::string trigger_key(const Action& action) { return key_of(action.on) + '\n' + action.object.name; }
-
-ObjectName renamed(const Action& action) { return {action.object.kind, action.object.schema, action.new_name}; }
 
 // What an action removes from an object or restores to it. `what` is empty if no other action can undo it.
 struct Exchange {
@@ -24,32 +19,18 @@ struct Exchange {
 
 Exchange exchange_of(const Action& action) {
   const auto part = [&](char kind, const std::string& name) { return kind + key_of(action.object) + '\n' + name; };
-  switch (action.kind) {
-    case ActionKind::kDropDefault:
-      return {part('d', action.part), false, false};
-    case ActionKind::kSetDefault:
-      return action.detail == ActionDetail::kSetExpression ? Exchange{} : Exchange{part('d', action.part), true, false};
-    case ActionKind::kDropConstraint:
-      return {part('c', action.part), false, false};
-    case ActionKind::kAddConstraint:
-      return {part('c', action.part.empty() ? servers_name(action) : action.part), true, false};
-    case ActionKind::kOpaque:  // triggers that are turned off and on
-      if (action.object.kind != ObjectKind::kTable || action.new_name.empty()) return {};
-      return {part('t', action.part), action.new_name == "ENABLE", true};
-    case ActionKind::kGrant:
-    case ActionKind::kRestrict:  // row security
-      if (action.object.kind != ObjectKind::kTable || action.new_name.empty()) return {};
-      return {part('r', action.new_name), action.kind == ActionKind::kRestrict, true};
-    case ActionKind::kDrop:
-      return action.on.name.empty() ? Exchange{'o' + key_of(action.object), false, false} : Exchange{};
-    case ActionKind::kCreate:
-    case ActionKind::kReplace:
-      return {'o' + key_of(action.object), true, false};
-    case ActionKind::kRename:
-      return action.part.empty() ? Exchange{'o' + key_of(action.object), false, false} : Exchange{};
-    default:
-      return {};
+  if (action.is<op::DropDefault>()) return {part('d', action.part), false, false};
+  if (action.is<op::SetDefault>() && !action.is<op::SetExpression>()) return {part('d', action.part), true, false};
+  if (action.is<op::DropConstraint>()) return {part('c', action.part), false, false};
+  if (action.is<op::AddConstraint>())
+    return {part('c', action.part.empty() ? servers_name(action) : action.part), true, false};
+  if (const auto* const toggle = action.as<op::ToggleTriggers>()) return {part('t', action.part), toggle->enable, true};
+  if (const auto* const security = action.as<op::RowSecurity>()) {
+    return {part('r', security->force ? "FORCE" : "ENABLE"), action.is<op::EnableRowSecurity>(), true};
   }
+  if (action.is<op::Create>()) return {'o' + key_of(action.object), true, false};
+  const bool goes = action.is<op::RenameObject>() || (action.is<op::Drop>() && action.on.name.empty());
+  return goes ? Exchange{'o' + key_of(action.object), false, false} : Exchange{};
 }
 
 bool same_or_unsaid(const std::string& a, const std::string& b) { return a == b || a.empty() || b.empty(); }
@@ -60,20 +41,18 @@ Lookahead::Lookahead(const std::vector<Analysis>& migration, bool no_transaction
   const std::vector<Moment> moments = moments_of(migration, no_transaction);
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
-    if (action.kind == ActionKind::kRestrict && action.detail == ActionDetail::kEnableRowSecurity)
-      secured_.insert(key_of(action.object));
-    if (action.kind == ActionKind::kGrant) granted_.insert(key_of(action.on));
-    if (action.kind == ActionKind::kGrant || is_revoke(action)) {
+    if (action.is<op::EnableRowSecurity>()) secured_.insert(key_of(action.object));
+    if (action.is<op::Permit>()) granted_.insert(key_of(action.on));
+    if (action.is<op::Permit>() || is_revoke(action)) {
       Privileges& net = net_privileges_[moment.transaction];
       net.apply(action);
       if (is_revoke(action)) revokes_.emplace(&action, moment.transaction);
     }
-    if (makes(action) && action.constraint == ConstraintKind::kUnique) keyed_.insert(key_of(action.on));
+    if (action.is<op::Create>() && constraint_kind(action) == ConstraintKind::kUnique) keyed_.insert(key_of(action.on));
   }
   // If nothing is dropped or renamed, nothing can be recreated.
-  const bool things_go = std::ranges::any_of(moments, [](const Moment& moment) {
-    return moment.action->kind == ActionKind::kDrop || renames(*moment.action);
-  });
+  const bool things_go = std::ranges::any_of(
+      moments, [](const Moment& moment) { return moment.action->is<op::Drop, op::RenameObject>(); });
   find_restored(moments, things_go);
   if (!things_go) return;
   find_recreated(moments);
@@ -92,7 +71,7 @@ std::vector<Lookahead::Moment> Lookahead::moments_of(const std::vector<Analysis>
 
 Lookahead::Recreation Lookahead::recreation_of(const Action& action) {
   return {action.on.name.empty() ? std::string() : key_of(action.on),
-          action.object.kind == ObjectKind::kFunction ? action.type : std::string()};
+          action.object.kind == ObjectKind::kFunction ? signature_of(action) : std::string()};
 }
 
 void Lookahead::find_recreated(const std::vector<Moment>& moments) {
@@ -101,26 +80,28 @@ void Lookahead::find_recreated(const std::vector<Moment>& moments) {
   std::map<std::string, std::vector<Recreation>> gone;  // preexisting objects dropped so far
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
-    if (action.object.kind == ObjectKind::kTrigger && action.constraint == ConstraintKind::kNone) {
-      if (action.kind == ActionKind::kDrop) dropped_triggers.insert(trigger_key(action));
-      if (makes(action) && dropped_triggers.contains(trigger_key(action))) replaced_.insert(trigger_key(action));
+    if (action.object.kind == ObjectKind::kTrigger && constraint_kind(action) == ConstraintKind::kNone) {
+      if (action.is<op::Drop>()) dropped_triggers.insert(trigger_key(action));
+      if (action.is<op::Create>() && dropped_triggers.contains(trigger_key(action)))
+        replaced_.insert(trigger_key(action));
       continue;
     }
     if (action.object.name.empty() || action.temporary) continue;
-    const bool goes = renames(action) || action.kind == ActionKind::kDrop;
-    if (!goes && !makes(action)) continue;
+    const bool goes = action.is<op::RenameObject>() || action.is<op::Drop>();
+    if (!goes && !action.is<op::Create>()) continue;
     const std::string key = key_of(action.object);
     const Recreation its = recreation_of(action);
     const auto was = gone.find(key);
     if (goes && !made.contains(key)) gone[key].push_back(its);
     // A type is renamed to the name of a removed one, which is how Prisma changes an enum.
-    if (renames(action) && action.object.kind == ObjectKind::kType && gone.contains(key_of(renamed(action)))) {
-      recreated_[key_of(renamed(action))].push_back({});
+    if (action.is<op::RenameObject>() && action.object.kind == ObjectKind::kType &&
+        gone.contains(key_of(name_after(action)))) {
+      recreated_[key_of(name_after(action))].push_back({});
     }
-    if (!makes(action)) continue;
+    if (!action.is<op::Create>()) continue;
     if (was != gone.end() && std::ranges::any_of(was->second, [&](const Recreation& one) { return one.is(its); })) {
       // Only triggers call it, so it is replaced like a trigger.
-      if (action.detail == ActionDetail::kTriggerFunction) {
+      if (is_trigger_function(action)) {
         replaced_.insert(key);
       } else {
         recreated_[key].push_back({its.on, its.type, moment.statement});
@@ -139,23 +120,23 @@ void Lookahead::find_passing(const std::vector<Moment>& moments) {
   std::map<std::string, Life> lives;
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
-    const bool moves = renames(action) || action.kind == ActionKind::kSetSchema;
-    if (!moves && !makes(action) && action.kind != ActionKind::kDrop) continue;
+    const bool moves = action.is<op::RenameObject>() || action.is<op::SetSchema>();
+    if (!moves && !action.is<op::Create>() && !action.is<op::Drop>()) continue;
     if (!action.on.name.empty() || action.object.name.empty()) continue;  // a part of a table that is in use
     Life& life = lives[key_of(action.object)];
-    const bool helper = action.kind == ActionKind::kReplace && action.object.kind == ObjectKind::kFunction &&
-                        !life.dropped && (life.created == nullptr || life.created->type == action.type);
+    const bool helper = replaces(action) && action.object.kind == ObjectKind::kFunction && !life.dropped &&
+                        (life.created == nullptr || signature_of(*life.created) == signature_of(action));
     if (helper) {
       life.created = &action;
-    } else if (moves || action.kind == ActionKind::kReplace) {
+    } else if (moves || replaces(action)) {
       life.simple = false;
-      if (renames(action)) lives[key_of(renamed(action))].simple = false;
-    } else if (action.kind == ActionKind::kCreate) {
+      if (action.is<op::RenameObject>()) lives[key_of(name_after(action))].simple = false;
+    } else if (creates_new(action)) {
       life.simple = life.simple && life.created == nullptr && !life.dropped && !action.if_exists;
       life.created = &action;
     } else {
       life.simple = life.simple && life.created != nullptr && !life.dropped &&
-                    (action.type.empty() || life.created->type == action.type);
+                    (signature_of(action).empty() || signature_of(*life.created) == signature_of(action));
       life.dropped = true;
     }
   }
@@ -166,13 +147,13 @@ void Lookahead::find_passing(const std::vector<Moment>& moments) {
   std::set<std::string> alive;
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
-    const std::string key = key_of(action.on.name.empty() ? action.object : action.on);
+    const std::string key = key_of(action.table());
     if (!passing_.contains(key)) continue;
-    if (makes(action) && action.on.name.empty()) {
+    if (action.is<op::Create>() && action.on.name.empty()) {
       alive.insert(key);
     } else if (!alive.contains(key)) {
       passing_.erase(key);  // another object has that name at other times
-    } else if (action.kind == ActionKind::kDrop && action.on.name.empty()) {
+    } else if (action.is<op::Drop>() && action.on.name.empty()) {
       alive.erase(key);
     }
   }
@@ -183,15 +164,15 @@ void Lookahead::find_restored(const std::vector<Moment>& moments, bool things_go
   for (std::size_t i = moments.size(); i-- > 0;) {
     const Moment& moment = moments[i];
     const Action& action = *moment.action;
-    if (!things_go && makes(action)) continue;
-    if (action.kind == ActionKind::kSetNotNull) {  // filled by a later default
+    if (!things_go && action.is<op::Create>()) continue;
+    if (action.is<op::SetNotNull>()) {  // filled by a later default
       const auto fills = later.find('d' + key_of(action.object) + '\n' + action.part);
       if (fills != later.end() && fills->second.transaction == moment.transaction) {
         back_.emplace(&action, fills->second.action);
       }
       continue;
     }
-    if (renames(action)) later.insert_or_assign('o' + key_of(renamed(action)), moment);
+    if (action.is<op::RenameObject>()) later.insert_or_assign('o' + key_of(name_after(action)), moment);
     const Exchange exchange = exchange_of(action);
     if (exchange.what.empty()) continue;
     if (exchange.gives) {
@@ -216,19 +197,18 @@ void Lookahead::find_heirs(const std::vector<Analysis>& migration) {
     for (const Action& action : migration[i].actions) {
       const ObjectName& object = action.object;
       if (object.kind != ObjectKind::kTable || object.name.empty()) continue;
-      if (action.kind == ActionKind::kDrop && !passes(object)) dropped.insert(key_of(object));
-      const bool takes = action.kind == ActionKind::kInsert
-                             ? action.reads_rows
-                             : action.kind == ActionKind::kCreate &&
-                                   (action.detail == ActionDetail::kAsQuery || action.detail == ActionDetail::kLike);
+      if (action.is<op::Drop>() && !passes(object)) dropped.insert(key_of(object));
+      const bool takes = action.is<op::Insert>()
+                             ? reads_rows(action)
+                             : creates_new(action) && (action.is<op::AsQuery, op::CreateTableLike>());
       const bool of_dropped =
           takes && !dropped.empty() && std::ranges::any_of(migration[i].names, [&](const ObjectName& name) {
             return !same_object(name, object) && dropped.contains(key_of(name));
           });
       if (of_dropped) filled.insert(key_of(object));
-      if (renames(action)) moved.insert(key_of(object));
+      if (action.is<op::RenameObject>()) moved.insert(key_of(object));
       const bool heir = filled.contains(key_of(object)) && !moved.contains(key_of(object));
-      if (action.kind != ActionKind::kCreate || !heir) continue;
+      if (!creates_new(action) || !heir) continue;
       heirs_.insert(key_of(object));
       if (!object.schema.empty()) heirs_.insert(key_of({ObjectKind::kSchema, "", object.schema}));
     }
@@ -281,8 +261,9 @@ bool Lookahead::grants(const ObjectName& relation) const {
 
 bool Lookahead::grants_again(const Action& revoke, const Privileges& before) const {
   const auto transaction = revokes_.find(&revoke);
-  if (transaction == revokes_.end() || revoke.roles.empty()) return false;
-  return std::ranges::all_of(revoke.roles, [&](const std::string& role) {
+  if (transaction == revokes_.end()) return false;
+  const std::vector<std::string>& roles = revoke.get<op::Revoke>().roles;
+  return !roles.empty() && std::ranges::all_of(roles, [&](const std::string& role) {
     const Privileges::Set kept = net_privileges_.at(transaction->second).held(revoke.on, role);
     return std::ranges::all_of(before.taken_by(revoke, role),
                                [&](const std::string& privilege) { return Privileges::covers(kept, privilege); });

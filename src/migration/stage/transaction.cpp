@@ -9,14 +9,11 @@
 namespace syzygy::migration {
 namespace {
 
-bool ends_or_begins(const Action& action) {
-  return action.kind == ActionKind::kBegin || action.kind == ActionKind::kCommit ||
-         action.kind == ActionKind::kRollback;
-}
+bool ends_or_begins(const Action& action) { return action.is<op::Begin, op::Commit, op::Rollback>(); }
 
 // A setting for the session, which means the same inside a transaction.
 bool is_plain_set(const Statement& statement, const Analysis& analysis) {
-  if (analysis.actions.front().kind != ActionKind::kSession) return false;
+  if (!analysis.actions.front().is<op::Session>()) return false;
   Lexer lexer(Dialect::kPostgres, statement.text);
   const Lexeme first = lexer.next_visible().value_or(Lexeme{});
   const Lexeme second = lexer.next_visible().value_or(Lexeme{});
@@ -31,14 +28,14 @@ bool has_whole_transactions(const std::vector<Analysis>& analyses) {
   bool only_values = true;  // since the last COMMIT
   bool any_value = false;   // likewise
   for (const Analysis& analysis : analyses) {
-    const ActionKind kind = analysis.actions.front().kind;
+    const Action& first = analysis.actions.front();
     if (std::ranges::none_of(analysis.actions, ends_or_begins)) {
       if (open && analysis.in_transaction == InTransaction::kRefused) return false;
-      any_value = any_value || kind == ActionKind::kAddEnumValue;
-      only_values = only_values && kind == ActionKind::kAddEnumValue;
-    } else if (kind == ActionKind::kBegin && !open) {
+      any_value = any_value || first.is<op::AddEnumValue>();
+      only_values = only_values && first.is<op::AddEnumValue>();
+    } else if (first.is<op::Begin>() && !open) {
       open = any = true;
-    } else if (kind == ActionKind::kCommit && analysis.plain_wrapper && (open || (any_value && only_values))) {
+    } else if (first.is<op::Commit>() && analysis.plain_wrapper && (open || (any_value && only_values))) {
       open = any_value = false;
       any = only_values = true;
     } else {
@@ -80,8 +77,7 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
   while (dialect == Dialect::kPostgres && begin < last && is_plain_set(statements[begin], analyses[begin])) ++begin;
   const bool wrapped =
       last >= begin + 2 && analyses[begin].plain_wrapper && analyses.back().plain_wrapper &&
-      analyses[begin].actions.front().kind == ActionKind::kBegin &&
-      analyses.back().actions.front().kind == ActionKind::kCommit &&
+      analyses[begin].actions.front().is<op::Begin>() && analyses.back().actions.front().is<op::Commit>() &&
       std::none_of(analyses.begin() + static_cast<std::ptrdiff_t>(begin) + 1, analyses.end() - 1,
                    [](const Analysis& one) { return std::ranges::any_of(one.actions, ends_or_begins); });
   if (script.no_transaction || (!wrapped && has_whole_transactions(analyses))) {
@@ -130,11 +126,12 @@ std::vector<std::size_t> transactions_of(std::span<const Analysis> migration, bo
   std::size_t transaction = 0;
   bool open = false;
   for (const Analysis& analysis : migration) {
-    const ActionKind first = analysis.actions.empty() ? ActionKind::kUnknown : analysis.actions.front().kind;
     if (as_written && !open) ++transaction;
     numbers.push_back(transaction);
-    if (first == ActionKind::kBegin) open = true;
-    if (first == ActionKind::kCommit || first == ActionKind::kRollback) open = false;
+    if (analysis.actions.empty()) continue;
+    const Action& first = analysis.actions.front();
+    if (first.is<op::Begin>()) open = true;
+    if (first.is<op::Commit, op::Rollback>()) open = false;
   }
   return numbers;
 }

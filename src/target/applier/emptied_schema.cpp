@@ -14,32 +14,30 @@ namespace {
 
 // Whether it may drop or move tables that it does not name.
 bool may_remove_any_table(const migration::Action& action, std::string_view statement) {
-  if (action.kind == migration::ActionKind::kOpaque || action.kind == migration::ActionKind::kUnknown) {
+  if (action.is<migration::op::Opaque, migration::op::Unknown>()) {
     const std::string text = migration::lower_case(statement);
-    return action.detail == migration::ActionDetail::kCallsProcedure || text.contains("drop") ||
-           text.contains("schema");
+    const auto* const call = action.as<migration::op::Call>();
+    return (call != nullptr && call->is_procedure) || text.contains("drop") || text.contains("schema");
   }
-  if (action.kind == migration::ActionKind::kRollback || action.kind == migration::ActionKind::kSavepoint) return true;
-  const bool removes = action.kind == migration::ActionKind::kDrop || action.kind == migration::ActionKind::kRename;
-  return removes &&
-         (action.object.kind == migration::ObjectKind::kSchema || action.detail == migration::ActionDetail::kOwnedBy);
+  if (action.is<migration::op::Rollback, migration::op::Savepoint>()) return true;
+  const bool removes = action.is<migration::op::Drop, migration::op::Rename>();
+  return removes && (action.object.kind == migration::ObjectKind::kSchema || action.is<migration::op::DropOwned>());
 }
 
 // Updates the names of the tables that must be in `schema`. A child is left out, because it goes with its parent.
 void track_standing_tables(std::set<std::string>& tables, const migration::Action& action, const std::string& schema) {
   const migration::ObjectName& object = action.object;
   if (object.kind != migration::ObjectKind::kTable) return;
-  if (action.kind == migration::ActionKind::kCreate) {
-    const bool child =
-        action.detail == migration::ActionDetail::kPartitionOf || action.detail == migration::ActionDetail::kInherits;
+  if (migration::creates_new(action)) {
+    const bool child = action.is<migration::op::CreatePartition, migration::op::CreateChildTable>();
     if (!child && !action.temporary && (object.schema.empty() || object.schema == schema)) tables.insert(object.name);
-  } else if (action.kind == migration::ActionKind::kDrop || action.kind == migration::ActionKind::kSetSchema) {
+  } else if (action.is<migration::op::Drop, migration::op::SetSchema>()) {
     tables.erase(object.name);
-  } else if (action.kind == migration::ActionKind::kRename && action.part.empty()) {
-    if (tables.erase(object.name) != 0) tables.insert(action.new_name);
-  } else if (action.kind == migration::ActionKind::kAttachPartition) {
+  } else if (action.is<migration::op::RenameObject>()) {
+    if (tables.erase(object.name) != 0) tables.insert(new_name_of(action));
+  } else if (action.is<migration::op::Attach>()) {
     tables.erase(action.other.name);
-    if (action.detail == migration::ActionDetail::kInherit) tables.erase(object.name);
+    if (action.is<migration::op::Inherit>()) tables.erase(object.name);
   }
 }
 

@@ -63,16 +63,14 @@ bool builds_concurrently(const migration::PlannedStep& step, std::size_t index) 
 }
 
 bool is_one_change(const migration::PlannedStep& step, std::size_t index) {
-  return index < step.analyses.size() && !any_action(
-                                             step, index,
-                                             [](const migration::Action& action) {
-                                               return action.concurrently ||
-                                                      action.kind == migration::ActionKind::kOpaque ||
-                                                      action.kind == migration::ActionKind::kUnknown ||
-                                                      action.kind == migration::ActionKind::kReindex ||
-                                                      action.kind == migration::ActionKind::kMaintenance ||
-                                                      action.kind == migration::ActionKind::kSelect;
-                                             });
+  return index < step.analyses.size() &&
+         !any_action(
+             step, index,
+             [](const migration::Action& action) {
+               return action.concurrently ||
+                      action.is<migration::op::Opaque, migration::op::Unknown, migration::op::Reindex,
+                                migration::op::Maintenance, migration::op::Select>();
+             });
 }
 
 Commits commits_itself(const migration::PlannedStep& step, std::size_t index) {
@@ -81,8 +79,8 @@ Commits commits_itself(const migration::PlannedStep& step, std::size_t index) {
   const std::string word = words.empty() ? "" : words[0];
   if (word == "call") return Commits::kLikely;
   if (word != "do") {
-    const bool unread = any_action(
-        step, index, [](const migration::Action& one) { return one.kind == migration::ActionKind::kUnknown; });
+    const bool unread =
+        any_action(step, index, [](const migration::Action& one) { return one.is<migration::op::Unknown>(); });
     return unread ? Commits::kPerhaps : Commits::kNever;
   }
   const std::string small = lower_case(text);
@@ -92,9 +90,7 @@ Commits commits_itself(const migration::PlannedStep& step, std::size_t index) {
 
 bool leaves_unnamed_index(const migration::PlannedStep& step, std::size_t index) {
   return any_action(step, index, [](const migration::Action& action) {
-    const bool builds =
-        (action.kind == migration::ActionKind::kCreate && action.object.kind == migration::ObjectKind::kIndex) ||
-        action.kind == migration::ActionKind::kReindex;
+    const bool builds = (action.is<migration::op::CreateIndex>()) || action.is<migration::op::Reindex>();
     return builds && action.concurrently && action.object.name.empty();
   });
 }
@@ -104,8 +100,7 @@ bool is_for_session(const migration::PlannedStep& step, std::size_t index) {
                                              step, index,
                                              [](const migration::Action& action) {
                                                // set_config() appears in a SELECT, and a read can be repeated.
-                                               return action.kind != migration::ActionKind::kSession &&
-                                                      action.kind != migration::ActionKind::kSelect;
+                                               return !action.is<migration::op::Session, migration::op::Select>();
                                              });
 }
 
@@ -118,7 +113,7 @@ bool is_setting(const migration::PlannedStep& step, std::size_t index) {
 std::string reached_statements(const migration::PlannedStep& step, std::size_t done) {
   for (std::size_t i = 0; i < done; ++i) {
     const bool lost = i >= step.analyses.size() || any_action(step, i, [](const migration::Action& action) {
-                        return action.temporary || action.kind == migration::ActionKind::kUnknown;
+                        return action.temporary || action.is<migration::op::Unknown>();
                       });
     if (lost) return "";
   }

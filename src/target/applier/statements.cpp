@@ -6,6 +6,7 @@
 
 #include "applier/repeat.h"
 #include "db/quote.h"
+#include "migration/effects/effects.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy::applier {
@@ -18,16 +19,8 @@ std::span<const migration::Action> actions_of(const migration::PlannedStep& step
 
 bool sets(const migration::PlannedStep& step, std::size_t index, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(actions_of(step, index), [&](const migration::Action& action) {
-    return action.kind == migration::ActionKind::kSession && std::ranges::find(names, action.setting) != names.end();
+    return std::ranges::any_of(names, [&](std::string_view name) { return migration::sets(action, name); });
   });
-}
-
-bool has_word(std::string_view statement, std::string_view word) {
-  migration::Lexer lexer(migration::Dialect::kPostgres, statement);
-  while (const auto token = lexer.next_visible()) {
-    if (token->is(word)) return true;
-  }
-  return false;
 }
 
 bool begins_with(const migration::PlannedStep& step, std::size_t index, std::string_view word) {
@@ -40,22 +33,22 @@ bool begins_with(const migration::PlannedStep& step, std::size_t index, std::str
 
 db::LockRequest lock_request(const migration::PlannedStep& step, std::size_t from, std::size_t end) {
   db::LockRequest request;
-  std::set<db::TableLock> taken;
+  std::set<migration::TableLock> taken;
+  migration::Schema routines;  // that the step defines, and may call
   for (std::size_t i = from; i < std::min(end, step.analyses.size()); ++i) {
-    const bool resets =
-        std::ranges::count(actions_of(step, i), migration::ActionDetail::kResetAll, &migration::Action::detail) > 0;
+    const migration::Analysis& analysis = step.analyses[i];
+    const bool resets = std::ranges::any_of(analysis.actions, &migration::Action::is<migration::op::ResetAll>);
     if (resets || sets(step, i, {"search_path"})) {
       if (!is_setting(step, i)) break;  // the later names cannot be resolved in advance
       request.settings.push_back(step.statements[i].text);
       taken.clear();
     }
-    std::vector<db::TableLock> locks = db::table_locks(step.analyses[i]);
-    const bool only = !locks.empty() && has_word(step.statements[i].text, "ONLY");
-    for (db::TableLock& lock : locks) {
-      if (begins_with(step, i, "DO")) lock.certain = {};  // its statements may be conditional
-      if (only) lock.certain.partitions = false;
+    // Locks that cannot be predicted are left to the statement's lock timeout.
+    migration::Effects its = at_least(effects(analysis, routines, {}));
+    for (migration::TableLock& lock : its.locks) {
       if (taken.insert(lock).second) request.wanted.push_back({std::move(lock), i, request.settings.size()});
     }
+    if (analysis.actions.front().is<migration::op::CreateRoutine>()) routines.apply(analysis);
   }
   return request;
 }
@@ -90,8 +83,7 @@ bool is_lock(const migration::PlannedStep& step, std::size_t index) { return beg
 
 bool does_work(const migration::PlannedStep& step, std::size_t index) {
   return std::ranges::any_of(actions_of(step, index), [](const migration::Action& action) {
-    return action.kind != migration::ActionKind::kSession && action.kind != migration::ActionKind::kSavepoint &&
-           action.kind != migration::ActionKind::kBegin && action.kind != migration::ActionKind::kCommit;
+    return !action.is<migration::op::Session, migration::op::Savepoint, migration::op::Begin, migration::op::Commit>();
   });
 }
 
@@ -102,24 +94,23 @@ bool sets_syntax(const migration::PlannedStep& step, std::size_t index) {
 bool changes_syntax(const migration::PlannedStep& step) {
   for (std::size_t i = 0; i < step.analyses.size(); ++i) {
     if (!sets_syntax(step, i)) continue;
-    const std::string& value = actions_of(step, i).back().new_name;
-    if (value != "UTF8" && value != "on") return true;
+    const auto* const set = actions_of(step, i).back().as<migration::op::Set>();
+    if (set == nullptr || (set->value != "UTF8" && set->value != "on")) return true;
   }
   return false;
 }
 
 bool changes_session(const migration::PlannedStep& step) {
   return std::ranges::any_of(step.analyses, [](const migration::Analysis& analysis) {
-    return std::ranges::find(analysis.actions, migration::ActionKind::kSession, &migration::Action::kind) !=
-           analysis.actions.end();
+    return std::ranges::any_of(analysis.actions, &migration::Action::is<migration::op::Session>);
   });
 }
 
 std::vector<std::string> changed_tables(const migration::PlannedStep& step, std::size_t index) {
   std::vector<std::string> tables;
   for (const migration::Action& action : actions_of(step, index)) {
-    const bool changes = action.kind == migration::ActionKind::kUpdate || action.kind == migration::ActionKind::kDelete;
-    if (changes && !action.object.name.empty()) tables.push_back(db::quoted_name(action.object));
+    if (action.is<migration::op::ChangeRows>() && !action.object.name.empty())
+      tables.push_back(db::quoted_name(action.object));
   }
   return tables;
 }

@@ -9,7 +9,7 @@ add_custom_target(shared_sql_files DEPENDS ${embedded})
 add_dependencies(generated shared_sql_files)
 
 syzygy_library(syzygy_db driver.cpp pacing.cpp quote.cpp shared_sql.cpp table_locks.cpp ${embedded})
-target_link_libraries(syzygy_db PUBLIC syzygy_base syzygy_migration_sql syzygy_migration_rules)
+target_link_libraries(syzygy_db PUBLIC syzygy_base syzygy_migration_effects syzygy_migration_rules)
 
 syzygy_library(syzygy_db_postgres
   postgres/advice.cpp postgres/split_support.cpp postgres/backfilling.cpp postgres/connect.cpp postgres/ddl_guard.cpp postgres/doctor.cpp postgres/driver.cpp postgres/estimate.cpp

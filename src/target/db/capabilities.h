@@ -13,6 +13,7 @@
 
 #include "db/connection.h"
 #include "db/table_locks.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy::db {
 

@@ -125,6 +125,9 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   // Whether a write transaction excludes every other one. Writers then poll for the lock instead of queueing for it.
   [[nodiscard]] virtual bool has_single_writer() const { return false; }
 
+  // The major version of a PostgreSQL server; otherwise 0. REQUIRES: connected.
+  [[nodiscard]] virtual int server_version() const { return 0; }
+
   // Of a SqlError::state. A database without such codes has only kOther.
   [[nodiscard]] virtual ErrorClass classify(std::string_view /*state*/) const { return ErrorClass::kOther; }
   // The error for a lock wait that the client has ended, as if the database had.

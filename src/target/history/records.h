@@ -149,6 +149,7 @@ struct Snapshot {
   std::optional<OutcomeRow> outcome;  // of the round that was asked for
   bool adopted = false;               // adopt() was called, so other tools' tables no longer block a run
   std::optional<migration::FirstDeployment> first_deployment;  // nullopt: this application has used the database
+  int server_version = 0;                                      // as in db::Driver
   std::vector<ForeignHistory> foreign;
   std::optional<OtherSchema> other_schema = std::nullopt;
   std::vector<BackfillRecord> backfills = {};  // the incomplete ones of -- syzygy:backfill; none is in `applied`

@@ -86,15 +86,17 @@ std::string with_no_data(const std::string& text) {
   return text.substr(0, with_data ? previous.offset : last.end()) + " WITH NO DATA";
 }
 
-void add_roles(const std::vector<migration::Action>& actions, std::set<std::string>& named,
+void add_roles(std::span<const migration::Action> actions, std::set<std::string>& named,
                std::set<std::string>& created) {
   for (const migration::Action& action : actions) {
-    named.insert(action.roles.begin(), action.roles.end());
+    if (const auto* const rights = action.as<migration::op::Rights>())
+      named.insert(rights->roles.begin(), rights->roles.end());
     if (action.on.kind == migration::ObjectKind::kRole) named.insert(action.on.name);
-    if (action.object.kind == migration::ObjectKind::kRole && action.kind == migration::ActionKind::kCreate)
+    if (action.object.kind == migration::ObjectKind::kRole && migration::creates_new(action))
       created.insert(action.object.name);
-    if (action.setting == "role" || action.setting == "session_authorization") named.insert(action.new_name);
-    add_roles(action.parts, named, created);
+    if (sets(action, "role") || sets(action, "session_authorization"))
+      named.insert(action.get<migration::op::Set>().value);
+    add_roles(migration::parts_of(action), named, created);
   }
 }
 
@@ -189,10 +191,10 @@ db::Sql<std::string> Migrator::run_statement(const std::string& text, const migr
   if (controls_transaction(text) || is_generated_block(text)) return run_directly();
   const auto confined = run_with_substitutes(text, analysis);
   if (confined) return *confined ? "" : kReachesOutside;
+  const migration::Action& first = analysis.actions.front();
   if (is_isolated(confined.error(), text)) {
     // Later statements may need the relation. An empty materialized view has lost nothing that a query could notice.
-    const migration::Action& first = analysis.actions.front();
-    if (first.detail != migration::ActionDetail::kAsQuery) return kReachesOutside;
+    if (!first.is<migration::op::AsQuery>()) return kReachesOutside;
     const bool created = run_confined(session, with_no_data(text), stop_).value_or(false);
     return created && first.object.kind == migration::ObjectKind::kMaterializedView ? "" : kReachesOutside;
   }
@@ -200,17 +202,13 @@ db::Sql<std::string> Migrator::run_statement(const std::string& text, const migr
   const std::string& state = confined.error().state;
   const bool needs_own_transaction = state == "25001";
   if (needs_own_transaction && !session.in_transaction() && is_concurrent(text, analysis)) return run_directly();
-  const auto only = [&](std::initializer_list<migration::ActionKind> kinds) {
-    return analysis.actions.size() == 1 && std::ranges::find(kinds, analysis.actions[0].kind) != kinds.end();
-  };
+  const bool alone = analysis.actions.size() == 1;
   // VACUUM, SET TRANSACTION, a setting of another version or a role that the server already has do not affect queries.
-  if (needs_own_transaction &&
-      only({migration::ActionKind::kMaintenance, migration::ActionKind::kReindex, migration::ActionKind::kSession}))
+  if (needs_own_transaction && alone &&
+      first.is<migration::op::Maintenance, migration::op::Reindex, migration::op::Session>())
     return "";
-  if (lacks_an_object(confined) && only({migration::ActionKind::kSession})) return "";
-  if (state == "42710" && only({migration::ActionKind::kCreate}) &&
-      analysis.actions[0].object.kind == migration::ObjectKind::kRole)
-    return "";
+  if (lacks_an_object(confined) && alone && first.is<migration::op::Session>()) return "";
+  if (state == "42710" && alone && creates_new(first) && first.object.kind == migration::ObjectKind::kRole) return "";
   if (state == "3D000") return kReachesOutside;  // it names another database
   if (state == "2D000" && !session.in_transaction()) return database_.has_own_server ? run_directly() : kCommitsItself;
   return std::unexpected(confined.error());

@@ -50,12 +50,12 @@ std::set<std::string> names_in(const Recorded& recorded) {
 // False only for a statement that is confined to other tables.
 bool may_affect(const migration::Analysis& analysis, const std::set<std::string>& names) {
   return std::ranges::any_of(analysis.actions, [&](const migration::Action& action) {
-    if (action.kind == migration::ActionKind::kSession) return false;
+    if (action.is<migration::op::Session>()) return false;
     const migration::ObjectName& table =
         action.object.kind == migration::ObjectKind::kIndex ? action.on : action.object;
     return table.kind != migration::ObjectKind::kTable || table.name.empty() || action.cascade ||
-           action.kind == migration::ActionKind::kOpaque || names.contains(table.name) ||
-           names.contains(action.new_name) || names.contains(action.other.name);
+           action.is<migration::op::Opaque>() || names.contains(table.name) || names.contains(new_name_of(action)) ||
+           names.contains(action.other.name);
   });
 }
 

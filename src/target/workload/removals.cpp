@@ -5,6 +5,7 @@
 #include <optional>
 #include <tuple>
 
+#include "migration/effects/effects.h"
 #include "migration/sql/lexer.h"
 #include "workload/mentions.h"
 
@@ -85,18 +86,19 @@ bool hides_removal(std::string_view statement, bool unread) {
 
 // Why the action may remove something that it does not name; empty if it cannot.
 std::string why_uncheckable(const migration::Action& action, std::string_view statement) {
-  if (action.kind == migration::ActionKind::kDrop) {
+  if (action.is<migration::op::Drop>()) {
     const migration::ObjectKind kind = action.object.kind;
     const bool of_columns = kind == migration::ObjectKind::kType || kind == migration::ObjectKind::kDomain ||
                             kind == migration::ObjectKind::kExtension;
     if (of_columns && action.cascade) return "CASCADE may drop columns. Drop them by name, and remove CASCADE";
-    return action.detail == migration::ActionDetail::kOwnedBy ? "DROP OWNED names no objects. Drop them by name" : "";
+    return action.is<migration::op::DropOwned>() ? "DROP OWNED names no objects. Drop them by name" : "";
   }
-  const bool dynamic = action.detail == migration::ActionDetail::kDynamicSql;
-  const bool unread = action.kind == migration::ActionKind::kUnknown ||
-                      action.detail == migration::ActionDetail::kUnparsedBody ||
-                      action.detail == migration::ActionDetail::kUnparsedStatementInBody ||
-                      action.detail == migration::ActionDetail::kOtherLanguage;
+  using enum migration::op::HiddenCode::Reason;
+  const auto* const code = action.as<migration::op::HiddenCode>();
+  const bool dynamic = code != nullptr && code->reason == kDynamicSql;
+  const bool unread = action.is<migration::op::Unknown>() ||
+                      (code != nullptr && (code->reason == kUnparsedBody || code->reason == kUnparsedStatement ||
+                                           code->reason == kOtherLanguage));
   if ((dynamic || unread) && hides_removal(statement, unread)) {
     return "it contains DROP or RENAME in SQL that cannot be analysed. Write that as a plain statement";
   }
@@ -110,42 +112,12 @@ class NameTracker {
 
   // `statement` is the action's text, or empty if that also contains other actions.
   void apply(const migration::Action& action, const std::string& statement) {
-    const migration::ObjectName& object = action.object;
-    const bool of_column =
-        action.detail == migration::ActionDetail::kColumn || action.detail == migration::ActionDetail::kAttribute;
-    switch (action.kind) {
-      case migration::ActionKind::kCreate:
-      case migration::ActionKind::kReplace:
-        redefine(action, statement);
-        appear(object, "", action.kind == migration::ActionKind::kCreate && !action.if_exists,
-               object.kind == migration::ObjectKind::kTable);
-        break;
-      case migration::ActionKind::kAddColumn:
-        appear(object, action.part, !action.if_exists, true);
-        break;
-      case migration::ActionKind::kDrop:
-        redefine(action, "");
-        disappear(object, "", action);
-        break;
-      case migration::ActionKind::kDropColumn:
-        disappear(object, action.part, action);
-        break;
-      case migration::ActionKind::kRename:
-        if (of_column) {
-          disappear(object, action.part, action);
-          appear(object, action.new_name, true, false);
-        } else if (action.part.empty()) {
-          disappear(object, "", action);
-          appear({object.kind, object.schema, action.new_name}, "", true, false);
-        }
-        break;
-      case migration::ActionKind::kSetSchema:
-        disappear(object, "", action);
-        appear({object.kind, action.new_name, object.name}, "", true, false);
-        break;
-      default:
-        break;
-    }
+    if (action.is<migration::op::Create>()) redefine(action, statement);
+    if (action.is<migration::op::Drop>()) redefine(action, "");
+    // why_uncheckable() has refused the unknown effects that may remove a name.
+    const migration::Effects its = at_least(effects(action, migration::Dialect::kPostgres));
+    for (const migration::Effects::Removed& removed : its.removes) disappear(removed);
+    for (const migration::Effects::Created& created : its.creates) appear(created);
   }
 
   // What the actions since the last call have removed.
@@ -170,7 +142,7 @@ class NameTracker {
 
   void redefine(const migration::Action& action, const std::string& statement) {
     const migration::ObjectName& object = action.object;
-    if (object.kind == migration::ObjectKind::kTrigger && action.kind == migration::ActionKind::kDrop) {
+    if (object.kind == migration::ObjectKind::kTrigger && action.is<migration::op::Drop>()) {
       redefined_[{NameKind::kTrigger, trigger_name(action.on.name, object.name)}] = "";
     } else if (object.kind == migration::ObjectKind::kFunction) {
       redefined_[{NameKind::kRoutine, object.name}] = statement;
@@ -179,30 +151,33 @@ class NameTracker {
     }
   }
 
-  // `is_new`: the name cannot have existed before. `empty`: it has none of the data of an earlier object.
-  void appear(const migration::ObjectName& object, const std::string& column, bool is_new, bool empty) {
-    const auto key = key_of(object, column);
+  void appear(const migration::Effects::Created& created) {
+    const migration::ObjectName& object = created.object;
+    const auto key = key_of(object, created.column);
     if (!key) return;
+    // A new table or column has none of the data of an earlier one.
+    const bool empty = !created.renamed && (object.kind == migration::ObjectKind::kTable || !created.column.empty());
     if (const auto gone = gone_.find(*key); gone != gone_.end()) {
       if (gone->second.renamed || !empty) gone_.erase(gone);
-    } else if (is_new && object.kind != migration::ObjectKind::kFunction) {  // other overloads may exist
+    } else if (!created.may_exist && object.kind != migration::ObjectKind::kFunction) {  // other overloads may exist
       created_.insert(*key);
     }
   }
 
-  void disappear(const migration::ObjectName& object, const std::string& column, const migration::Action& action) {
+  void disappear(const migration::Effects::Removed& removed) {
+    const migration::ObjectName& object = removed.object;
+    const std::string& column = removed.column;
     const auto key = key_of(object, column);
     if (!key || created_.erase(*key) > 0 || created_.contains(*key_of(object, ""))) return;
     // The helper columns and functions of `split` are not the application's.
     const bool helper = column.contains("_syzygy_") ||
                         (object.kind == migration::ObjectKind::kFunction && object.name.starts_with("syzygy_"));
     if (helper || ignored_.contains(object.name)) return;
-    const bool renamed =
-        action.kind == migration::ActionKind::kRename || action.kind == migration::ActionKind::kSetSchema;
+
     const std::string qualified = (object.schema.empty() ? "" : object.schema + ".") + object.name;
-    gone_.insert({*key, Removal{std::get<0>(*key), object.name, column, renamed,
+    gone_.insert({*key, Removal{std::get<0>(*key), object.name, column, removed.renamed,
                                 column.empty() ? migration::describe(object) : "column " + qualified + "." + column,
-                                action.cascade}});
+                                removed.cascade}});
   }
 
   const std::set<std::string>& ignored_;

@@ -18,15 +18,15 @@ bool has_rename_keyword(std::string_view text) {
 }
 
 std::optional<Rename> rename_of(const migration::Action& action, Instant at) {
-  if (action.kind != migration::ActionKind::kRename) return std::nullopt;
+  if (!action.is<migration::op::Rename>()) return std::nullopt;
   const migration::ObjectName& object = action.object;
-  if (action.detail == migration::ActionDetail::kColumn || action.detail == migration::ActionDetail::kAttribute) {
-    return Rename{Rename::Kind::kColumn, object.name, action.part, action.new_name, at};
+  if (action.is<migration::op::RenameColumn, migration::op::RenameAttribute>()) {
+    return Rename{Rename::Kind::kColumn, object.name, action.part, new_name_of(action), at};
   }
   if (!action.part.empty() || !action.on.name.empty() || object.kind == migration::ObjectKind::kIndex)
     return std::nullopt;
   const auto kind = object.kind == migration::ObjectKind::kFunction ? Rename::Kind::kRoutine : Rename::Kind::kRelation;
-  return Rename{kind, "", object.name, action.new_name, at};
+  return Rename{kind, "", object.name, new_name_of(action), at};
 }
 
 // The table of a column is ignored, because the statement may name one of its partitions.

@@ -6,7 +6,7 @@ syzygy_test(migration_target_test WHOLE LABELS servers
   LINK migration_target_suite
   SOURCES both_test.cpp compare_test.cpp foreign_test.cpp locks_test.cpp one_message_test.cpp outside_test.cpp postgres_test.cpp sqlite_test.cpp)
 
-syzygy_test(migration_lock_oracle_test WHOLE LABELS servers LINK syzygy_applier syzygy_test_support SOURCES lock_oracle_test.cpp)
+syzygy_test(migration_effects_oracle_test WHOLE LABELS servers LINK syzygy_applier syzygy_test_support SOURCES effects_oracle_test.cpp)
 
 if(SYZYGY_KILL_POINTS)
   add_executable(kill_client kill_client.cpp)

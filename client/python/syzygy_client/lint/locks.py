@@ -4,10 +4,10 @@ import re
 from typing import Iterable, Optional, Set, Tuple
 
 from ..statements import ends_transaction, statements
+from ..table_locks import ACCESS_EXCLUSIVE, table_locks
 from .sql import Part
 
-_TABLE = r'(?:IF (?:NOT )?EXISTS |ONLY )*(?:"?\w+"?\.)?"?([^\s"(,]+)"? ?(.*)'
-_WEAKER = r"VALIDATE|ADD (CONSTRAINT \S+ )?FOREIGN KEY|ALTER (COLUMN )?\S+ SET STATISTICS|(EN|DIS)ABLE TRIGGER|(RE)?SET ?\(|.*\bIN (?!ACCESS EXCLUSIVE)[A-Z ]+ MODE"
+_TABLE = r'(?:IF (?:NOT )?EXISTS |ONLY )*(?:"?\w+"?\.)?"?([^\s"(,]+)"?'
 
 
 def locked_by(parts: Iterable[Part]) -> Optional[Tuple[int, str]]:
@@ -19,11 +19,12 @@ def locked_by(parts: Iterable[Part]) -> Optional[Tuple[int, str]]:
             if ends_transaction(statement):
                 return None
             if match := re.match(rf"(?i)CREATE (?:\w+ )?TABLE {_TABLE}", statement):
-                created.add(match.group(1).lower())
-            elif match := re.match(rf"(?i)(?:ALTER TABLE|(?:LOCK|TRUNCATE)(?: TABLE)?) {_TABLE}", statement):
-                table, rest = match.groups()
-                if table.lower() in created:
-                    created.update(name.lower() for name, _ in re.findall(rf"(?i)^RENAME TO {_TABLE}", rest))
-                elif not re.match(_WEAKER, rest, re.IGNORECASE):
-                    found = found or (part.operation, table)
+                created.add(match[1].lower())
+            elif re.match(r"(?i)ALTER TABLE|LOCK|TRUNCATE", statement):
+                for lock in table_locks([statement]):
+                    table = re.findall(_TABLE, lock.table)[0]
+                    if table.lower() in created:
+                        created.update(name.lower() for name in re.findall(rf"(?i) RENAME TO {_TABLE}", statement))
+                    elif lock.mode == ACCESS_EXCLUSIVE:
+                        found = found or (part.operation, table)
     return found

@@ -11,6 +11,8 @@
 namespace syzygy::migration::postgres {
 namespace {
 
+using Reason = op::HiddenCode::Reason;
+
 constexpr int kBodyDepthMax = 4;
 constexpr std::size_t kWordsMax = 256;  // kept per query; dependencies on later columns are missed
 
@@ -22,14 +24,14 @@ class Body {
 
   std::vector<Action> actions;
   std::vector<ObjectName> names;
-  ActionDetail opaque = ActionDetail::kNone;  // why its effects are unknown; kNone if they are known
+  std::optional<Reason> opaque;  // why its effects are unknown
   bool frees_session_locks = false;
   bool ends_transaction = false;  // COMMIT, ROLLBACK
 
   // A list of statements.
   void sql(std::string_view body, std::size_t line = 0) {
     const auto statements = split_statements(Dialect::kPostgres, body, "");
-    if (!statements) return hide(ActionDetail::kUnparsedBody);
+    if (!statements) return hide(Reason::kUnparsedBody);
     for (const Statement& statement : *statements) read(statement.text, line);
   }
 
@@ -78,22 +80,22 @@ class Body {
   void guard(std::size_t first) {
     for (std::size_t i = first; i < actions.size(); ++i) {
       Action& action = actions[i];
-      const bool creates = action.kind == ActionKind::kCreate && action.on.name.empty();
-      if (creates || action.kind == ActionKind::kAddColumn) action.if_exists = true;
+      const bool creates = creates_new(action) && action.on.name.empty();
+      if (creates || action.is<op::AddColumn>()) action.if_exists = true;
     }
   }
 
-  void hide(ActionDetail why) {
-    if (opaque == ActionDetail::kNone) opaque = why;
+  void hide(Reason why) {
+    if (!opaque) opaque = why;
   }
 
   void dynamic(const std::string& query, std::size_t line) {
     const auto tree = parse_postgres("SELECT " + query);
-    if (!tree) return hide(ActionDetail::kDynamicSql);
+    if (!tree) return hide(Reason::kDynamicSql);
     const JsonValue& targets = list(child(tree->root(), "SelectStmt"), "targetList");
     const auto value =
         targets.size() == 1 ? constant_text(child(child(targets.front(), "ResTarget"), "val")) : std::nullopt;
-    if (!value) return hide(ActionDetail::kDynamicSql);
+    if (!value) return hide(Reason::kDynamicSql);
     sql(*value, line);
   }
 
@@ -130,13 +132,13 @@ class Body {
     };
     Analysis found = read_nested(is_query() ? value : "SELECT " + value, depth_ + 1);
     // "x = expression" parses as a comparison with the same calls. Text that is not an expression has no effect.
-    if (found.actions.front().kind != ActionKind::kUnknown) take(std::move(found), value, line);
+    if (!found.actions.front().is<op::Unknown>()) take(std::move(found), value, line);
   }
 
   void read(std::string_view statement, std::size_t line) {
     Analysis found = read_nested(statement, depth_ + 1);
-    if (found.actions.front().kind == ActionKind::kUnknown) {
-      return hide(ActionDetail::kUnparsedStatementInBody);
+    if (found.actions.front().is<op::Unknown>()) {
+      return hide(Reason::kUnparsedStatement);
     }
     take(std::move(found), statement, line);
   }
@@ -148,8 +150,7 @@ class Body {
       const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
       if (name && words.size() < kWordsMax) words.insert(name_of(Dialect::kPostgres, *token));
     }
-    read.detail = ActionDetail::kReadInBody;
-    read.columns.assign(words.begin(), words.end());
+    read.operation = op::ReadInBody{read.get<op::Select>(), {words.begin(), words.end()}};
     for (const ObjectName& name : named) {
       if (name.kind != ObjectKind::kTable || is_of_catalogue(name)) continue;
       read.object = name;
@@ -161,9 +162,9 @@ class Body {
     frees_session_locks = frees_session_locks || found.frees_session_locks;
     for (Action& action : found.actions) {
       action.position = line;
-      if (action.kind != ActionKind::kSelect) {
+      if (!action.is<op::Select>()) {
         actions.push_back(std::move(action));
-      } else if (action.reads_rows) {
+      } else if (reads_rows(action)) {
         take_reads(std::move(action), found.names, statement);
       }
     }
@@ -190,32 +191,31 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Analysis&
   if (language.empty() && is_do) language = "plpgsql";
   Body body(depth);
   if (depth > kBodyDepthMax) {
-    body.opaque = ActionDetail::kBodyTooDeep;
+    body.opaque = Reason::kTooDeep;
   } else if (language == "plpgsql") {
     if (const auto parsed = parse_plpgsql(statement)) {
       body.plpgsql(parsed->root());
     } else {
-      body.opaque = ActionDetail::kUnparsedBody;
+      body.opaque = Reason::kUnparsedBody;
     }
   } else if (node.contains("sql_body")) {
     body.atomic(child(node, "sql_body"));
   } else if (language == "sql") {
     body.sql(option_text(options, "as"));
   } else {
-    body.opaque = ActionDetail::kOtherLanguage;
+    body.opaque = Reason::kOtherLanguage;
   }
-  if (body.opaque != ActionDetail::kNone) {
-    body.actions.push_back(act(ActionKind::kOpaque, {}, body.opaque));
-  }
+  if (body.opaque) body.actions.emplace_back(op::HiddenCode{{}, *body.opaque});
   if (!is_do) {
-    analysis.actions.back().parts = std::move(body.actions);
+    analysis.actions.back().as<op::CreateRoutine>()->parts = std::move(body.actions);
     return;
   }
+  analysis.is_block = true;
   analysis.actions = std::move(body.actions);
   analysis.names = std::move(body.names);
   analysis.frees_session_locks = body.frees_session_locks;
   if (body.ends_transaction) refused_in_transaction(analysis, "a DO block that commits or rolls back");
-  if (analysis.actions.empty()) analysis.actions.push_back(act(ActionKind::kSelect));
+  if (analysis.actions.empty()) add(analysis, op::Select{});
 }
 
 }  // namespace syzygy::migration::postgres

@@ -13,7 +13,7 @@
 namespace syzygy::migration::postgres {
 namespace {
 
-ConstraintKind constraint_kind(std::string_view type) {
+ConstraintKind constraint_of_type(std::string_view type) {
   if (type == "CONSTR_CHECK") return ConstraintKind::kCheck;
   if (type == "CONSTR_FOREIGN") return ConstraintKind::kForeignKey;
   if (type == "CONSTR_UNIQUE") return ConstraintKind::kUnique;
@@ -64,27 +64,27 @@ bool names_a_column(const JsonValue& node) {
 
 // The columns that a CHECK names, and whether it holds where all of them are NULL: where every operator in it gives
 // NULL for a NULL.
-void read_check(const JsonValue& expression, Action& action) {
+void read_check(const JsonValue& expression, op::AddConstraint& check) {
   static constexpr std::array kSeesNull = {"NullTest",    "CoalesceExpr",    "FuncCall",   "CaseExpr",
                                            "SubLink",     "BooleanTest",     "MinMaxExpr", "RowExpr",
                                            "A_ArrayExpr", "SQLValueFunction"};
-  action.only_not_null = not_null_column(expression);
-  action.check = condition_text(expression);
-  action.null_passes = true;
+  check.only_not_null = not_null_column(expression);
+  check.check = condition_text(expression);
+  check.null_passes = true;
   expression.walk([&](std::string_view key, const JsonValue& found) {
     const bool value = key == "A_ArrayExpr" || key == "FuncCall" || key == "SQLValueFunction";
     if (value && !names_a_column(found)) return false;  // = ANY (ARRAY['a']), < now()
-    if (std::ranges::find(kSeesNull, key) != kSeesNull.end() && !is_strict_call(found)) action.null_passes = false;
+    if (std::ranges::find(kSeesNull, key) != kSeesNull.end() && !is_strict_call(found)) check.null_passes = false;
     if (const std::string_view kind = view(found, "kind"); kind == "AEXPR_DISTINCT" || kind == "AEXPR_NOT_DISTINCT") {
-      action.null_passes = false;
+      check.null_passes = false;
     }
     if (key != "ColumnRef") return true;
     const JsonValue& fields = list(found, "fields");
     std::string column = fields.empty() ? std::string() : string_of(fields.back());
-    if (std::ranges::find(action.columns, column) == action.columns.end()) action.columns.push_back(std::move(column));
+    if (std::ranges::find(check.columns, column) == check.columns.end()) check.columns.push_back(std::move(column));
     return false;
   });
-  action.null_passes = action.null_passes || lets_null_in(expression);
+  check.null_passes = check.null_passes || lets_null_in(expression);
 }
 
 // A CHECK holds where this one column is NULL, whatever the others are. Its depth is bounded by kParseDepthMax.
@@ -93,10 +93,46 @@ bool passes_without(const JsonValue& expression, const std::string& column) {
   const auto passes = [&](const JsonValue& part) { return passes_without(part, column); };
   if (view(joined, "boolop") == "OR_EXPR") return std::ranges::any_of(list(joined, "args"), passes);
   if (view(joined, "boolop") == "AND_EXPR") return std::ranges::all_of(list(joined, "args"), passes);
-  Action read;
+  op::AddConstraint read;
   const auto& test = child(expression, "NullTest");
   read_check(view(test, "nulltesttype") == "IS_NULL" ? child(test, "arg") : expression, read);
   return read.null_passes && std::ranges::find(read.columns, column) != read.columns.end();
+}
+
+void read_foreign_key(const JsonValue& constraint, op::AddConstraint& key) {
+  key.null_passes = view(constraint, "fk_matchtype") != "f";  // MATCH FULL requires all or none
+  const std::string_view deleted = view(constraint, "fk_del_action");
+  if (deleted == "c") key.on_delete = "CASCADE";
+  if (deleted == "n" || deleted == "d") key.on_delete = deleted == "n" ? "SET NULL" : "SET DEFAULT";
+  for (const char* when : {"fk_del_action", "fk_upd_action"}) {
+    const std::string_view does = view(constraint, when);
+    key.has_action = key.has_action || (!does.empty() && does != "a" && does != "r");  // not NO ACTION, RESTRICT
+  }
+}
+
+void read_default(const JsonValue& expression, op::AddColumn& column) {
+  column.default_kind = DefaultKind::kConstant;  // DEFAULT NULL is constant but fills nothing
+  if (is_null_constant(expression)) return;
+  column.fills_itself = true;
+  column.default_kind = default_kind(expression);
+  column.constant_default = column.default_kind == DefaultKind::kConstant;
+}
+
+// A constraint in the definition of the column that `action` adds.
+void read_column_constraint(const JsonValue& constraint, Action& action) {
+  op::AddColumn& column = *action.as<op::AddColumn>();
+  Action& part = column.parts.emplace_back(added_constraint(action.object, constraint));
+  op::AddConstraint& added = *part.as<op::AddConstraint>();
+  const bool is_check = added.kind == ConstraintKind::kCheck;
+  if (!is_check || added.columns.empty()) added.columns = {action.part};
+  if (is_check && (!added.null_passes || added.columns != std::vector{action.part})) {
+    added.null_passes = passes_without(child(constraint, "raw_expr"), action.part);
+  }
+  if (added.kind == ConstraintKind::kPrimaryKey) column.not_null = true;
+  if (added.kind == ConstraintKind::kForeignKey) action.other = part.other;
+  // Uniqueness matters most: with it a constant default fails at the second row.
+  const bool is_key = added.kind == ConstraintKind::kPrimaryKey || added.kind == ConstraintKind::kUnique;
+  if (column.constraint == ConstraintKind::kNone || is_key) column.constraint = added.kind;
 }
 
 // The name that the server gives a result column without AS; empty if unknown.
@@ -196,13 +232,6 @@ std::string given_twice(const JsonValue& select, const JsonValue& aliases) {
   return {};
 }
 
-Action named_columns(std::vector<std::string> columns, std::string privilege) {
-  Action action = act(ActionKind::kSelect);
-  action.part = std::move(privilege);
-  action.columns = std::move(columns);
-  return action;
-}
-
 std::optional<std::vector<std::string>> casts_of(const JsonValue& expression, std::string_view column,
                                                  std::string_view type) {
   const JsonValue* inner = &expression;
@@ -230,72 +259,44 @@ std::string collation_of(const JsonValue& column) {
 }
 
 Action added_column(const ObjectName& table, const JsonValue& column) {
-  Action action = act(ActionKind::kAddColumn, table);
+  Action action(op::AddColumn{}, table);
+  op::AddColumn& added = *action.as<op::AddColumn>();
   action.part = text(column, "colname");
-  action.type = type_name(child(column, "typeName"));
-  action.collation = collation_of(column);
-  action.columns.push_back(action.part);
-  if (is_serial(action.type)) action.serial = action.not_null = action.fills_itself = true;
+  added.type = type_name(child(column, "typeName"));
+  added.collation = collation_of(column);
+  if (is_serial(added.type)) added.serial = added.not_null = added.fills_itself = true;
   for (const auto& item : list(column, "constraints")) {
     const auto& constraint = child(item, "Constraint");
     const std::string_view type = view(constraint, "contype");
-    if (type == "CONSTR_NOTNULL") action.not_null = true;
-    if (type == "CONSTR_IDENTITY") action.identity = action.not_null = action.fills_itself = true;
-    if (type == "CONSTR_GENERATED") action.generated = action.fills_itself = true;
-    if (type == "CONSTR_DEFAULT")
-      action.default_kind = DefaultKind::kConstant;  // DEFAULT NULL is constant but fills nothing
-    if (type == "CONSTR_DEFAULT" && !is_null_constant(child(constraint, "raw_expr"))) {
-      action.fills_itself = true;
-      action.default_kind = default_kind(child(constraint, "raw_expr"));
-      action.constant_default = action.default_kind == DefaultKind::kConstant;
-    }
-    if (const auto kind = constraint_kind(type); kind != ConstraintKind::kNone) {
-      Action part = added_constraint(table, constraint);
-      if (kind != ConstraintKind::kCheck || part.columns.empty()) part.columns = {action.part};
-      if (kind == ConstraintKind::kCheck && (!part.null_passes || part.columns != action.columns)) {
-        part.null_passes = passes_without(child(constraint, "raw_expr"), action.part);
-      }
-      action.parts.push_back(std::move(part));
-      if (kind == ConstraintKind::kPrimaryKey) action.not_null = true;
-      if (kind == ConstraintKind::kForeignKey) action.other = relation(child(constraint, "pktable"));
-      // Uniqueness matters most: with it a constant default fails at the second row.
-      if (action.constraint == ConstraintKind::kNone || kind == ConstraintKind::kPrimaryKey ||
-          kind == ConstraintKind::kUnique) {
-        action.constraint = kind;
-      }
-    }
+    if (type == "CONSTR_NOTNULL") added.not_null = true;
+    if (type == "CONSTR_IDENTITY") added.identity = added.not_null = added.fills_itself = true;
+    if (type == "CONSTR_GENERATED") added.generated = added.fills_itself = true;
+    if (type == "CONSTR_DEFAULT") read_default(child(constraint, "raw_expr"), added);
+    if (constraint_of_type(type) != ConstraintKind::kNone) read_column_constraint(constraint, action);
   }
   return action;
 }
 
 Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
-  Action action = act(ActionKind::kAddConstraint, object);
+  Action action(op::AddConstraint{}, object);
+  op::AddConstraint& added = *action.as<op::AddConstraint>();
   action.part = text(constraint, "conname");
-  action.constraint = constraint_kind(view(constraint, "contype"));
-  action.not_valid = flag(constraint, "skip_validation");
-  action.deferrable = flag(constraint, "deferrable");
-  action.deferred = flag(constraint, "initdeferred");
-  action.using_index = text(constraint, "indexname");
-  action.columns = strings(list(constraint, action.constraint == ConstraintKind::kForeignKey ? "fk_attrs" : "keys"));
-  if (constraint.contains("including")) action.parts.push_back(named_columns(strings(list(constraint, "including"))));
-  if (action.constraint == ConstraintKind::kForeignKey) {
+  added.kind = constraint_of_type(view(constraint, "contype"));
+  added.not_valid = flag(constraint, "skip_validation");
+  added.deferrable = flag(constraint, "deferrable");
+  added.deferred = flag(constraint, "initdeferred");
+  added.using_index = text(constraint, "indexname");
+  added.columns = strings(list(constraint, added.kind == ConstraintKind::kForeignKey ? "fk_attrs" : "keys"));
+  added.included = strings(list(constraint, "including"));
+  if (added.kind == ConstraintKind::kForeignKey) {
     action.other = relation(child(constraint, "pktable"));
-    action.null_passes = view(constraint, "fk_matchtype") != "f";  // MATCH FULL requires all or none
-    const std::string_view deleted = view(constraint, "fk_del_action");
-    if (deleted == "c") action.on_delete = "CASCADE";
-    if (deleted == "n" || deleted == "d") action.on_delete = deleted == "n" ? "SET NULL" : "SET DEFAULT";
-    for (const char* when : {"fk_del_action", "fk_upd_action"}) {
-      const std::string_view does = view(constraint, when);
-      action.cascade = action.cascade || (!does.empty() && does != "a" && does != "r");  // not NO ACTION, RESTRICT
-    }
+    read_foreign_key(constraint, added);
   }
-  if (action.constraint == ConstraintKind::kUnique) action.null_passes = !flag(constraint, "nulls_not_distinct");
-  if (action.constraint == ConstraintKind::kCheck) read_check(child(constraint, "raw_expr"), action);
-  if (action.constraint == ConstraintKind::kExclude) {
-    for (const auto& pair : list(constraint, "exclusions")) {
-      const JsonValue& items = list(child(pair, "List"), "items");
-      action.columns.push_back(items.empty() ? std::string() : text(child(items.front(), "IndexElem"), "name"));
-    }
+  if (added.kind == ConstraintKind::kUnique) added.null_passes = !flag(constraint, "nulls_not_distinct");
+  if (added.kind == ConstraintKind::kCheck) read_check(child(constraint, "raw_expr"), added);
+  for (const auto& pair : list(constraint, "exclusions")) {
+    const JsonValue& items = list(child(pair, "List"), "items");
+    added.columns.push_back(items.empty() ? std::string() : text(child(items.front(), "IndexElem"), "name"));
   }
   return action;
 }

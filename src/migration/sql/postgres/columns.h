@@ -17,12 +17,9 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint);
 std::vector<std::string> columns_of(const JsonValue& query, const JsonValue& aliases);
 std::string collation_of(const JsonValue& column);
 // For a USING that only casts the column to its new type, possibly through text: the intermediate types, in order
-// (Action::casts). Nullopt if it does more.
+// (op::AlterColumnType::casts). Nullopt if it does more.
 std::optional<std::vector<std::string>> casts_of(const JsonValue& expression, std::string_view column,
                                                  std::string_view type);
-// An element of Action::parts that only lists columns: those of INCLUDE, or of a column privilege, which becomes its
-// `part`.
-Action named_columns(std::vector<std::string> columns, std::string privilege = {});
 
 // How the expression's value varies. Casts of constants are constants; only built-in functions are known.
 DefaultKind default_kind(const JsonValue& expression);
@@ -30,7 +27,7 @@ bool is_null_constant(const JsonValue& expression);
 // Whether PostgreSQL looks this function name up among its built-ins first.
 bool is_builtin(const JsonValue& names);
 
-// A column that a SET or INSERT list, or a query's result, names twice; empty if none. It becomes the action's `part`.
+// A column that a SET or INSERT list, or a query's result, names twice; empty if none.
 std::string assigned_twice(const JsonValue& targets);
 std::string given_twice(const JsonValue& select, const JsonValue& aliases);
 

@@ -1,4 +1,5 @@
 // Statements that read and write rows, and calls of arbitrary code.
+#include <algorithm>
 #include <set>
 
 #include "migration/sql/builtins.h"
@@ -18,35 +19,34 @@ bool is_harmless_function(const JsonValue& call) {
 // SELECT or VALUES, including its WITH clause: records what it writes and any unknown functions that it calls.
 void read_query(const JsonValue& node, Analysis& analysis) {
   if (const auto& into = child(node, "intoClause"); !into.empty()) {
-    Action action = act(ActionKind::kCreate, relation(child(into, "rel")));
-    action.temporary = is_temporary(child(into, "rel"));
-    action.part = given_twice(node, list(into, "colNames"));
-    take_rows(node, action);
-    analysis.actions.push_back(std::move(action));
+    op::SelectInto copy;
+    copy.repeated_column = given_twice(node, list(into, "colNames"));
+    take_rows(node, RowUse::kStored, copy);
+    add(analysis, std::move(copy), relation(child(into, "rel"))).temporary = is_temporary(child(into, "rel"));
   }
   add_inner_changes(node, analysis);
   const bool writes = !analysis.actions.empty();
   std::set<std::string> called;
-  ActionDetail detail = ActionDetail::kNone;
+  op::Select select;
   node.walk([&](std::string_view key, const JsonValue& found) {
     if (key != "FuncCall") return true;
     const ObjectName function = qualified(list(found, "funcname"), ObjectKind::kFunction);
     if (function.name == "pg_advisory_unlock_all") analysis.frees_session_locks = true;
-    if (function.name == "nextval" || function.name == "setval") detail = ActionDetail::kMovesSequence;
+    if (function.name == "nextval" || function.name == "setval") select.moves_sequence = true;
     if (!writes && !is_harmless_function(found) && called.insert(function.schema + '\n' + function.name).second) {
-      analysis.actions.push_back(act(ActionKind::kOpaque, function, ActionDetail::kCallsFunction));
+      add(analysis, op::Call{}, function);
     }
     return true;
   });
   if (!analysis.actions.empty()) return;
-  analysis.actions.push_back(act(ActionKind::kSelect, {}, detail));
-  take_rows(node, analysis.actions.back());
+  take_rows(node, RowUse::kReturned, select);
+  add(analysis, std::move(select));
   for (const auto& target : list(node, "targetList")) {
     add_setting(child(child(child(target, "ResTarget"), "val"), "FuncCall"), analysis);
   }
 }
 
-// Action::computed_from of an UPDATE: the columns that it reads, and "" for another relation or an unknown function.
+// See op::Update::inputs.
 std::vector<std::string> inputs_of_update(const JsonValue& update) {
   std::set<std::string> columns;
   update.walk([&](std::string_view key, const JsonValue& found) {
@@ -57,51 +57,64 @@ std::vector<std::string> inputs_of_update(const JsonValue& update) {
   return {columns.begin(), columns.end()};
 }
 
-template <ActionKind kind>
-void read_change(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(kind, relation(child(node, "relation"))));
-  Action& change = analysis.actions.back();
-  change.part = assigned_twice(list(node, kind == ActionKind::kInsert ? "cols" : "targetList"));
-  if (change.part.empty()) change.part = assigned_twice(list(child(node, "onConflictClause"), "targetList"));
+// `targets` is the key of the statement's own list of assigned columns.
+std::string first_assigned_twice(const JsonValue& node, std::string_view targets) {
+  std::string column = assigned_twice(list(node, targets));
+  if (column.empty()) column = assigned_twice(list(child(node, "onConflictClause"), "targetList"));
   for (const auto& when : list(node, "mergeWhenClauses")) {
-    if (change.part.empty()) change.part = assigned_twice(list(child(when, "MergeWhenClause"), "targetList"));
+    if (column.empty()) column = assigned_twice(list(child(when, "MergeWhenClause"), "targetList"));
   }
-  if (kind == ActionKind::kInsert) take_rows(child(child(node, "selectStmt"), "SelectStmt"), change);
-  for (const auto& from : list(child(child(node, "selectStmt"), "SelectStmt"), "fromClause")) {
-    if (relation(child(from, "RangeVar")) == change.object) change.detail = ActionDetail::kInsertsFromItself;
-  }
+  return column;
+}
+
+void read_insert(const JsonValue& node, Analysis& analysis) {
+  const ObjectName table = relation(child(node, "relation"));
+  const auto& select = child(child(node, "selectStmt"), "SelectStmt");
+  op::Insert insert;
+  insert.repeated_column = first_assigned_twice(node, "cols");
+  take_rows(select, RowUse::kStored, insert);
+  insert.from_itself = std::ranges::any_of(
+      list(select, "fromClause"), [&](const JsonValue& from) { return relation(child(from, "RangeVar")) == table; });
   const bool overwrites = view(child(node, "onConflictClause"), "action") == "ONCONFLICT_UPDATE";
-  if (child(child(node, "selectStmt"), "SelectStmt").contains("valuesLists") && !change.reads_rows && !overwrites) {
-    change.detail = ActionDetail::kInsertsValues;
-  }
-  const bool alone = !node.contains("fromClause") && !node.contains("usingClause") && !node.contains("joinCondition");
-  if (!alone) change.reads_rows = true;
-  if (kind != ActionKind::kInsert && alone) change.found_by = found_by(child(node, "whereClause"));
-  change.whole_table =
-      (kind == ActionKind::kUpdate || kind == ActionKind::kDelete) && !node.contains("whereClause") && alone;
-  if (kind != ActionKind::kInsert) change.filtered_by = filtered_by(node);
-  if (kind == ActionKind::kUpdate) {
-    change.computed_from = inputs_of_update(node);
-    change.fills_nulls = null_filled_by(node);
-    for (const auto& target : list(node, "targetList")) {
-      change.columns.push_back(text(child(target, "ResTarget"), "name"));
-    }
-  }
+  insert.only_values = select.contains("valuesLists") && !insert.reads_rows && !overwrites;
+  add(analysis, std::move(insert), table);
+  add_inner_changes(node, analysis);
+}
+
+op::ChangeRows changed_rows(const JsonValue& node) {
+  op::ChangeRows change;
+  change.repeated_column = first_assigned_twice(node, "targetList");
+  change.reads_rows = node.contains("fromClause") || node.contains("usingClause") || node.contains("joinCondition");
+  if (!change.reads_rows) change.found_by = found_by(child(node, "whereClause"));
+  change.whole_table = !change.reads_rows && !node.contains("whereClause");
+  change.filtered_by = filtered_by(node);
+  return change;
+}
+
+void read_update(const JsonValue& node, Analysis& analysis) {
+  op::Update update{changed_rows(node), {}, inputs_of_update(node), null_filled_by(node)};
+  for (const auto& target : list(node, "targetList"))
+    update.assigned.push_back(text(child(target, "ResTarget"), "name"));
+  add(analysis, std::move(update), relation(child(node, "relation")));
+  add_inner_changes(node, analysis);
+}
+
+void read_delete(const JsonValue& node, Analysis& analysis) {
+  add(analysis, op::Delete{changed_rows(node)}, relation(child(node, "relation")));
   add_inner_changes(node, analysis);
 }
 
 void read_truncate(const JsonValue& node, Analysis& analysis) {
   for (const auto& item : list(node, "relations")) {
-    Action action = act(ActionKind::kTruncate, relation(child(item, "RangeVar")));
+    Action& action = add(analysis, op::Truncate{}, relation(child(item, "RangeVar")));
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
-    action.position = analysis.actions.size();
-    analysis.actions.push_back(std::move(action));
+    action.only = is_only(child(item, "RangeVar"));
+    action.position = analysis.actions.size() - 1;
   }
 }
 
 void read_copy(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(
-      act(flag(node, "is_from") ? ActionKind::kInsert : ActionKind::kSelect, relation(child(node, "relation"))));
+  add(analysis, flag(node, "is_from") ? Operation(op::Insert{}) : op::Select{}, relation(child(node, "relation")));
   add_inner_changes(node, analysis);
 }
 
@@ -109,47 +122,37 @@ void read_explain(const JsonValue& node, Analysis& analysis) {
   if (has_option(list(node, "options"), "analyze")) {
     read_statement(child(node, "query"), analysis);
   } else {
-    analysis.actions.push_back(act(ActionKind::kSession));
+    add(analysis, op::OtherSession{});
   }
 }
 
-void opaque(const JsonValue& node, Analysis& analysis) {
-  ObjectName procedure = qualified(list(child(node, "funccall"), "funcname"), ObjectKind::kFunction);
-  const std::string name = procedure.name;
-  analysis.actions.push_back(act(ActionKind::kOpaque, name.empty() ? ObjectName{} : std::move(procedure),
-                                 name.empty() ? ActionDetail::kRunsBlock : ActionDetail::kCallsProcedure));
+void read_call(const JsonValue& node, Analysis& analysis) {
+  add(analysis, op::Call{{}, true}, qualified(list(child(node, "funccall"), "funcname"), ObjectKind::kFunction));
 }
 
 }  // namespace
 
 void add_inner_changes(const JsonValue& node, Analysis& analysis) {
   node.walk([&](std::string_view key, const JsonValue& found) {
-    if (key != "InsertStmt" && key != "UpdateStmt" && key != "DeleteStmt" && key != "MergeStmt") return true;
-    const ActionKind kind = key == "InsertStmt"   ? ActionKind::kInsert
-                            : key == "DeleteStmt" ? ActionKind::kDelete
-                                                  : ActionKind::kUpdate;
-    analysis.actions.push_back(act(kind, relation(child(found, "relation"))));
-    analysis.actions.back().whole_table =
-        kind == ActionKind::kDelete && !found.contains("whereClause") && !found.contains("usingClause");
+    if (!key.ends_with("Stmt")) return true;
+    const ObjectName table = relation(child(found, "relation"));
+    if (key == "InsertStmt") add(analysis, op::Insert{}, table);
+    if (key == "UpdateStmt" || key == "MergeStmt") add(analysis, op::Update{}, table);
+    if (key == "DeleteStmt") {
+      op::Delete deletion;
+      deletion.whole_table = !found.contains("whereClause") && !found.contains("usingClause");
+      add(analysis, std::move(deletion), table);
+    }
     return true;
   });
 }
 
 Family data() {
-  using A = ActionKind;
   return {
-      {"InsertStmt", read_change<A::kInsert>},
-      {"UpdateStmt", read_change<A::kUpdate>},
-      {"DeleteStmt", read_change<A::kDelete>},
-      {"MergeStmt", read_change<A::kUpdate>},
-      {"TruncateStmt", read_truncate},
-      {"CopyStmt", read_copy},
-      {"SelectStmt", read_query},
-      {"ReturnStmt", read_query},
-      {"ExplainStmt", read_explain},
-      {"DoStmt", opaque},
-      {"CallStmt", opaque},
-      {"ExecuteStmt", opaque},
+      {"InsertStmt", read_insert},       {"UpdateStmt", read_update},     {"DeleteStmt", read_delete},
+      {"MergeStmt", read_update},        {"TruncateStmt", read_truncate}, {"CopyStmt", read_copy},
+      {"SelectStmt", read_query},        {"ReturnStmt", read_query},      {"ExplainStmt", read_explain},
+      {"DoStmt", plain<op::HiddenCode>}, {"CallStmt", read_call},         {"ExecuteStmt", plain<op::HiddenCode>},
   };
 }
 

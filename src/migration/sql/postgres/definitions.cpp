@@ -1,5 +1,6 @@
 // CREATE, ALTER, DROP and RENAME of objects other than tables: views, functions, triggers, types, schemas and so on.
 #include <algorithm>
+#include <optional>
 
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
@@ -9,55 +10,57 @@ namespace {
 
 constexpr std::size_t kArgumentsMax = 100;  // PostgreSQL's FUNC_MAX_ARGS
 
+Operation domain_command(const JsonValue& node) {
+  const std::string_view type = view(node, "subtype");
+  if (type == "T" && node.contains("def")) return op::SetDefault{{default_kind(child(node, "def"))}};
+  if (type == "T") return op::DropDefault{};
+  if (type == "N") return op::DropNotNull{};
+  if (type == "O" || type == "C") return op::SetNotNull{};  // PostgreSQL 17 also accepts it as a constraint
+  if (type == "X") return op::DropConstraint{};
+  if (type == "V") return op::ValidateConstraint{};
+  return op::AlterOther{};
+}
+
 void read_alter_domain(const JsonValue& node, Analysis& analysis) {
   const ObjectName domain = qualified(list(node, "typeName"), ObjectKind::kDomain);
-  const std::string type = text(node, "subtype");
-  Action action = act(ActionKind::kAlterOther, domain);
-  if (type == "T") action.kind = node.contains("def") ? ActionKind::kSetDefault : ActionKind::kDropDefault;
-  if (type == "T") action.default_kind = default_kind(child(node, "def"));
-  if (type == "N") action.kind = ActionKind::kDropNotNull;
-  if (type == "O") action.kind = ActionKind::kSetNotNull;
   const auto& constraint = child(child(node, "def"), "Constraint");
-  if (type == "C") action = added_constraint(domain, constraint);
-  if (type == "C" && text(constraint, "contype") == "CONSTR_NOTNULL")
-    action.kind = ActionKind::kSetNotNull;  // PostgreSQL 17's
-  if (type == "X") action.kind = ActionKind::kDropConstraint;
-  if (type == "V") action.kind = ActionKind::kValidateConstraint;
-  if (type == "X" || type == "V") action.part = text(node, "name");
-  analysis.actions.push_back(std::move(action));
+  if (view(node, "subtype") == "C" && view(constraint, "contype") != "CONSTR_NOTNULL") {
+    analysis.actions.push_back(added_constraint(domain, constraint));
+  } else {
+    add(analysis, domain_command(node), domain).part =
+        constraint.empty() ? text(node, "name") : text(constraint, "conname");
+  }
 }
 
 void read_alter_enum(const JsonValue& node, Analysis& analysis) {
-  const std::string old_value = text(node, "oldVal");
-  Action action = act(old_value.empty() ? ActionKind::kAddEnumValue : ActionKind::kRename,
-                      qualified(list(node, "typeName"), ObjectKind::kType));
-  action.part = old_value.empty() ? text(node, "newVal") : old_value;
-  action.if_exists = flag(node, "skipIfNewValExists");
-  if (!old_value.empty()) {
-    action.new_name = text(node, "newVal");
-    action.detail = ActionDetail::kEnumValue;
+  const ObjectName type = qualified(list(node, "typeName"), ObjectKind::kType);
+  if (const std::string old_value = text(node, "oldVal"); !old_value.empty()) {
+    add(analysis, op::RenameEnumValue{{text(node, "newVal")}}, type).part = old_value;
+    return;
   }
-  analysis.actions.push_back(std::move(action));
+  Action& action = add(analysis, op::AddEnumValue{}, type);
+  action.part = text(node, "newVal");
+  action.if_exists = flag(node, "skipIfNewValExists");
 }
 
 void read_view(const JsonValue& node, Analysis& analysis) {
-  Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
-                      relation(child(node, "view"), ObjectKind::kView));
-  action.temporary = is_temporary(child(node, "view"));
-  action.columns = columns_of(child(node, "query"), list(node, "aliases"));
-  action.part = given_twice(child(child(node, "query"), "SelectStmt"), list(node, "aliases"));
-  analysis.actions.push_back(std::move(action));
+  op::CreateView created;
+  created.or_replace = flag(node, "replace");
+  created.columns = columns_of(child(node, "query"), list(node, "aliases"));
+  created.repeated_column = given_twice(child(child(node, "query"), "SelectStmt"), list(node, "aliases"));
+  const auto& name = child(node, "view");
+  add(analysis, std::move(created), relation(name, ObjectKind::kView)).temporary = is_temporary(name);
 }
 
 void read_trigger(const JsonValue& node, Analysis& analysis) {
-  const ObjectName table = relation(child(node, "relation"));
-  Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
-                      {ObjectKind::kTrigger, table.schema, text(node, "trigname")});
-  action.on = table;
-  if (flag(node, "isconstraint")) action.constraint = ConstraintKind::kTrigger;
   constexpr std::int64_t kUpdateEvent = 1 << 4;  // TRIGGER_TYPE_UPDATE
-  if ((number(node, "events") & kUpdateEvent) != 0) action.fires_on_update = strings(list(node, "columns"));
-  analysis.actions.push_back(std::move(action));
+  op::CreateTrigger trigger;
+  trigger.or_replace = flag(node, "replace");
+  trigger.is_constraint = flag(node, "isconstraint");
+  trigger.for_each_row = flag(node, "row");
+  if ((number(node, "events") & kUpdateEvent) != 0) trigger.fires_on_update = strings(list(node, "columns"));
+  const ObjectName table = relation(child(node, "relation"));
+  add(analysis, std::move(trigger), {ObjectKind::kTrigger, table.schema, text(node, "trigname")}).on = table;
 }
 
 // The argument types that distinguish overloads.
@@ -70,26 +73,25 @@ std::string signature(const std::vector<std::string>& types) {
   return "(" + all + ")";
 }
 
-DefaultKind declared_volatility(const JsonValue& options) {
+std::optional<bool> declared_stable(const JsonValue& options) {
   const std::string_view said = view_of(option_value(options, "volatility"));
-  return said.empty() ? DefaultKind::kNone : said == "volatile" ? DefaultKind::kVolatile : DefaultKind::kStable;
+  return said.empty() ? std::nullopt : std::optional(said != "volatile");
 }
 
 void read_alter_function(const JsonValue& node, Analysis& analysis) {
   const auto& routine = child(node, "func");
-  Action action = act(ActionKind::kAlterOther, qualified(list(routine, "objname"), ObjectKind::kFunction));
-  action.type = signature_of(routine);
-  action.default_kind = declared_volatility(list(node, "actions"));
-  if (flag(child(option_value(list(node, "actions"), "security"), "Boolean"), "boolval"))
-    action.detail = ActionDetail::kSecurityDefiner;
-  analysis.actions.push_back(std::move(action));
+  op::AlterRoutine change;
+  change.signature = signature_of(routine);
+  change.stable = declared_stable(list(node, "actions"));
+  change.security_definer = flag(child(option_value(list(node, "actions"), "security"), "Boolean"), "boolval");
+  add(analysis, std::move(change), qualified(list(routine, "objname"), ObjectKind::kFunction));
 }
 
 void read_function(const JsonValue& node, Analysis& analysis) {
-  Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
-                      qualified(list(node, "funcname"), ObjectKind::kFunction));
+  op::CreateRoutine routine;
+  routine.or_replace = flag(node, "replace");
   const auto& result = child(node, "returnType");
-  action.returns = (flag(result, "setof") ? "setof " : "") + type_name(result);
+  routine.returns = (flag(result, "setof") ? "setof " : "") + type_name(result);
   std::vector<std::string> types;
   std::size_t required = 0;
   std::size_t accepted = 0;
@@ -98,21 +100,21 @@ void read_function(const JsonValue& node, Analysis& analysis) {
     const std::string_view mode = view(parameter, "mode");
     const std::string type = type_name(child(parameter, "argType"));
     const bool input = mode != "FUNC_PARAM_OUT" && mode != "FUNC_PARAM_TABLE";
-    if (!input || mode == "FUNC_PARAM_INOUT") action.returns += ", " + text(parameter, "name") + " " + type;
+    if (!input || mode == "FUNC_PARAM_INOUT") routine.returns += ", " + text(parameter, "name") + " " + type;
     if (input) {
       types.push_back(type);
-      action.columns.push_back(text(parameter, "name"));
+      routine.parameters.push_back(text(parameter, "name"));
     }
     if (!input && !flag(node, "is_procedure")) continue;  // CALL also passes the output parameters
     if (!parameter.contains("defexpr")) ++required;
     accepted += mode == "FUNC_PARAM_VARIADIC" ? kArgumentsMax : 1;
   }
-  action.type = signature(types);
-  action.arguments_min = static_cast<std::uint16_t>(std::min(required, kArgumentsMax));
-  action.arguments_max = static_cast<std::uint16_t>(std::min(accepted, kArgumentsMax));
-  action.default_kind = declared_volatility(list(node, "options"));
-  if (type_name(result) == "trigger") action.detail = ActionDetail::kTriggerFunction;
-  analysis.actions.push_back(std::move(action));
+  routine.signature = signature(types);
+  routine.arguments_min = static_cast<std::uint16_t>(std::min(required, kArgumentsMax));
+  routine.arguments_max = static_cast<std::uint16_t>(std::min(accepted, kArgumentsMax));
+  routine.stable = declared_stable(list(node, "options")).value_or(false);
+  routine.for_triggers = type_name(result) == "trigger";
+  add(analysis, std::move(routine), qualified(list(node, "funcname"), ObjectKind::kFunction));
 }
 
 // Unqualified names inside CREATE SCHEMA belong to that schema.
@@ -120,14 +122,15 @@ void put_into(const std::string& schema, Action& action) {
   for (ObjectName* name : {&action.object, &action.on, &action.other}) {
     if (!name->name.empty() && name->schema.empty()) name->schema = schema;
   }
-  for (Action& part : action.parts) put_into(schema, part);
+  if (auto* const whole = action.as<op::Parts>()) {
+    for (Action& part : whole->parts) put_into(schema, part);
+  }
 }
 
 void read_create_schema(const JsonValue& node, Analysis& analysis) {
   const std::string schema =
       node.contains("schemaname") ? text(node, "schemaname") : text(child(node, "authrole"), "rolename");
-  analysis.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kSchema, "", schema}));
-  analysis.actions.back().if_exists = flag(node, "if_not_exists");
+  add(analysis, op::CreateOther{}, {ObjectKind::kSchema, "", schema}).if_exists = flag(node, "if_not_exists");
   for (const auto& element : list(node, "schemaElts")) {
     const std::size_t first = analysis.actions.size();
     read_statement(element, analysis);
@@ -138,18 +141,18 @@ void read_create_schema(const JsonValue& node, Analysis& analysis) {
 void read_drop(const JsonValue& node, Analysis& analysis) {
   const std::string type = text(node, "removeType");
   const ObjectKind kind = kind_of(type);
-  const bool belongs_to_table =
-      kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy || kind == ObjectKind::kRule;
+
   for (const auto& entry : list(node, "objects")) {
-    Action action = act(ActionKind::kDrop);
-    if (belongs_to_table) {  // [schema, table, name]
+    Action& action = add(analysis, op::Drop{});
+    op::Drop& drop = *action.as<op::Drop>();
+    if (belongs_to_table(kind)) {  // [schema, table, name]
       const JsonValue& names = list(child(entry, "List"), "items");
       action.on = qualified(names, ObjectKind::kTable, 1);
       action.object = {kind, action.on.schema, names.empty() ? std::string() : string_of(names.back())};
     } else if (entry.contains("ObjectWithArgs")) {
       const auto& routine = child(entry, "ObjectWithArgs");
       action.object = qualified(list(routine, "objname"), kind);
-      if (kind == ObjectKind::kFunction) action.type = signature_of(routine);
+      if (kind == ObjectKind::kFunction) drop.signature = signature_of(routine);
     } else if (entry.contains("TypeName")) {
       action.object = qualified(list(child(entry, "TypeName"), "names"), kind);
     } else if (entry.contains("String")) {
@@ -157,129 +160,114 @@ void read_drop(const JsonValue& node, Analysis& analysis) {
     } else {
       action.object = qualified(list(child(entry, "List"), "items"), kind);
     }
-    if (kind == ObjectKind::kOther) {
-      action.detail = ActionDetail::kOtherObject;
-      action.detail_text = spoken(type);
-    }
+    if (kind == ObjectKind::kOther) drop.kind_name = spoken(type);
     action.concurrently = flag(node, "concurrent");
     action.if_exists = flag(node, "missing_ok");
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
-    action.position = analysis.actions.size();
+    action.position = analysis.actions.size() - 1;
     if (action.concurrently) refused_in_transaction(analysis, "DROP INDEX CONCURRENTLY");
-    analysis.actions.push_back(std::move(action));
   }
+}
+
+// The object of ALTER ... RENAME or SET SCHEMA, if it is not a relation.
+ObjectName altered_object(const JsonValue& entry, ObjectKind kind) {
+  const JsonValue& names = entry.contains("ObjectWithArgs") ? list(child(entry, "ObjectWithArgs"), "objname")
+                           : entry.contains("TypeName")     ? list(child(entry, "TypeName"), "names")
+                                                            : list(child(entry, "List"), "items");
+  return names.empty() ? ObjectName{kind, "", string_of(entry)} : qualified(names, kind);
+}
+
+Operation renamed_part(std::string_view type, const op::Rename& rename) {
+  if (type == "OBJECT_TABCONSTRAINT" || type == "OBJECT_DOMCONSTRAINT") return op::RenameConstraint{rename};
+  return type == "OBJECT_ATTRIBUTE" ? Operation(op::RenameAttribute{rename}) : op::RenameColumn{rename};
 }
 
 void read_rename(const JsonValue& node, Analysis& analysis) {
-  const std::string type = text(node, "renameType");
-  Action action = act(ActionKind::kRename);
-  action.new_name = text(node, "newname");
+  const std::string_view type = view(node, "renameType");
+  const ObjectKind kind = type == "OBJECT_DOMCONSTRAINT" ? ObjectKind::kDomain : kind_of(type);
+  const op::Rename rename{text(node, "newname")};
   const std::string part = text(node, "subname");
+  Action& action = add(analysis, op::RenameObject{rename}, {kind, "", part});  // as for a schema, role or database
   if (node.contains("relation")) {
     const ObjectKind owner = kind_of(text(node, "relationType"));
-    const ObjectKind kind = kind_of(type);
     action.object = relation(child(node, "relation"), kind != ObjectKind::kOther ? kind : owner);
-    if (kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy || kind == ObjectKind::kRule) {
-      action.on = relation(child(node, "relation"));
-      action.object.name = part;
-    } else if (!part.empty()) {
-      if (action.object.kind == ObjectKind::kOther) action.object.kind = ObjectKind::kTable;
-      action.part = part;
-      action.detail = type == "OBJECT_TABCONSTRAINT" ? ActionDetail::kConstraint
-                      : type == "OBJECT_ATTRIBUTE"   ? ActionDetail::kAttribute
-                                                     : ActionDetail::kColumn;
-    }
+    action.only = is_only(child(node, "relation"));
   } else if (node.contains("object")) {
-    const auto& entry = child(node, "object");
-    const JsonValue& names = entry.contains("ObjectWithArgs") ? list(child(entry, "ObjectWithArgs"), "objname")
-                             : entry.contains("TypeName")     ? list(child(entry, "TypeName"), "names")
-                                                              : list(child(entry, "List"), "items");
-    action.object = qualified(names, type == "OBJECT_DOMCONSTRAINT" ? ObjectKind::kDomain : kind_of(type));
-    if (names.empty()) action.object.name = text(child(entry, "String"), "sval");
-    if (type == "OBJECT_DOMCONSTRAINT") {
-      action.part = part;
-      action.detail = ActionDetail::kConstraint;
-    }
+    action.object = altered_object(child(node, "object"), kind);
   } else {
-    action.object = {kind_of(type), "", part};  // schema, role, database
+    return;
   }
-  analysis.actions.push_back(std::move(action));
+  if (belongs_to_table(kind)) {
+    action.on = relation(child(node, "relation"));
+    action.object.name = part;
+  } else if (!part.empty()) {
+    if (action.object.kind == ObjectKind::kOther) action.object.kind = ObjectKind::kTable;
+    action.part = part;
+    action.operation = renamed_part(type, rename);
+  }
 }
 
 void read_set_schema(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kSetSchema, relation(child(node, "relation"), kind_of(text(node, "objectType"))));
-  if (!node.contains("relation")) {
-    const auto& entry = child(node, "object");
-    const JsonValue& names = entry.contains("ObjectWithArgs") ? list(child(entry, "ObjectWithArgs"), "objname")
-                                                              : list(child(entry, "List"), "items");
-    action.object = qualified(names, kind_of(text(node, "objectType")));
-    if (names.empty()) action.object.name = text(child(entry, "String"), "sval");
-  }
-  action.new_name = text(node, "newschema");
-  analysis.actions.push_back(std::move(action));
+  const ObjectKind kind = kind_of(text(node, "objectType"));
+  add(analysis, op::SetSchema{text(node, "newschema")},
+      node.contains("relation") ? relation(child(node, "relation"), kind)
+                                : altered_object(child(node, "object"), kind));
 }
 
 void read_create_domain(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kCreate, qualified(list(node, "domainname"), ObjectKind::kDomain));
-  action.type = type_name(child(node, "typeName"));
+  const ObjectName name = qualified(list(node, "domainname"), ObjectKind::kDomain);
+  op::CreateDomain domain;
+  domain.base_type = type_name(child(node, "typeName"));
   for (const auto& item : list(node, "constraints")) {
     const auto& constraint = child(item, "Constraint");
     const std::string type = text(constraint, "contype");
-    if (type == "CONSTR_DEFAULT") action.default_kind = default_kind(child(constraint, "raw_expr"));
-    if (type == "CONSTR_CHECK") action.parts.push_back(added_constraint(action.object, constraint));
-    if (type == "CONSTR_NOTNULL") action.parts.push_back(act(ActionKind::kSetNotNull, action.object));
+    if (type == "CONSTR_DEFAULT") domain.default_kind = default_kind(child(constraint, "raw_expr"));
+    if (type == "CONSTR_CHECK") domain.parts.push_back(added_constraint(name, constraint));
+    if (type == "CONSTR_NOTNULL") domain.parts.emplace_back(op::SetNotNull{}, name);
   }
-  analysis.actions.push_back(std::move(action));
+  add(analysis, std::move(domain), name);
 }
 
 void read_define(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
-                                 qualified(list(node, "defnames"), kind_of(text(node, "kind")))));
-  analysis.actions.back().if_exists = flag(node, "if_not_exists");
+  const ObjectName name = qualified(list(node, "defnames"), kind_of(text(node, "kind")));
+  const op::Create create{.or_replace = flag(node, "replace")};
+  op::CreateRoutine aggregate;
+  aggregate.or_replace = create.or_replace;
+  add(analysis, name.kind == ObjectKind::kFunction ? Operation(aggregate) : op::CreateOther{create}, name).if_exists =
+      flag(node, "if_not_exists");
 }
 
 void read_create_enum(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kCreate, qualified(list(node, "typeName"), ObjectKind::kType));
-  action.columns = strings(list(node, "vals"));
-  analysis.actions.push_back(std::move(action));
+  add(analysis, op::CreateEnum{{}, strings(list(node, "vals"))}, qualified(list(node, "typeName"), ObjectKind::kType));
 }
 
 // One whose name is a list of String nodes, or a RangeVar, under a key.
 template <ObjectKind object, const char* key>
 void created(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kCreate, node.contains(key) && node.find(key)->is_array()
-                                                          ? qualified(list(node, key), object)
-                                                          : relation(child(node, key), object)));
-  analysis.actions.back().if_exists = flag(node, "if_not_exists");
-}
-
-void read_event_trigger(const JsonValue&, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kOpaque, {}, ActionDetail::kChangesEventTrigger));
+  const bool is_list = node.contains(key) && node.find(key)->is_array();
+  const ObjectName name = is_list ? qualified(list(node, key), object) : relation(child(node, key), object);
+  add(analysis, op::CreateOther{}, name).if_exists = flag(node, "if_not_exists");
 }
 
 constexpr char kExtensionName[] = "extname", kServerName[] = "servername", kTypeName[] = "typeName",
                kTypeVar[] = "typevar", kSequence[] = "sequence";
 
 void read_comment(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kAlterOther);
   const JsonValue& names = list(child(child(node, "object"), "List"), "items");
   if (view(node, "objtype") == "OBJECT_COLUMN" && !names.empty()) {
-    action.detail = ActionDetail::kColumnComment;
-    action.other = qualified(names, ObjectKind::kTable, 1);
-    action.columns.push_back(string_of(names.back()));
+    add(analysis, op::CommentOnColumn{{}, string_of(names.back())}).other = qualified(names, ObjectKind::kTable, 1);
+  } else {
+    add(analysis, op::AlterOther{});
   }
-  analysis.actions.push_back(std::move(action));
 }
 
 void read_alter_sequence(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kAlterOther));
-  analysis.actions.back().other = relation(child(node, "sequence"), ObjectKind::kSequence);
+  add(analysis, op::AlterSequence{}).other = relation(child(node, "sequence"), ObjectKind::kSequence);
 }
 
 void read_rule(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kOpaque, {ObjectKind::kRule, "", text(node, "rulename")}, ActionDetail::kAddsRule);
-  action.on = relation(child(node, "relation"));
-  analysis.actions.push_back(std::move(action));
+  add(analysis, op::CreateRule{}, {ObjectKind::kRule, "", text(node, "rulename")}).on =
+      relation(child(node, "relation"));
 }
 
 }  // namespace
@@ -292,7 +280,6 @@ std::string signature_of(const JsonValue& routine) {
 }
 
 Family definitions() {
-  using A = ActionKind;
   using O = ObjectKind;
   return {
       {"AlterDomainStmt", read_alter_domain},
@@ -311,37 +298,37 @@ Family definitions() {
       {"CreateRangeStmt", created<O::kType, kTypeName>},
       {"CompositeTypeStmt", created<O::kType, kTypeVar>},
       {"CreateSeqStmt", created<O::kSequence, kSequence>},
-      {"CreateExtensionStmt", named<A::kCreate, O::kExtension, kExtensionName>},
-      {"CreateForeignServerStmt", named<A::kCreate, O::kOther, kServerName>},
-      {"CreateCastStmt", plain<A::kCreate, O::kOther>},
-      {"CreateOpClassStmt", plain<A::kCreate, O::kOther>},
-      {"CreateOpFamilyStmt", plain<A::kCreate, O::kOther>},
-      {"CreateConversionStmt", plain<A::kCreate, O::kOther>},
-      {"CreateTransformStmt", plain<A::kCreate, O::kOther>},
-      {"CreateStatsStmt", plain<A::kCreate, O::kOther>},
-      {"CreateAmStmt", plain<A::kCreate, O::kOther>},
-      {"CreatePLangStmt", plain<A::kCreate, O::kOther>},
-      {"CreateFdwStmt", plain<A::kCreate, O::kOther>},
-      {"CreateUserMappingStmt", plain<A::kCreate, O::kOther>},
-      {"ImportForeignSchemaStmt", plain<A::kCreate, O::kOther>},
-      {"DropUserMappingStmt", plain<A::kDrop, O::kOther>},
-      {"CreateEventTrigStmt", read_event_trigger},
-      {"AlterEventTrigStmt", read_event_trigger},
+      {"CreateExtensionStmt", named<op::CreateOther, O::kExtension, kExtensionName>},
+      {"CreateForeignServerStmt", named<op::CreateOther, O::kOther, kServerName>},
+      {"CreateCastStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateOpClassStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateOpFamilyStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateConversionStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateTransformStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateStatsStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateAmStmt", plain<op::CreateOther, O::kOther>},
+      {"CreatePLangStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateFdwStmt", plain<op::CreateOther, O::kOther>},
+      {"CreateUserMappingStmt", plain<op::CreateOther, O::kOther>},
+      {"ImportForeignSchemaStmt", plain<op::CreateOther, O::kOther>},
+      {"DropUserMappingStmt", plain<op::Drop, O::kOther>},
+      {"CreateEventTrigStmt", plain<op::ChangeEventTrigger>},
+      {"AlterEventTrigStmt", plain<op::ChangeEventTrigger>},
       {"AlterSeqStmt", read_alter_sequence},
       {"AlterFunctionStmt", read_alter_function},
-      {"AlterExtensionStmt", plain<A::kAlterOther>},
-      {"AlterExtensionContentsStmt", plain<A::kAlterOther>},
-      {"AlterTypeStmt", plain<A::kAlterOther>},
-      {"AlterOperatorStmt", plain<A::kAlterOther>},
-      {"AlterOpFamilyStmt", plain<A::kAlterOther>},
-      {"AlterStatsStmt", plain<A::kAlterOther>},
-      {"AlterCollationStmt", plain<A::kAlterOther>},
-      {"AlterTSDictionaryStmt", plain<A::kAlterOther>},
-      {"AlterTSConfigurationStmt", plain<A::kAlterOther>},
-      {"AlterFdwStmt", plain<A::kAlterOther>},
-      {"AlterForeignServerStmt", plain<A::kAlterOther>},
-      {"AlterUserMappingStmt", plain<A::kAlterOther>},
-      {"AlterObjectDependsStmt", plain<A::kAlterOther>},
+      {"AlterExtensionStmt", plain<op::UpdateExtension>},
+      {"AlterExtensionContentsStmt", plain<op::AlterOther>},
+      {"AlterTypeStmt", plain<op::AlterOther>},
+      {"AlterOperatorStmt", plain<op::AlterOther>},
+      {"AlterOpFamilyStmt", plain<op::AlterOther>},
+      {"AlterStatsStmt", plain<op::AlterOther>},
+      {"AlterCollationStmt", plain<op::AlterOther>},
+      {"AlterTSDictionaryStmt", plain<op::AlterOther>},
+      {"AlterTSConfigurationStmt", plain<op::AlterOther>},
+      {"AlterFdwStmt", plain<op::AlterOther>},
+      {"AlterForeignServerStmt", plain<op::AlterOther>},
+      {"AlterUserMappingStmt", plain<op::AlterOther>},
+      {"AlterObjectDependsStmt", plain<op::AlterOther>},
       {"CommentStmt", read_comment},
   };
 }

@@ -14,7 +14,8 @@ namespace syzygy::migration::postgres {
 using Reader = void (*)(const JsonValue&, Analysis&);
 using Family = std::vector<std::pair<std::string_view, Reader>>;
 
-Family tables();       // tables.cpp: CREATE, ALTER TABLE; indexes
+Family tables();       // tables.cpp: CREATE TABLE, CREATE INDEX
+Family alter_table();  // alter_table.cpp
 Family definitions();  // definitions.cpp: all else that is created, dropped, renamed
 Family rights();       // rights.cpp: GRANT, REVOKE, roles, policies
 Family data();         // data.cpp: SELECT, INSERT, UPDATE, DELETE, COPY
@@ -34,23 +35,22 @@ void add_names(const JsonValue& tree, Analysis& analysis);
 void add_inner_changes(const JsonValue& node, Analysis& analysis);
 // sessions.cpp: adds the SET that is equivalent to a set_config() call with constant arguments. Ignores other calls.
 void add_setting(const JsonValue& call, Analysis& analysis);
-// definitions.cpp: a routine's signature, as in Action::type; empty if the statement omits it.
+// definitions.cpp: a routine's signature, as in op::Overload; empty if the statement omits it.
 std::string signature_of(const JsonValue& routine);
 
-Action act(ActionKind kind, ObjectName object = {}, ActionDetail detail = ActionDetail::kNone,
-           std::string detail_text = {});
+// Appends an action. The reference is valid until the next one is appended.
+Action& add(Analysis& analysis, Operation operation, ObjectName object = {});
 void refused_in_transaction(Analysis& analysis, std::string what);
 
-template <ActionKind kind, ObjectKind object = ObjectKind::kNone>
+template <class Kind, ObjectKind object = ObjectKind::kNone>
 void plain(const JsonValue&, Analysis& analysis) {
-  analysis.actions.push_back(act(kind, {object, "", ""}));
+  add(analysis, Kind{}, {object, "", ""});
 }
 
 // A reader for statements whose object name is under a single key.
-template <ActionKind kind, ObjectKind object, const char* key>
+template <class Kind, ObjectKind object, const char* key>
 void named(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(kind, {object, "", text(node, key)}));
-  analysis.actions.back().if_exists = flag(node, "if_not_exists");
+  add(analysis, Kind{}, {object, "", text(node, key)}).if_exists = flag(node, "if_not_exists");
 }
 
 }  // namespace syzygy::migration::postgres

@@ -26,7 +26,7 @@ ObjectName commented(const JsonValue& comment) {
 
 void add_names(const JsonValue& tree, Analysis& analysis) {
   std::vector<std::string> here;  // what WITH names
-  const auto add = [&](auto&& name) {
+  const auto note = [&](auto&& name) {
     if (name.name.empty() || name.schema == "pg_catalog") return;
     if (std::ranges::find(analysis.names, name) == analysis.names.end()) {
       analysis.names.push_back(std::forward<decltype(name)>(name));
@@ -34,26 +34,28 @@ void add_names(const JsonValue& tree, Analysis& analysis) {
   };
   tree.walk([&](std::string_view key, const JsonValue& found) {
     if (key == "CommonTableExpr") here.push_back(text(found, "ctename"));
-    if (key == "CommentStmt") add(commented(found));
-    if (key == "ObjectWithArgs" || key == "func") add(qualified(list(found, "objname"), ObjectKind::kFunction));
+    if (key == "CommentStmt") note(commented(found));
+    if (key == "ObjectWithArgs" || key == "func") note(qualified(list(found, "objname"), ObjectKind::kFunction));
     if (key == "CreateTrigStmt" || key == "CreateEventTrigStmt") {
-      add(qualified(list(found, "funcname"), ObjectKind::kFunction));
+      note(qualified(list(found, "funcname"), ObjectKind::kFunction));
     }
     if (found.contains("relname")) {
-      add(relation(found));
+      note(relation(found));
     } else if (key == "FuncCall" || key == "funccall") {
-      add(qualified(list(found, "funcname"), ObjectKind::kFunction));
+      note(qualified(list(found, "funcname"), ObjectKind::kFunction));
     } else if (key == "typeName" || key == "TypeName" || key == "returnType" || key == "argType") {
       const JsonValue& names = list(found, "names");
-      if (names.size() != 2 || view_of(names.front()) != "pg_catalog") add(qualified(names, ObjectKind::kType));
+      if (names.size() != 2 || view_of(names.front()) != "pg_catalog") note(qualified(names, ObjectKind::kType));
     }
     return true;
   });
   for (const Action& action : analysis.actions) {
-    add(action.object);
-    add(action.on);
-    add(action.other);
-    if (!action.using_index.empty()) add(ObjectName{ObjectKind::kIndex, action.object.schema, action.using_index});
+    note(action.object);
+    note(action.on);
+    note(action.other);
+    if (const auto* const key = action.as<op::AddConstraint>()) {
+      note(ObjectName{ObjectKind::kIndex, action.object.schema, key->using_index});
+    }
   }
   std::erase_if(analysis.names, [&](const ObjectName& name) {
     return name.schema.empty() && std::ranges::find(here, name.name) != here.end();

@@ -7,11 +7,9 @@ namespace {
 
 void read_policy(const JsonValue& node, Analysis& analysis) {
   const ObjectName table = relation(child(node, "table"));
-  Action action = act(flag(node, "permissive") ? ActionKind::kCreate : ActionKind::kRestrict,
-                      {ObjectKind::kPolicy, table.schema, text(node, "policy_name")});
-  if (action.kind == ActionKind::kRestrict) action.detail = ActionDetail::kRestrictivePolicy;
-  action.on = table;
-  analysis.actions.push_back(std::move(action));
+  add(analysis, flag(node, "permissive") ? Operation(op::CreatePolicy{}) : op::CreateRestrictivePolicy{},
+      {ObjectKind::kPolicy, table.schema, text(node, "policy_name")})
+      .on = table;
 }
 
 // The object of a GRANT or REVOKE. Without a name, it means all objects of that kind in the schema.
@@ -26,73 +24,71 @@ ObjectName granted_on(const JsonValue& node, const JsonValue& entry) {
                                                                       : ObjectName{};
 }
 
-// `columns` lists the privileges; empty means ALL.
-void read_grant(const JsonValue& node, Analysis& analysis) {
-  const bool grants = flag(node, "is_grant");
-  const bool roles = node.contains("granted_roles");
-  Action made = act(grants ? ActionKind::kGrant : ActionKind::kRestrict, {});
-  if (!grants) made.detail = flag(node, "grant_option") ? ActionDetail::kRevokeGrantOption : ActionDetail::kRevoke;
-  for (const auto& who : list(node, roles ? "grantee_roles" : "grantees")) {
-    made.roles.push_back(text(child(who, "RoleSpec"), "rolename"));
-  }
-  for (const auto& right : list(node, "privileges")) {
-    std::string name = text(child(right, "AccessPriv"), "priv_name");
-    const JsonValue& only = list(child(right, "AccessPriv"), "cols");
-    if (!only.empty()) made.parts.push_back(named_columns(strings(only), name));
-    if (!name.empty()) made.columns.push_back(std::move(name));
-  }
-  for (const auto& entry : list(node, roles ? "granted_roles" : "objects")) {
-    Action action = made;
-    action.on = granted_on(node, entry);
-    if (entry.contains("ObjectWithArgs")) action.type = signature_of(child(entry, "ObjectWithArgs"));
-    analysis.actions.push_back(std::move(action));
-  }
-  if (analysis.actions.empty()) analysis.actions.push_back(std::move(made));
+std::vector<std::string> roles_in(const JsonValue& specifications) {
+  std::vector<std::string> roles;
+  for (const auto& role : specifications) roles.push_back(text(child(role, "RoleSpec"), "rolename"));
+  return roles;
 }
 
-// `roles` and `columns` are set only for a GRANT on tables and views.
-void read_default_privileges(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kAlterOther, {}, ActionDetail::kDefaultPrivileges);
-  if (const auto& grant = child(node, "action"); flag(grant, "is_grant") && view(grant, "objtype") == "OBJECT_TABLE") {
-    for (const auto& who : list(grant, "grantees")) action.roles.push_back(text(child(who, "RoleSpec"), "rolename"));
-    for (const auto& right : list(grant, "privileges"))
-      action.columns.push_back(text(child(right, "AccessPriv"), "priv_name"));
+op::Rights rights_of(const JsonValue& grant) {
+  op::Rights rights;
+  rights.roles = roles_in(list(grant, grant.contains("granted_roles") ? "grantee_roles" : "grantees"));
+  for (const auto& right : list(grant, "privileges")) {
+    std::string name = text(child(right, "AccessPriv"), "priv_name");
+    const JsonValue& only = list(child(right, "AccessPriv"), "cols");
+    if (!only.empty()) rights.on_columns.push_back({name, strings(only)});
+    if (!name.empty()) rights.privileges.push_back(std::move(name));
   }
-  analysis.actions.push_back(std::move(action));
+  return rights;
+}
+
+void read_grant(const JsonValue& node, Analysis& analysis) {
+  const Operation operation = flag(node, "is_grant") ? Operation(op::Grant{{}, rights_of(node)})
+                                                     : op::Revoke{{}, rights_of(node), flag(node, "grant_option")};
+  for (const auto& entry : list(node, node.contains("granted_roles") ? "granted_roles" : "objects")) {
+    Action& action = add(analysis, operation);
+    action.on = granted_on(node, entry);
+    if (entry.contains("ObjectWithArgs"))
+      action.as<op::Rights>()->signature = signature_of(child(entry, "ObjectWithArgs"));
+  }
+  if (analysis.actions.empty()) add(analysis, operation);
+}
+
+void read_default_privileges(const JsonValue& node, Analysis& analysis) {
+  const auto& grant = child(node, "action");
+  const bool on_tables = flag(grant, "is_grant") && view(grant, "objtype") == "OBJECT_TABLE";
+  add(analysis, op::DefaultPrivileges{{}, on_tables ? rights_of(grant) : op::Rights{}});
 }
 
 void read_create_role(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kRole, "", text(node, "role")}));
+  add(analysis, op::CreateOther{}, {ObjectKind::kRole, "", text(node, "role")});
 }
 
 void read_drop_role(const JsonValue& node, Analysis& analysis) {
-  for (const auto& item : list(node, "roles")) {
-    analysis.actions.push_back(
-        act(ActionKind::kDrop, {ObjectKind::kRole, "", text(child(item, "RoleSpec"), "rolename")}));
-  }
+  for (const std::string& role : roles_in(list(node, "roles")))
+    add(analysis, op::Drop{}, {ObjectKind::kRole, "", role});
 }
 
 void read_drop_owned(const JsonValue& node, Analysis& analysis) {
-  for (const auto& role : list(node, "roles")) {
-    Action action = act(ActionKind::kDrop, {ObjectKind::kOther, "", text(child(role, "RoleSpec"), "rolename")},
-                        ActionDetail::kOwnedBy);
-    if (action.object.name.empty()) action.object.name = "the current role";
+  for (const std::string& role : roles_in(list(node, "roles"))) {
+    Action& action =
+        add(analysis, op::DropOwned{{}, role}, {ObjectKind::kOther, "", role.empty() ? "the current role" : role});
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
-    action.position = analysis.actions.size();
-    analysis.actions.push_back(std::move(action));
+    action.position = analysis.actions.size() - 1;
   }
 }
 
+void read_reassign_owned(const JsonValue& node, Analysis& analysis) {
+  add(analysis, op::ReassignOwned{{}, roles_in(list(node, "roles"))});
+}
+
 void read_alter_policy(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kOpaque, {}, ActionDetail::kAltersPolicy);
-  action.on = relation(child(node, "table"));
-  analysis.actions.push_back(std::move(action));
+  add(analysis, op::AlterPolicy{}).on = relation(child(node, "table"));
 }
 
 }  // namespace
 
 Family rights() {
-  using A = ActionKind;
   return {
       {"CreatePolicyStmt", read_policy},
       {"CreateRoleStmt", read_create_role},
@@ -102,11 +98,11 @@ Family rights() {
       {"GrantStmt", read_grant},
       {"GrantRoleStmt", read_grant},
       {"AlterDefaultPrivilegesStmt", read_default_privileges},
-      {"AlterRoleStmt", plain<A::kAlterOther>},
-      {"AlterRoleSetStmt", plain<A::kAlterOther>},
-      {"AlterOwnerStmt", plain<A::kAlterOther>},
-      {"SecLabelStmt", plain<A::kAlterOther>},
-      {"ReassignOwnedStmt", plain<A::kAlterOther>},
+      {"AlterRoleStmt", plain<op::AlterOther>},
+      {"AlterRoleSetStmt", plain<op::AlterOther>},
+      {"AlterOwnerStmt", plain<op::AlterOther>},
+      {"SecLabelStmt", plain<op::AlterOther>},
+      {"ReassignOwnedStmt", read_reassign_owned},
   };
 }
 

@@ -53,24 +53,24 @@ bool takes_any_row(const JsonValue& select) {
 }
 
 // VALUES, or a SELECT without FROM, reads what its subqueries read.
-void take_subqueries(const JsonValue& values, Action& action) {
+void take_subqueries(const JsonValue& values, op::Query& query) {
   bool keyed = true;
   values.walk([&](std::string_view key, const JsonValue& found) {
     const bool any_row = view(found, "subLinkType") == "EXISTS_SUBLINK" &&
                          !child(child(found, "subselect"), "SelectStmt").contains("whereClause");
     if (key != "SelectStmt") return !any_row;
-    Action part;
-    take_rows(found, part);
+    op::Query part;
+    take_rows(found, RowUse::kStored, part);
     if (!part.reads_rows) return false;
-    action.reads_rows = true;
+    query.reads_rows = true;
     keyed = keyed && !part.found_by.empty();
     for (std::string& column : part.found_by) {
-      if (std::ranges::find(action.found_by, column) == action.found_by.end())
-        action.found_by.push_back(std::move(column));
+      if (std::ranges::find(query.found_by, column) == query.found_by.end())
+        query.found_by.push_back(std::move(column));
     }
     return false;
   });
-  if (!keyed) action.found_by.clear();
+  if (!keyed) query.found_by.clear();
 }
 
 // The first column that the condition tests with IS NULL, looking through AND and OR.
@@ -164,26 +164,26 @@ bool is_never(const JsonValue& condition) {
          number(child(left, "ival"), "ival") != number(child(right, "ival"), "ival");
 }
 
-void take_rows(const JsonValue& select, Action& action) {
+void take_rows(const JsonValue& select, RowUse use, op::Query& query) {
   if (const auto& first = child(select, "larg"); !first.empty()) {  // UNION, INTERSECT, EXCEPT
     for (const char* side : {"larg", "rarg"}) {
-      Action part;
-      take_rows(child(select, side), part);
-      action.reads_rows = action.reads_rows || part.reads_rows;
+      op::Query part;
+      take_rows(child(select, side), RowUse::kStored, part);
+      query.reads_rows = query.reads_rows || part.reads_rows;
     }
     return;
   }
-  if (const JsonValue* values = select.find("valuesLists")) return take_subqueries(*values, action);
+  if (const JsonValue* values = select.find("valuesLists")) return take_subqueries(*values, query);
   const JsonValue& from = list(select, "fromClause");
-  if (from.empty()) return take_subqueries(list(select, "targetList"), action);
+  if (from.empty()) return take_subqueries(list(select, "targetList"), query);
   const bool relations = std::ranges::any_of(
       from, [](const JsonValue& one) { return !one.contains("RangeFunction") && !one.contains("RangeTableFunc"); });
   const auto& where = child(select, "whereClause");
   if (!relations || is_never(where) || is_nought(child(select, "limitCount"))) return;
-  if (action.kind == ActionKind::kSelect && takes_any_row(select)) return;  // a row that is stored is still a copy
-  action.reads_rows = true;
+  if (use == RowUse::kReturned && takes_any_row(select)) return;
+  query.reads_rows = true;
   if (from.size() == 1 && from.front().contains("RangeVar")) {
-    action.found_by = where.empty() ? extreme_of(select) : found_by(where);
+    query.found_by = where.empty() ? extreme_of(select) : found_by(where);
   }
 }
 

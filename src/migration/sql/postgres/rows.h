@@ -1,6 +1,7 @@
 // rows.h - determines whether a statement reads a whole table or only rows selected by constants.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -18,7 +19,10 @@ std::vector<std::string> filtered_by(const JsonValue& change);
 std::string null_filled_by(const JsonValue& update);
 // False for every row: WHERE false, WHERE 1 = 0.
 bool is_never(const JsonValue& condition);
-// Sets Action::reads_rows and Action::found_by for an action that consumes this SelectStmt's rows.
-void take_rows(const JsonValue& select, Action& action);
+
+// What becomes of a query's result. A single arbitrary row matters only if it is stored, since that is still a copy.
+enum class RowUse : std::uint8_t { kStored, kReturned };
+// Sets `reads_rows` and `found_by` from this SelectStmt.
+void take_rows(const JsonValue& select, RowUse use, op::Query& query);
 
 }  // namespace syzygy::migration::postgres

@@ -5,43 +5,36 @@ namespace syzygy::migration::postgres {
 namespace {
 
 void read_vacuum(const JsonValue& node, Analysis& analysis) {
-  const ActionDetail detail =
-      has_option(list(node, "options"), "full") ? ActionDetail::kVacuumFull : ActionDetail::kNone;
-  for (const auto& item : list(node, "rels")) {
-    analysis.actions.push_back(
-        act(ActionKind::kMaintenance, relation(child(child(item, "VacuumRelation"), "relation")), detail));
-  }
-  if (analysis.actions.empty()) {
-    analysis.actions.push_back(act(ActionKind::kMaintenance, {}, detail));
-  }
+  const Operation operation =
+      has_option(list(node, "options"), "full") ? Operation(op::VacuumFull{}) : op::OtherMaintenance{};
+  for (const auto& item : list(node, "rels"))
+    add(analysis, operation, relation(child(child(item, "VacuumRelation"), "relation")));
+  if (analysis.actions.empty()) add(analysis, operation);
   if (flag(node, "is_vacuumcmd")) refused_in_transaction(analysis, "VACUUM");
 }
 
 void read_cluster(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kMaintenance, relation(child(node, "relation")), ActionDetail::kCluster));
+  add(analysis, op::Cluster{}, relation(child(node, "relation")));
   if (!node.contains("relation")) refused_in_transaction(analysis, "CLUSTER without a table");
 }
 
 void read_reindex(const JsonValue& node, Analysis& analysis) {
   const std::string kind = text(node, "kind");
-  Action action =
-      act(ActionKind::kReindex,
+  Action& action =
+      add(analysis, op::Reindex{},
           relation(child(node, "relation"), kind == "REINDEX_OBJECT_INDEX" ? ObjectKind::kIndex : ObjectKind::kTable));
   action.concurrently = has_option(list(node, "params"), "concurrently");
   if (action.concurrently) refused_in_transaction(analysis, "REINDEX CONCURRENTLY");
   if (!node.contains("relation")) refused_in_transaction(analysis, "REINDEX of a schema, a database or the system");
-  analysis.actions.push_back(std::move(action));
 }
 
 void read_refresh(const JsonValue& node, Analysis& analysis) {
-  Action action = act(ActionKind::kMaintenance, relation(child(node, "relation"), ObjectKind::kMaterializedView),
-                      ActionDetail::kRefresh);
-  action.concurrently = flag(node, "concurrent");
-  analysis.actions.push_back(std::move(action));
+  const ObjectName name = relation(child(node, "relation"), ObjectKind::kMaterializedView);
+  add(analysis, op::Refresh{{}, flag(node, "skipData")}, name).concurrently = flag(node, "concurrent");
 }
 
 void read_create_subscription(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kOther, "", text(node, "subname")}));
+  add(analysis, op::CreateOther{}, {ObjectKind::kOther, "", text(node, "subname")});
   const JsonValue& options = list(node, "options");
   if (!option_is_off(options, "connect") && !option_is_off(options, "create_slot")) {
     refused_in_transaction(analysis, "CREATE SUBSCRIPTION that creates a replication slot");
@@ -49,7 +42,7 @@ void read_create_subscription(const JsonValue& node, Analysis& analysis) {
 }
 
 void read_alter_subscription(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kAlterOther, {ObjectKind::kOther, "", text(node, "subname")}));
+  add(analysis, op::AlterOther{}, {ObjectKind::kOther, "", text(node, "subname")});
   const std::string kind = text(node, "kind");
   const bool refreshes = kind == "ALTER_SUBSCRIPTION_REFRESH" ||
                          (kind.ends_with("_PUBLICATION") && !option_is_off(list(node, "options"), "refresh"));
@@ -57,19 +50,19 @@ void read_alter_subscription(const JsonValue& node, Analysis& analysis) {
 }
 
 void read_drop_subscription(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kDrop, {ObjectKind::kOther, "", text(node, "subname")}));
+  add(analysis, op::Drop{}, {ObjectKind::kOther, "", text(node, "subname")});
   refused_in_transaction(analysis, "DROP SUBSCRIPTION");
 }
 
 void read_alter_database(const JsonValue& node, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kAlterOther, {ObjectKind::kDatabase, "", text(node, "dbname")}));
+  add(analysis, op::AlterOther{}, {ObjectKind::kDatabase, "", text(node, "dbname")});
   if (has_option(list(node, "options"), "tablespace"))
     refused_in_transaction(analysis, "ALTER DATABASE SET TABLESPACE");
 }
 
-template <ActionKind kind, ObjectKind object, const char* key, const char* what>
+template <class Kind, ObjectKind object, const char* key, const char* what>
 void outside(const JsonValue& node, Analysis& analysis) {
-  named<kind, object, key>(node, analysis);
+  named<Kind, object, key>(node, analysis);
   refused_in_transaction(analysis, what);
 }
 
@@ -81,29 +74,28 @@ constexpr char kDatabaseName[] = "dbname", kTablespaceName[] = "tablespacename",
 }  // namespace
 
 Family servers() {
-  using A = ActionKind;
   using O = ObjectKind;
   return {
-      {"CreatePublicationStmt", named<A::kCreate, O::kOther, kPublicationName>},
+      {"CreatePublicationStmt", named<op::CreateOther, O::kOther, kPublicationName>},
       {"VacuumStmt", read_vacuum},
       {"ClusterStmt", read_cluster},
       {"ReindexStmt", read_reindex},
       {"RefreshMatViewStmt", read_refresh},
-      {"CheckPointStmt", plain<A::kMaintenance>},
-      {"CreatedbStmt", outside<A::kCreate, O::kDatabase, kDatabaseName, kCreateDatabase>},
-      {"DropdbStmt", outside<A::kDrop, O::kDatabase, kDatabaseName, kDropDatabase>},
-      {"CreateTableSpaceStmt", outside<A::kCreate, O::kOther, kTablespaceName, kCreateTablespace>},
-      {"DropTableSpaceStmt", outside<A::kDrop, O::kOther, kTablespaceName, kDropTablespace>},
-      {"AlterSystemStmt", outside<A::kAlterOther, O::kOther, kNoName, kAlterSystem>},
+      {"CheckPointStmt", plain<op::OtherMaintenance>},
+      {"CreatedbStmt", outside<op::CreateOther, O::kDatabase, kDatabaseName, kCreateDatabase>},
+      {"DropdbStmt", outside<op::Drop, O::kDatabase, kDatabaseName, kDropDatabase>},
+      {"CreateTableSpaceStmt", outside<op::CreateOther, O::kOther, kTablespaceName, kCreateTablespace>},
+      {"DropTableSpaceStmt", outside<op::Drop, O::kOther, kTablespaceName, kDropTablespace>},
+      {"AlterSystemStmt", outside<op::AlterOther, O::kOther, kNoName, kAlterSystem>},
       {"AlterDatabaseStmt", read_alter_database},
       {"CreateSubscriptionStmt", read_create_subscription},
       {"AlterSubscriptionStmt", read_alter_subscription},
       {"DropSubscriptionStmt", read_drop_subscription},
-      {"AlterDatabaseSetStmt", plain<A::kAlterOther>},
-      {"AlterDatabaseRefreshCollStmt", plain<A::kAlterOther>},
-      {"AlterPublicationStmt", plain<A::kAlterOther>},
-      {"AlterTableSpaceOptionsStmt", plain<A::kAlterOther>},
-      {"AlterTableMoveAllStmt", plain<A::kAlterOther>},
+      {"AlterDatabaseSetStmt", plain<op::AlterOther>},
+      {"AlterDatabaseRefreshCollStmt", plain<op::AlterOther>},
+      {"AlterPublicationStmt", plain<op::AlterOther>},
+      {"AlterTableSpaceOptionsStmt", plain<op::AlterOther>},
+
   };
 }
 

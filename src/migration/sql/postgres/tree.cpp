@@ -57,6 +57,8 @@ const JsonValue& option_value(const JsonValue& options, std::string_view name) {
 
 bool is_temporary(const JsonValue& range_var) { return view(range_var, "relpersistence") == "t"; }
 
+bool is_only(const JsonValue& range_var) { return !flag(range_var, "inh"); }
+
 ObjectName relation(const JsonValue& range_var, ObjectKind kind) {
   std::string schema = text(range_var, "schemaname");
   if (schema.empty() && is_temporary(range_var)) schema = "pg_temp";

@@ -21,6 +21,7 @@ std::string string_of(const JsonValue& value);
 std::vector<std::string> strings(const JsonValue& items);
 
 bool is_temporary(const JsonValue& range_var);
+bool is_only(const JsonValue& range_var);
 // A temporary relation is placed in its own schema, apart from others of the same name.
 ObjectName relation(const JsonValue& range_var, ObjectKind kind = ObjectKind::kTable);
 // Reads a list of String nodes, [database.][schema.]name, ignoring the last `without` of them.

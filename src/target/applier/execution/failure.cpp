@@ -64,11 +64,11 @@ bool creates_existing(db::Driver& db, const db::SqlError& error, const migration
   // SQLite has one code for all errors in a statement.
   if (error.kind != db::SqlError::Kind::kRefused || action.if_exists) return false;
   const std::string name = db::quoted_identifier(action.object.name);
-  if (action.kind == migration::ActionKind::kAddColumn) {
+  if (action.is<migration::op::AddColumn>()) {
     return db.query("select " + name + "." + db::quoted_identifier(action.part) + " from " + name + " limit 0")
         .has_value();
   }
-  if (action.kind != migration::ActionKind::kCreate) return false;
+  if (!migration::creates_new(action)) return false;
   const auto objects = db.existing_objects();
   return objects && std::ranges::find(*objects, action.object.name, &migration::ExistingObject::name) != objects->end();
 }
@@ -144,7 +144,7 @@ std::string FailureExplainer::explain_statement(const db::SqlError& error, std::
     const migration::Analysis& analysis = step_.analyses[index];
     const migration::Action& action = analysis.actions.front();
     advice = db_.advice(error, analysis, step_.step.atomic);
-    if (action.kind == migration::ActionKind::kCreate && action.object.kind == migration::ObjectKind::kSchema &&
+    if (migration::creates_new(action) && action.object.kind == migration::ObjectKind::kSchema &&
         db_.table("").starts_with(db::quoted_identifier(action.object.name))) {
       advice = "This schema holds Syzygy's history. Leave it out of the dump: pg_dump --exclude-schema=" +
                action.object.name;

@@ -242,7 +242,7 @@ std::vector<std::size_t> LockWaiter::strong_locks_of(std::size_t statement) cons
   for (const auto& one :
        std::ranges::equal_range(request_.wanted, statement, {}, &db::LockRequest::Wanted::statement)) {
     const auto wanted = static_cast<std::size_t>(&one - request_.wanted.data());
-    if (db::blocks_others(one.lock.mode) && !found_for(wanted).empty()) strong.push_back(wanted);
+    if (is_blocking(one.lock.mode) && !found_for(wanted).empty()) strong.push_back(wanted);
   }
   return strong;
 }

@@ -59,6 +59,7 @@ db::Sql<history::Snapshot> HistoryReader::read_snapshot(const RoundId& round) {
   auto first_deployment = read_first_deployment(*snap);
   if (!first_deployment) return std::unexpected(first_deployment.error());
   snap->first_deployment = std::move(*first_deployment);
+  snap->server_version = db_.server_version();
   return snap;
 }
 

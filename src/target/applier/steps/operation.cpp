@@ -27,7 +27,7 @@ std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
   for (std::size_t i = 0; i < step.statements.size(); ++i) {
     if (!is_setting(step, i)) {
       work.push_back(i);
-    } else if (!step.analyses[i].actions.back().setting.ends_with("_timeout")) {
+    } else if (!sets_timeout(step.analyses[i].actions.back())) {
       only_timeouts = false;
     }
   }

@@ -5,6 +5,7 @@
 #include "applier/progress.h"
 #include "applier/statements.h"
 #include "applier/steps/statement_sender.h"
+#include "migration/effects/effects.h"
 
 namespace syzygy::applier {
 
@@ -36,8 +37,9 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Va
 EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vector<std::string>& statements,
                                                Leftover left) {
   db::LockRequest request{.wanted = {}, .settings = lock_request(step_, 0, index).settings};
-  for (db::TableLock& lock :
-       db::table_locks(migration::analyze_statement(migration::Dialect::kPostgres, statements.back()))) {
+  const migration::Analysis last = migration::analyze_statement(migration::Dialect::kPostgres, statements.back());
+  migration::Effects its = at_least(effects(last, {}, {}));
+  for (migration::TableLock& lock : its.locks) {
     request.wanted.push_back({std::move(lock), index, request.settings.size()});
   }
   LockWaiter waiter = runner_.lock_waiter(std::move(request));

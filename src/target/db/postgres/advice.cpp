@@ -17,12 +17,6 @@ std::string become_owner(const std::string& owner, bool superuser, const std::st
   return superuser ? "ALTER TABLE " + table + " OWNER TO " + role : "GRANT " + owner + " TO " + role;
 }
 
-bool is_data(migration::ActionKind kind) {
-  return kind == migration::ActionKind::kInsert || kind == migration::ActionKind::kUpdate ||
-         kind == migration::ActionKind::kDelete || kind == migration::ActionKind::kTruncate ||
-         kind == migration::ActionKind::kSelect;
-}
-
 // Collects the privileges that a statement needs and this role lacks.
 class MissingPrivileges {
  public:
@@ -34,15 +28,17 @@ class MissingPrivileges {
   }
 
  private:
-  void look(const std::vector<migration::Action>& actions) {
+  void look(std::span<const migration::Action> actions) {
     for (const migration::Action& action : actions) {
-      const bool creates =
-          action.kind == migration::ActionKind::kCreate || action.kind == migration::ActionKind::kReplace;
+      const bool creates = action.is<migration::op::Create>();
       if (creates) look_at_place(action);
-      const migration::ObjectName& table = action.on.name.empty() ? action.object : action.on;
-      if (!creates || !action.on.name.empty()) look_at_table(table, is_data(action.kind) ? Need::kData : Need::kOwner);
+      const migration::ObjectName& table = action.table();
+      if (!creates || !action.on.name.empty())
+        look_at_table(table, action.is<migration::op::Write, migration::op::Truncate, migration::op::Select>()
+                                 ? Need::kData
+                                 : Need::kOwner);
       if (!action.other.name.empty()) look_at_table(action.other, Need::kReferences);
-      look(action.parts);
+      look(migration::parts_of(action));
     }
   }
 
@@ -203,7 +199,7 @@ std::string advice_on_statement(Driver& db, const SqlError& error, const migrati
   }
   const migration::Action& action = analysis.actions.front();
   const bool violated = error.state == "23503" || error.state == "23514";  // a foreign key, a CHECK
-  if (violated && action.kind == migration::ActionKind::kValidateConstraint &&
+  if (violated && action.is<migration::op::ValidateConstraint>() &&
       action.object.kind == migration::ObjectKind::kTable) {
     return "The constraint remains NOT VALID and still applies to new writes. Correct the existing rows, or, to "
            "abandon "

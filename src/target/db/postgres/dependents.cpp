@@ -22,9 +22,10 @@ select oid from pg_catalog.pg_class where relkind in ('r', 'p', 'v', 'm', 'f', '
   union select refobjid from affected join pg_catalog.pg_depend on classid = class and objid = id
     where deptype = 'a' and refclassid = pg_class.tableoid))";
 
-// Selects the class, OID and column number of the object. A function stands for all of its name.
-std::string object_query(const TableLock& lock) {
-  const std::string name = quoted_literal(lock.table);
+// Selects the class, OID and column number of the object. A function stands for all of its name, and a role for the
+// relations that it owns.
+std::string object_query(const migration::TableLock& lock) {
+  const std::string name = quoted_literal(quoted_name(lock.table));
   const auto from = [](std::string_view catalog, const std::string& condition) {
     return fmt::format("select tableoid, oid, 0 from pg_catalog.{} where {}", catalog, condition);
   };
@@ -32,8 +33,12 @@ std::string object_query(const TableLock& lock) {
       "(select part from pg_catalog.unnest(pg_catalog.parse_ident({})) with ordinality p (part, n) "
       "order by n desc limit 1)::name",
       name);
-  const migration::ObjectKind kind = lock.dependents_of;
+  const migration::ObjectKind kind = lock.table.kind;
   if (kind == migration::ObjectKind::kFunction) return from("pg_proc", "proname = " + last_part);
+  if (kind == migration::ObjectKind::kRole) {
+    const std::string role = lock.table.name.empty() ? "current_user" : quoted_literal(lock.table.name);
+    return from("pg_class", "relowner = (select oid from pg_catalog.pg_roles where rolname = " + role + ")");
+  }
   if (kind == migration::ObjectKind::kSchema) return from("pg_namespace", "nspname = " + last_part);
   if (kind == migration::ObjectKind::kExtension) return from("pg_extension", "extname = " + last_part);
   if (kind == migration::ObjectKind::kType || kind == migration::ObjectKind::kDomain) {
@@ -48,6 +53,6 @@ std::string object_query(const TableLock& lock) {
 
 }  // namespace
 
-std::string dependents_query(const TableLock& lock) { return fmt::format(kDependents, object_query(lock)); }
+std::string dependents_query(const migration::TableLock& lock) { return fmt::format(kDependents, object_query(lock)); }
 
 }  // namespace syzygy::db

@@ -8,6 +8,6 @@
 namespace syzygy::db {
 
 // A query for their OIDs. REQUIRES: lock.dependents_of is set.
-std::string dependents_query(const TableLock& lock);
+std::string dependents_query(const migration::TableLock& lock);
 
 }  // namespace syzygy::db

@@ -59,6 +59,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
   Backfilling& backfilling() override { return backfilling_; }
   TableLocking* table_locking() override { return &locks_; }
+  [[nodiscard]] int server_version() const override { return session_->server_version() / 10'000; }
   Recovery* recovery() override { return &recovery_; }
   Sessions* sessions() override { return this; }
   Visibility* visibility() override { return &visibility_; }

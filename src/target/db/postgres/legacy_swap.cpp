@@ -82,8 +82,8 @@ Comparison compare_columns(const migration::LegacySwap& swap, const SwapState& s
   const auto cast = migration::match_sql(swap.original + ";" + expression, "{column};{column}::{type}");
   const bool only_casts = cast && migration::analyze_statement(migration::Dialect::kPostgres,
                                                                "ALTER TABLE t ALTER c TYPE " + cast->at("type"))
-                                          .actions.front()
-                                          .kind == migration::ActionKind::kAlterColumnType;
+                                      .actions.front()
+                                      .is<migration::op::AlterColumnType>();
   if (only_casts && state.can_truncate) {
     comparison.value = swap.original;
     comparison.caveat = fmt::format("If long values are meant to be truncated, first set {} = {} in those rows. ",

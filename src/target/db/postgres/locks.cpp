@@ -74,15 +74,17 @@ std::string conflicting(migration::LockMode wanted) {
   return names;
 }
 
-std::string_view word(TableLock::Partners partners) {
+std::string_view word(migration::TableLock::Partners partners) {
   switch (partners) {
-    case TableLock::Partners::kNone:
+    case migration::TableLock::Partners::kNone:
       return "none";
-    case TableLock::Partners::kAll:
+    case migration::TableLock::Partners::kAll:
       return "all";
-    case TableLock::Partners::kOfConstraint:
+    case migration::TableLock::Partners::kReferencing:
+      return "referencing";
+    case migration::TableLock::Partners::kOfConstraint:
       return "constraint";
-    case TableLock::Partners::kOfColumn:
+    case migration::TableLock::Partners::kOfColumn:
       return "column";
   }
   return "none";
@@ -161,10 +163,11 @@ begin
 end)";
 
 // The columns of `w` in kFound. `relation` is an expression.
-std::string wanted_row(std::size_t n, const std::string& relation, const TableLock& lock) {
+std::string wanted_row(std::size_t n, const std::string& relation, const migration::TableLock& lock) {
   return fmt::format("{}, {}::pg_catalog.oid, {}, '{}'::text, {}::text, {}, {}, {}, {}, {}", n, relation,
-                     static_cast<int>(lock.mode), word(lock.partners), quoted_literal(lock.part), lock.with_partitions,
-                     lock.with_default_one, lock.certain.table, lock.certain.partitions, lock.certain.partners);
+                     static_cast<int>(lock.with_indexes ? migration::LockMode::kAccessExclusive : lock.mode),
+                     word(lock.partners), quoted_literal(lock.part), lock.with_partitions, lock.with_default_one,
+                     lock.certain.table, lock.certain.partitions, lock.certain.partners);
 }
 
 std::string holders_in_found() {
@@ -227,9 +230,10 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
     std::vector<std::string> values;
     std::vector<std::string> selects;
     for (; n < request.wanted.size() && request.wanted[n].settings == settings; ++n) {
-      const TableLock& lock = request.wanted[n].lock;
-      if (lock.dependents_of == migration::ObjectKind::kNone) {
-        values.push_back("(" + wanted_row(n, "pg_catalog.to_regclass(" + quoted_literal(lock.table) + ")", lock) + ")");
+      const migration::TableLock& lock = request.wanted[n].lock;
+      if (!lock.on_dependents) {
+        values.push_back(
+            "(" + wanted_row(n, "pg_catalog.to_regclass(" + quoted_literal(quoted_name(lock.table)) + ")", lock) + ")");
       } else {
         selects.push_back("select " + wanted_row(n, "oid", lock) + " from (" + dependents_query(lock) + ") dependents");
       }

@@ -17,8 +17,7 @@ struct ConcurrentIndex {
 std::vector<ConcurrentIndex> concurrent_indexes(const migration::Analysis& analysis) {
   std::vector<ConcurrentIndex> indexes;
   for (const migration::Action& action : analysis.actions) {
-    const bool builds =
-        action.kind == migration::ActionKind::kCreate && action.object.kind == migration::ObjectKind::kIndex;
+    const bool builds = action.is<migration::op::CreateIndex>();
     if (!builds || !action.concurrently || action.object.name.empty()) continue;
     indexes.push_back({action.object.name, action.on.name.empty() ? "" : quoted_name(action.on)});
   }
@@ -70,7 +69,7 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const migra
     if (!done) return std::unexpected(done.error());
   }
   for (const migration::Action& action : analysis.actions) {
-    if (action.kind != migration::ActionKind::kReindex || !action.concurrently || action.object.name.empty()) continue;
+    if (!action.is<migration::op::Reindex>() || !action.concurrently || action.object.name.empty()) continue;
     // The replacement indexes, or the replaced ones. Another session that is reindexing this table would hold a lock on
     // it throughout.
     auto done = drop(db_.query(
@@ -90,8 +89,8 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const migra
 
 Sql<std::optional<std::string>> PostgresRecovery::rest_of(const migration::Analysis& analysis) {
   for (const migration::Action& action : analysis.actions) {
-    const bool detaches = action.kind == migration::ActionKind::kDetachPartition && action.concurrently;
-    if (!detaches || action.detail == migration::ActionDetail::kFinalize) continue;  // servers before 14 do not know it
+    const auto* const detach = action.as<migration::op::DetachPartition>();
+    if (detach == nullptr || !action.concurrently || detach->finalize) continue;  // servers before 14 do not know it
     auto rows = db_.query(
         "select 1 from pg_catalog.pg_inherits where inhrelid = pg_catalog.to_regclass($1) "
         "and inhparent = pg_catalog.to_regclass($2) and inhdetachpending",

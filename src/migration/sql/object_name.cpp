@@ -1,0 +1,67 @@
+#include "migration/sql/object_name.h"
+
+#include "base/escaping.h"
+
+namespace syzygy::migration {
+
+bool belongs_to_table(ObjectKind kind) {
+  return kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy || kind == ObjectKind::kRule;
+}
+
+bool is_of_catalogue(const ObjectName& relation) {
+  return relation.schema == "information_schema" || relation.name.starts_with("pg_");
+}
+
+std::string_view to_string(ObjectKind kind) {
+  switch (kind) {
+    case ObjectKind::kTable:
+      return "table";
+    case ObjectKind::kView:
+      return "view";
+    case ObjectKind::kMaterializedView:
+      return "materialized view";
+    case ObjectKind::kIndex:
+      return "index";
+    case ObjectKind::kSequence:
+      return "sequence";
+    case ObjectKind::kSchema:
+      return "schema";
+    case ObjectKind::kType:
+      return "type";
+    case ObjectKind::kDomain:
+      return "domain";
+    case ObjectKind::kFunction:
+      return "function";
+    case ObjectKind::kTrigger:
+      return "trigger";
+    case ObjectKind::kPolicy:
+      return "policy";
+    case ObjectKind::kRule:
+      return "rule";
+    case ObjectKind::kExtension:
+      return "extension";
+    case ObjectKind::kDatabase:
+      return "database";
+    case ObjectKind::kRole:
+      return "role";
+    case ObjectKind::kNone:
+    case ObjectKind::kOther:
+      break;
+  }
+  return "object";
+}
+
+std::string describe(const ObjectName& object) {
+  const std::string_view kind = to_string(object.kind);
+  std::string text;
+  text.reserve(kind.size() + object.schema.size() + object.name.size() + 2);
+  text += kind;
+  if (!object.name.empty()) {
+    text += ' ';
+    if (!object.schema.empty()) (text += object.schema) += '.';
+    text += object.name;
+  }
+  return shown(text);
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,48 @@
+// object_name.h - the name of a database object, as a statement spells it.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace syzygy::migration {
+
+enum class ObjectKind : std::uint8_t {
+  kNone,
+  kTable,
+  kView,
+  kMaterializedView,
+  kIndex,
+  kSequence,
+  kSchema,
+  kType,  // enum, composite, range, base
+  kDomain,
+  kFunction,  // or procedure, aggregate
+  kTrigger,
+  kPolicy,
+  kRule,
+  kExtension,
+  kDatabase,
+  kRole,
+  kOther,  // operator, cast, publication, statistics, foreign server ...
+};
+
+struct ObjectName {
+  ObjectKind kind = ObjectKind::kNone;
+  std::string schema;  // empty if unqualified
+  std::string name;
+
+  friend auto operator<=>(const ObjectName&, const ObjectName&) = default;
+};
+
+// pg_class, information_schema.columns ...
+bool is_of_catalogue(const ObjectName& relation);
+// Whether objects of this kind are named per table: triggers, policies and rules.
+bool belongs_to_table(ObjectKind kind);
+
+// "table public.users"; "index users_email"
+std::string describe(const ObjectName& object);
+std::string_view to_string(ObjectKind kind);
+
+}  // namespace syzygy::migration
