@@ -15,7 +15,7 @@ analyzer     | -          | the clang static analyzer
 test         | -          | ./dev test with a fresh seed
 no-skips     | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
 upgrade      | -          | the clients and daemons of each released commit beside the new ones, on each shared store
-claims       | newest     | what the lint rules say about locks and rewrites, against the server
+claims       | newest     | the predicted locks, scans and rewrites of statements and lint rules, against the server
 verify       | newest     | syzygy verify with real clients
 long         | -          | long random tests, planted bugs and every kill point
 kill         | -          | daemons, clients and stores killed at random moments
@@ -95,8 +95,9 @@ check_no_skips() {
 
 check_claims() {
   install_test_packages
-  build dev migration_claims_test
+  build dev migration_claims_test migration_effects_oracle_test
   build/dev/tests/migration/migration_claims_test --gtest_brief=1
+  build/dev/tests/migration/target/migration_effects_oracle_test --gtest_brief=1
 }
 
 check_verify() {
