@@ -5,16 +5,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <boost/json.hpp>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <optional>
 #include <utility>
 
 #include "base/escaping.h"
-#include "base/text_decoding.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/lint/report.h"
@@ -32,26 +29,6 @@ namespace syzygy::cli {
 namespace {
 
 constexpr std::size_t kUncheckedShownMax = 10;  // on standard error; the JSON report has all
-
-// Reads to the end instead of asking for the size, so that the dump can come from a pipe.
-Result<migration::PlannedStep> read_schema_file(const std::string& path) {
-  const auto unreadable = [&](const std::string& why) {
-    return failure(ErrorCode::kInvalidArgument, "SCHEMA_UNREADABLE",
-                   "--schema " + shown(path) + " " + why + ". Pass the plain output of pg_dump --schema-only");
-  };
-  std::ifstream file(path, std::ios::binary);
-  std::string bytes;
-  std::array<char, 1 << 16> chunk{};
-  while (file && bytes.size() <= migration::kMigrationFileBytesMax) {
-    file.read(chunk.data(), chunk.size());
-    bytes.append(chunk.data(), static_cast<std::size_t>(file.gcount()));
-  }
-  if (bytes.size() > migration::kMigrationFileBytesMax) return unreadable("exceeds the limit of 256 MiB");
-  if (!file.eof()) return unreadable("cannot be read");
-  auto text = decode_text(bytes);
-  if (!text) return unreadable("is not a text file");
-  return verify::read_dump(std::move(*text), path);
-}
 
 // The migrations that this branch does not add.
 Result<std::vector<std::string>> merged_ids(const std::string& path, const schema::Directory& directory) {
@@ -102,7 +79,7 @@ Result<VerificationInput> read_verification_input(const Context& context, const 
   if (!applied) return std::unexpected(applied.error());
   input.applied = std::move(*applied);
   if (!args.schema.empty()) {
-    auto dump = read_schema_file(args.schema);
+    auto dump = read_sql_file("--schema", args.schema);
     if (!dump) return std::unexpected(dump.error());
     input.dump = std::move(*dump);
   }
@@ -194,8 +171,9 @@ schema::ReplayOptions verification_options(const Context& context, const Verific
 Result<void> add_workload(const Context& context, const VerifyArgs& args, VerificationInput& input,
                           VerifyResult& result) {
   workload::Workload& workload = *input.workload;
-  const auto steps = verify::choose_steps(input.files.directory, input.applied, input.dump, replay_request(context));
+  auto steps = verify::choose_steps(input.files.directory, input.applied, input.dump, replay_request(context));
   if (!steps) return std::unexpected(steps.error());
+  if (input.files.setup && !input.dump) steps->applied.insert(steps->applied.begin(), *input.files.setup);
   if (const std::size_t left_out = verify::leave_out_migrations(*steps, workload); left_out > 0) {
     context.reporter.info(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
   }

@@ -47,6 +47,8 @@ void add_scratch(Flags& flags, Settings& s) {
       .text("--scratch", s.scratch,
             "A superuser on a disposable PostgreSQL server [a temporary server, from the installed programs]")
       ->type_name("URL");
+  flags.text("--setup-file", s.setup_file,
+             "SQL that creates what PostgreSQL has before the first migration, such as extensions");
 }
 
 void add_schema_file(Flags& flags, Settings& s) {

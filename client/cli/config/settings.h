@@ -83,6 +83,7 @@ struct Settings {
 
   // Replaying the migrations in a temporary database.
   std::string scratch;  // a URL; empty: start a temporary server
+  std::string setup_file;
   std::string schema_file;
 
   // For the audit log.

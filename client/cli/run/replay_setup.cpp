@@ -1,14 +1,39 @@
 #include "client/cli/run/replay_setup.h"
 
+#include <array>
+#include <fstream>
 #include <utility>
 
 #include "base/escaping.h"
+#include "base/text_decoding.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/migrations.h"
 #include "history/new_table.h"
 #include "migration/source/formats.h"
+#include "verify/steps.h"
 
 namespace syzygy::cli {
+
+// Reads to the end instead of asking for the size, so that the dump can come from a pipe.
+Result<migration::PlannedStep> read_sql_file(const std::string& flag, const std::string& path) {
+  const auto unreadable = [&](const std::string& why) {
+    return failure(ErrorCode::kInvalidArgument, "SCHEMA_UNREADABLE",
+                   flag + " " + shown(path) + " " + why +
+                       ". Pass a file of SQL, such as the plain output of pg_dump --schema-only");
+  };
+  std::ifstream file(path, std::ios::binary);
+  std::string bytes;
+  std::array<char, 1 << 16> chunk{};
+  while (file && bytes.size() <= migration::kMigrationFileBytesMax) {
+    file.read(chunk.data(), chunk.size());
+    bytes.append(chunk.data(), static_cast<std::size_t>(file.gcount()));
+  }
+  if (bytes.size() > migration::kMigrationFileBytesMax) return unreadable("exceeds the limit of 256 MiB");
+  if (!file.eof()) return unreadable("cannot be read");
+  auto text = decode_text(bytes);
+  if (!text) return unreadable("is not a text file");
+  return verify::read_dump(std::move(*text), path);
+}
 
 Result<ProjectFiles> read_project(const Context& context) {
   std::vector<std::string> notes;
@@ -17,7 +42,12 @@ Result<ProjectFiles> read_project(const Context& context) {
   auto directory = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
   for (const std::string& note : notes) context.reporter.info(note);
   if (!directory) return std::unexpected(directory.error());
-  return ProjectFiles{std::move(*directory), migration::project_of(*listing, source)};
+  ProjectFiles files{std::move(*directory), migration::project_of(*listing, source)};
+  if (context.settings.setup_file.empty()) return files;
+  auto setup = read_sql_file("--setup-file", context.settings.setup_file);
+  if (!setup) return std::unexpected(setup.error());
+  files.setup = std::move(*setup);
+  return files;
 }
 
 schema::ReplayOptions replay_options(const Context& context, const ProjectFiles& files) {
@@ -27,6 +57,7 @@ schema::ReplayOptions replay_options(const Context& context, const ProjectFiles&
   options.scratch.schemas = files.project.schemas;
   options.scratch.quit = context.quit;
   options.scratch.warn = [&reporter = context.reporter](const std::string& line) { reporter.warn(shown(line)); };
+  options.setup = files.setup;
   options.tool_table = history::new_table_for(files.project, files.directory, options.dialect, false);
   return options;
 }
@@ -42,7 +73,8 @@ int fail_replay(const Context& context, Error error) {
     return fail(context, kExitSignalBase + signal, "interrupted by a signal; nothing was changed");
   }
   error.message = shown_lines(error.message);  // it quotes the server
-  const bool is_setup = error.reason.starts_with("SCRATCH_") || error.reason == "SCHEMA_FILE_INVALID";
+  const bool is_setup = error.reason.starts_with("SCRATCH_") || error.reason == "SCHEMA_FILE_INVALID" ||
+                        error.reason == "SCHEMA_UNREADABLE";
   return fail(context, is_setup ? kExitUsage : plan_exit_code(error), error);
 }
 

@@ -4,6 +4,9 @@
 // While a temporary database exists, end_on_signal() must be off, so that it is removed.
 #pragma once
 
+#include <optional>
+#include <string>
+
 #include "base/result.h"
 #include "client/cli/commands/commands.h"
 #include "migration/source/project.h"
@@ -15,9 +18,13 @@ namespace syzygy::cli {
 struct ProjectFiles {
   schema::Directory directory;
   migration::Project project;
+  std::optional<migration::PlannedStep> setup = std::nullopt;  // --setup-file
 };
 
-// Errors: those of read_directory().
+// Errors: SCHEMA_UNREADABLE, which names `flag`; those of split_statements().
+Result<migration::PlannedStep> read_sql_file(const std::string& flag, const std::string& path);
+
+// Errors: those of read_directory() and read_sql_file().
 Result<ProjectFiles> read_project(const Context& context);
 
 // --password-command is not passed on, because in most commands it belongs to --database.

@@ -36,9 +36,11 @@ class PostgresReplay final : public Replay {
     auto database = server_.create_database();
     if (!database) return std::unexpected(database.error());
     database_ = std::move(*database);
-    if (options_.dump) return scratch::Migrator(database_, options_.scratch.quit).load_dump(*options_.dump);
+    scratch::Migrator migrator(database_, options_.scratch.quit);
+    if (options_.dump) return migrator.load_dump(*options_.dump);
+    if (auto loaded = options_.setup ? migrator.load_dump(*options_.setup) : Result<void>{}; !loaded) return loaded;
     // Migrations may grant access to Syzygy's schema.
-    std::string setup = database_.reset_settings + database_.begin_migration + "; create schema syzygy";
+    std::string setup = database_.reset_settings + database_.begin_migration + "; create schema if not exists syzygy";
     if (options_.tool_table) {
       for (const std::string& statement : options_.tool_table->create) setup += "; " + statement;
       setup += "; select format('%s.%I', relnamespace::regnamespace, relname) from pg_class where oid = to_regclass(" +
@@ -168,8 +170,8 @@ Result<void> Replay::apply_all(std::span<const migration::PlannedStep> steps) {
     if (done) continue;
     if (done.error().reason == "MIGRATION_FAILED") {
       done.error().message +=
-          ". The migrations must run on an empty database. If this one needs an extension or a setting that the server "
-          "lacks, install it, or pass another server with --scratch";
+          ". If the server lacks an extension, install it, or pass another server with --scratch. If the migration "
+          "needs something that no migration creates, put that in a --setup-file";
     }
     return done;
   }

@@ -24,7 +24,9 @@ struct ReplayOptions {
   scratch::ScratchOptions scratch = {};  // SQLite uses only `quit`
   // The history table of the directory's own tool. Migrations may refer to it, but it is not described.
   std::optional<db::NewTable> tool_table = std::nullopt;
-  // From pg_dump. If set, the database begins with it instead of being empty.
+  // Only for PostgreSQL. `setup` creates what an administrator has before the first migration. `dump` is from pg_dump,
+  // and replaces both that and the tool's table.
+  std::optional<migration::PlannedStep> setup = std::nullopt;
   std::optional<migration::PlannedStep> dump = std::nullopt;
 };
 

@@ -106,6 +106,13 @@ class DriftTest(SchemaCase):
                 self.migrations(*texts)
                 self.assertEqual(self.json("drift", code=65)["error"]["reason"], reason)
 
+    def test_what_an_administrator_has_created_is_in_the_setup_file(self):
+        self.sql(setup := "CREATE EXTENSION citext;")
+        self.migrated("CREATE TABLE users (email citext);")
+        self.syzygy("drift", code=65, said=["--setup-file"])
+        (self.root / "setup.sql").write_text(setup)
+        self.assertEqual(self.drift("--setup-file", "setup.sql"), [])
+
     def test_squashed_and_repeatable_migrations(self):
         directory = self.root / "migrations"
         (directory / "V1__users.sql").write_text("CREATE TABLE users (id int);")
