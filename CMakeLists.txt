@@ -18,7 +18,7 @@ foreach(folder IN ITEMS
     src/coordinator/access src/coordinator/round src/coordinator/store src/coordinator/engine src/coordinator/api src/coordinator/notify
     src/coordinator/transport/listen src/coordinator/transport/wire src/coordinator/transport/grpc src/coordinator/transport/http
     src/migration
-    src/target/db src/target/history src/target/applier src/target/workload src/target/scratch src/target/verify src/target/schema
+    src/target/db src/target/history src/target/applier src/target/workload src/target/scratch src/target/verify src/target/schema src/target/rows
     daemon client/cpp client/cli client/python tests)
   if(folder MATCHES "^(tests|client/python)$" AND NOT BUILD_TESTING)
     continue()

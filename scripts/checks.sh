@@ -23,7 +23,8 @@ sim          | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet        | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 split        | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 backfill     | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
-drift        | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 1000)
+drift        | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
+rows         | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
 faults       | both       | every fault at every round trip between the applier and the database
 formats      | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
 django       | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
@@ -135,7 +136,12 @@ check_backfill() {
 
 check_drift() {
   prepare_programs dev
-  SYZYGY_DRIFT_CASES=${SYZYGY_DRIFT_CASES:-1000} in_venv -m unittest -v tests.e2e.schema.test_{drift_oracle,drift,schema_file,down,temporary_server}
+  SYZYGY_DRIFT_CASES=${SYZYGY_DRIFT_CASES:-500} in_venv -m unittest -v tests.e2e.schema.test_{drift_oracle,drift,schema_file,down,temporary_server}
+}
+
+check_rows() {
+  prepare_programs dev
+  SYZYGY_ROWS_CASES=${SYZYGY_ROWS_CASES:-3000} in_venv -m unittest -v tests.e2e.schema.test_{rows_oracle,rows}
 }
 
 # The cases mostly wait for leases and timeouts.

@@ -20,6 +20,7 @@ syzygy_library(syzygy_cli
   commands/backfill.cpp output/backfill_report.cpp run/backfill_wait.cpp
   commands/verify.cpp lint/report.cpp
   commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp
+  output/row_report.cpp run/row_checks.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp
   run/release_verdict.cpp run/accepted.cpp run/step_gate.cpp
@@ -29,6 +30,6 @@ syzygy_library(syzygy_cli
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)
-target_link_libraries(syzygy_cli PUBLIC syzygy_workload syzygy_verify syzygy_schema PRIVATE syzygy_round)
+target_link_libraries(syzygy_cli PUBLIC syzygy_workload syzygy_verify syzygy_schema syzygy_rows PRIVATE syzygy_round)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli)

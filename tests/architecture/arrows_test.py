@@ -2,7 +2,7 @@
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
 base <- migration <- db <- history <- applier <- client/cli;  db <- {workload, scratch} <- verify <- client/cli
-{applier, scratch} <- schema <- client/cli
+{applier, scratch} <- schema <- client/cli;  db <- rows <- client/cli
 access <- {api, client/cli};  round <- client/cli.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 arrows_test.py REPOSITORY
@@ -29,6 +29,7 @@ MAY_INCLUDE = {
     "src/target/applier": {"applier", "history", "db", "migration", "address", "base"},
     "src/target/workload": {"workload", "db", "migration", "base"},
     "src/target/scratch": {"scratch", "db", "migration", "address", "base"},
+    "src/target/rows": {"rows", "db", "migration", "base"},
     "src/target/verify": {"verify", "scratch", "workload", "db", "migration", "base"},
     "src/target/schema": {"schema", "scratch", "applier", "history", "db", "migration", "address", "base"},
     "src/coordinator/engine": {"engine", "round", "store", "base"},
@@ -47,6 +48,7 @@ MAY_INCLUDE = {
         "verify",
         "scratch",
         "schema",
+        "rows",
         "history",
         "db",
         "migration",
@@ -124,6 +126,7 @@ PROGRAMS = {
         "src/target/scratch",
         "src/target/verify",
         "src/target/schema",
+        "src/target/rows",
         "client",
     ),
     "syzygyd": (

@@ -1,6 +1,7 @@
-// The definitions that a database prints or stores.
+// The definitions that a database prints or stores, and the clauses that check --rows reads.
 #include <string>
 
+#include "rows/clauses.h"
 #include "schema/compare.h"
 #include "schema/postgres_text.h"
 #include "schema/sqlite_text.h"
@@ -24,6 +25,23 @@ SYZYGY_FUZZ_TARGET(definition) {
   const std::string file = schema::to_text(description);
   require(schema::major_version_in(file) == 15, "the file records its version", input);
   require(!file.contains(" \n") && !file.contains("\r\n"), "no line ends with a blank", input);
+}
+
+SYZYGY_FUZZ_TARGET(row_clause) {
+  const auto is_from_input = [&](const std::string& part) {
+    require(part.size() <= input.size(), "a part is no longer than its clause", input);
+    rows::references_in(part);
+  };
+  if (const auto constraint = rows::read_constraint(input)) {
+    if (const auto* check = std::get_if<rows::Check>(&*constraint)) is_from_input(check->condition);
+  }
+  if (const auto index = rows::read_unique_index(input)) {
+    require(!index->keys.empty(), "an index has a key", input);
+    for (const std::string& key : index->keys) is_from_input(key);
+    is_from_input(index->where);
+  }
+  is_from_input(rows::read_new_column(input).default_value);
+  is_from_input(rows::read_new_type(input).conversion);
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/replay_setup.h"
+#include "client/cli/run/row_checks.h"
 #include "client/cli/run/schema_file.h"
 #include "migration/rules/verdict.h"
 #include "migration/source/detect.h"
@@ -234,7 +235,6 @@ int check_schema(const Context& context, CheckReport& report) {
 
 int run_command(const Context& context, const CheckArgs& args) {
   Settings settings = context.settings;
-  if (!args.database.empty()) settings.database = args.database;
   if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) {
     const auto found = find_directory(settings);
@@ -247,6 +247,7 @@ int run_command(const Context& context, const CheckArgs& args) {
   if (const int code = check_branch(context, settings, args, report)) return code;
   const Context resolved{settings, context.reporter, context.stop, context.quit};
   if (const int code = report.problems.empty() ? check_schema(resolved, report) : 0) return code;
+  if (const int code = args.rows ? check_existing_rows(resolved, args.rows_timeout, report) : 0) return code;
   const bool fails_strictly = strict_failures(report) > 0;
   const bool ships = report.problems.empty();
   const std::string text = render_check(std::move(report), settings.output);

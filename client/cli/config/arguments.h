@@ -226,6 +226,8 @@ struct CheckArgs {
   std::string base;       // empty: the default branch
   std::string database;   // only from the command line
   bool strict = false;
+  bool rows = false;  // likewise; Settings::database is then the configured one
+  Duration rows_timeout{30'000};
 };
 
 // The alternative identifies the command.

@@ -143,7 +143,15 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   flags->text("--base", args.base, "The git revision that the branch will be merged into [the default branch]");
   flags->yes("--strict", args.strict, "Also fail on lock hazards, and on any other lint error");
   // Not a setting: a pull request must not reach the database that the pipelines configure.
-  sub->add_option("--database", args.database, "Lint with this database's tables and sizes. Only on the command line");
+  sub->add_flag(
+      "--rows", args.rows,
+      "Count the rows of the configured database that pending constraints would reject. Only on the command line");
+  flags->duration("--rows-timeout", args.rows_timeout, "How long each query of --rows may take. 0: no limit [30s]");
+  add_database(*flags, s);
+  sub->get_option("--database")
+      ->description("Lint with this database's tables and sizes. Without --rows, only on the command line");
+  // Runs before unset flags are filled from the environment and syzygy.toml.
+  sub->callback([&args, &s] { args.database = s.database; });
   add_stages(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);
@@ -154,9 +162,11 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   syzygy check
   syzygy check --strict --output github         # annotations on the pull request
   syzygy check --output markdown                # a comment for the pull request
+  syzygy check --rows                           # also asks DATABASE_URL about existing rows
   syzygy check migrations/ --base origin/next
 
-Exit codes: 0 the branch can ship; 1 with --strict: it has a lock hazard or a lint error; 2 usage or git error; 65 the branch cannot ship in one release.)");
+Exit codes: 0 the branch can ship; 1 with --strict: it has a lock hazard or a lint error; 2 usage or git error; 65 the branch cannot ship in one release;
+66 with --rows: database error.)");
 }
 
 }  // namespace

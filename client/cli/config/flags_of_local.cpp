@@ -44,7 +44,10 @@ std::string resolve_local(const Flags& flags, Settings& s, const Arguments& argu
     s.target.clear();
     s.party.clear();
   }
-  const bool reads_url = reads_database_url(s) || deploys_with_database_url(flags, s);
+  const auto* check = std::get_if<CheckArgs>(&arguments);
+  if (check != nullptr && !check->rows) s.database = check->database;
+  const bool reads_url =
+      reads_database_url(s) || (check != nullptr && check->rows) || deploys_with_database_url(flags, s);
   if (const char* url = environment("DATABASE_URL"); url != nullptr && s.database.empty() && reads_url) {
     s.database = address::trimmed(url);
     s.database_from_url = !s.database.empty();

@@ -10,6 +10,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "client/cli/lint/git.h"
+#include "client/cli/output/row_report.h"
 
 namespace syzygy::cli {
 namespace {
@@ -47,6 +48,17 @@ std::string rollback_window(const CheckReport& report, const std::string& file) 
 std::string strict_verdict(const CheckReport& report) {
   const std::size_t failures = strict_failures(report);
   return failures == 0 ? "" : "--strict fails on " + counted_noun(failures, "finding") + " above\n";
+}
+
+// Violations are listed as problems.
+std::vector<std::string> row_notes(const CheckReport& report) {
+  std::vector<std::string> notes;
+  for (const auto outcome : {rows::RowCheck::Outcome::kUnknown, rows::RowCheck::Outcome::kSatisfied}) {
+    for (const rows::RowCheck& check : report.rows.value_or(std::vector<rows::RowCheck>{})) {
+      if (check.outcome == outcome) notes.push_back(row_check_text(check));
+    }
+  }
+  return notes;
 }
 
 std::string rendered_findings(const CheckReport& report, std::string_view format) {
@@ -97,6 +109,8 @@ std::string annotation_of(const CheckProblem& problem, const std::string& direct
 
 std::string check_as_lines(const CheckReport& report, std::string_view format) {
   std::string text = report.lint.findings.empty() ? "" : rendered_findings(report, format) + "\n";
+  for (const std::string& note : row_notes(report)) text += note + "\n\n";
+  if (report.rows) text += row_summary(*report.rows) + "\n\n";
   for (const CheckProblem& problem : report.problems) {
     text += format == "github" ? annotation_of(problem, report.directory) : problem.message + "\n\n";
   }
@@ -122,15 +136,16 @@ std::string check_as_json(const CheckReport& report) {
   json::parse_options lenient;
   lenient.allow_invalid_utf8 = true;  // as in a file name
   const json::value linted = json::parse(rendered_findings(report, "json"), {}, lenient);
-  return json::serialize(json::object{{"base", report.base},
-                                      {"ships", report.problems.empty()},
-                                      {"pre_deploy", paths(report.before)},
-                                      {"post_deploy", paths(report.after)},
-                                      {"no_rollback_after", report.first_irreversible},
-                                      {"problems", problems},
-                                      {"findings", linted.at("findings")},
-                                      {"strict_failures", strict_failures(report)}}) +
-         "\n";
+  json::object result{{"base", report.base},
+                      {"ships", report.problems.empty()},
+                      {"pre_deploy", paths(report.before)},
+                      {"post_deploy", paths(report.after)},
+                      {"no_rollback_after", report.first_irreversible},
+                      {"problems", problems},
+                      {"findings", linted.at("findings")},
+                      {"strict_failures", strict_failures(report)}};
+  if (report.rows) result["rows"] = row_checks_json(*report.rows);
+  return json::serialize(result) + "\n";
 }
 
 // ---- markdown: all text from the repository is code, so it cannot add markup, links or mentions
@@ -207,6 +222,7 @@ std::string check_as_markdown(const CheckReport& report) {
             rollback_window(report, code_span(report.first_irreversible)) + ".\n\n";
   }
   text += notes_section(counted_noun(findings.size(), "lint finding"), findings);
+  if (report.rows) text += notes_section(row_summary(*report.rows), row_notes(report));
   text.pop_back();
   return text;
 }

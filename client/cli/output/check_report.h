@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/cli/lint/output.h"
 #include "migration/rules/linter.h"
+#include "rows/row_check.h"
 
 namespace syzygy::cli {
 
@@ -34,6 +36,7 @@ struct CheckReport {
   std::string first_irreversible;  // the first file that rules out a rollback; empty if none
   migration::LintReport lint;      // without ignored findings, and without those that are problems
   Presentation presentation;
+  std::optional<std::vector<rows::RowCheck>> rows;  // with --rows; the violations are problems too
 };
 
 // With --strict, the number of lock hazards and other lint errors; otherwise 0.

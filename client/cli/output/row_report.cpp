@@ -1,0 +1,64 @@
+#include "client/cli/output/row_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "base/escaping.h"
+
+namespace syzygy::cli {
+namespace {
+
+using RowOutcome = rows::RowCheck::Outcome;
+
+const char* row_outcome_name(RowOutcome outcome) {
+  switch (outcome) {
+    case RowOutcome::kSatisfied:
+      return "satisfied";
+    case RowOutcome::kViolated:
+      return "violated";
+    case RowOutcome::kUnknown:
+      break;
+  }
+  return "unknown";
+}
+
+std::string row_verdict(const rows::RowCheck& check) {
+  if (check.outcome == RowOutcome::kUnknown) return "unknown, because " + check.why;
+  if (check.outcome == RowOutcome::kSatisfied) return "no row violates it";
+  if (!check.rows) return "at least one row violates it: " + check.why + ". Correct the rows in an earlier migration";
+  if (check.rows == 1U) return "1 row violates it. Correct it in an earlier migration";
+  return fmt::format("{} rows violate it. Correct them in an earlier migration", *check.rows);
+}
+
+}  // namespace
+
+std::string row_check_text(const rows::RowCheck& check) {
+  return shown(fmt::format("{}:{}: {}: {}", check.file, check.line, check.subject, row_verdict(check))) +
+         (check.query.empty() ? "" : "\n  " + shown(check.query));
+}
+
+std::string row_summary(std::span<const rows::RowCheck> checks) {
+  const auto count = [&](RowOutcome outcome) { return std::ranges::count(checks, outcome, &rows::RowCheck::outcome); };
+  const auto satisfied = count(RowOutcome::kSatisfied);
+  return fmt::format("existing rows: {} constraint{} satisfied, {} violated, {} unknown", satisfied,
+                     satisfied == 1 ? "" : "s", count(RowOutcome::kViolated), count(RowOutcome::kUnknown));
+}
+
+boost::json::array row_checks_json(std::span<const rows::RowCheck> checks) {
+  boost::json::array list;
+  for (const rows::RowCheck& check : checks) {
+    boost::json::object one{{"file", shown(check.file)},
+                            {"line", check.line},
+                            {"subject", shown(check.subject)},
+                            {"outcome", row_outcome_name(check.outcome)}};
+    if (check.rows) one["rows"] = *check.rows;
+    if (!check.query.empty()) one["query"] = shown_lines(check.query);
+    if (!check.why.empty()) one["why"] = shown(check.why);
+    list.push_back(std::move(one));
+  }
+  return list;
+}
+
+}  // namespace syzygy::cli

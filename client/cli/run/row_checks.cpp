@@ -1,0 +1,54 @@
+#include "client/cli/run/row_checks.h"
+
+#include <utility>
+
+#include "base/escaping.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/row_report.h"
+#include "client/cli/run/accepted.h"
+#include "client/cli/run/migrations.h"
+#include "client/cli/run/replay_setup.h"
+
+namespace syzygy::cli {
+namespace {
+
+Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Duration time_limit) {
+  auto migrations = Migrations::open(context);
+  if (!migrations) return std::unexpected(migrations.error());
+  auto snapshot = migrations->read_history();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  snapshot->backfills.clear();  // a queued one has yet to write its rows, so it counts as pending
+  const auto applied = applied_steps_for(migrations->directory(), *snapshot, migrations->target());
+  const auto pending = schema::pending_steps(migrations->directory(), applied, replay_request(context));
+  if (!pending) return std::unexpected(pending.error());
+  const auto working_schema = migrations->target().default_schema();
+  if (!working_schema) return std::unexpected(working_schema.error());
+  db::TargetOptions options = target_options(context);
+  options.schemas.first = *working_schema;
+  return rows::check_rows(*pending, context.settings.database, std::move(options), time_limit);
+}
+
+}  // namespace
+
+int check_existing_rows(const Context& context, Duration time_limit, CheckReport& report) {
+  if (const int code = require_project(context)) return code;
+  if (dialect_of(context.settings) != migration::Dialect::kPostgres) {
+    return fail(context, kExitUsage, "--rows needs PostgreSQL; omit it for SQLite");
+  }
+  auto checks = row_checks_of(context, time_limit);
+  if (!checks) {
+    // The report already says why the directory cannot be planned.
+    const int code = plan_exit_code(checks.error());
+    if (code != kExitPlan || report.problems.empty()) return fail(context, code, checks.error());
+    context.reporter.warn("existing rows were not checked: " + shown(checks.error().message));
+    return kExitOk;
+  }
+  for (const rows::RowCheck& check : *checks) {
+    if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
+    report.problems.push_back({"ROWS_VIOLATE", shown(check.file), std::to_string(check.line), row_check_text(check)});
+  }
+  report.rows = std::move(*checks);
+  return kExitOk;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,335 @@
+#include "rows/planner.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "db/quote.h"
+#include "migration/rewrite/backfill.h"
+#include "migration/sql/clauses.h"
+#include "migration/sql/generated/validation.h"
+#include "rows/changes.h"
+#include "rows/queries.h"
+
+namespace syzygy::rows {
+namespace {
+
+namespace op = migration::op;
+using migration::Action;
+using migration::ConstraintKind;
+using migration::ObjectKind;
+using migration::ObjectName;
+
+constexpr auto kPostgres = migration::Dialect::kPostgres;
+
+bool holds_rows(const ObjectName& object) {
+  return object.kind == ObjectKind::kTable || object.kind == ObjectKind::kMaterializedView ||
+         object.kind == ObjectKind::kView;
+}
+
+std::string constraint_label(const Constraint& constraint, const std::string& table) {
+  if (const auto* not_null = std::get_if<NotNull>(&constraint)) return "NOT NULL on " + table + "." + not_null->column;
+  if (const auto* check = std::get_if<Check>(&constraint)) return "CHECK (" + check->condition + ") on " + table;
+  if (const auto* unique = std::get_if<Unique>(&constraint)) {
+    return fmt::format("unique key ({}) on {}", fmt::join(unique->keys, ", "), table);
+  }
+  return fmt::format("foreign key ({}) on {}", fmt::join(std::get<ForeignKey>(constraint).columns, ", "), table);
+}
+
+// The SQL that a constraint's query takes from the migration.
+std::string expressions_of(const Constraint& constraint) {
+  if (const auto* check = std::get_if<Check>(&constraint)) return check->condition;
+  const auto* unique = std::get_if<Unique>(&constraint);
+  return unique != nullptr ? fmt::format("{} {}", fmt::join(unique->keys, " "), unique->where) : "";
+}
+
+class RowPlanner {
+ public:
+  explicit RowPlanner(Tables& tables) : tables_(tables) {}
+
+  void follow(const migration::PlannedStep& step, std::size_t index) {
+    const migration::Statement& statement = step.statements[index];
+    file_ = step.file;
+    line_ = statement.place.line;
+    // The blocks that `split` writes stand for one statement each.
+    std::string plain;
+    if (const auto validation = migration::read_validation(statement.text)) {
+      plain = fmt::format("ALTER TABLE {} ADD CONSTRAINT {} CHECK {}", validation->table, validation->name,
+                          validation->check);
+    } else if (const auto backfill = migration::read_backfill(statement.text)) {
+      plain = fmt::format("UPDATE {} SET {}", backfill->table, backfill->set);
+    }
+    if (plain.empty()) return follow(statement.text, step.analyses[index]);
+    follow(plain, migration::analyze_statement(kPostgres, plain));
+  }
+
+  std::vector<RowCheck> checks() && { return std::move(checks_); }
+
+ private:
+  void follow(std::string_view text, const migration::Analysis& analysis) {
+    migration::Clauses clauses(kPostgres, text);
+    in_block_ = analysis.is_block;
+    const bool is_merge = references_in(text).names.contains("merge");
+    for (const Action* action : migration::in_order(analysis)) {
+      clause_ = in_block_ ? std::string_view() : text.substr(clauses.begin_of(*action));
+      changes_.follow(*action, in_block_ || is_merge, here());
+      if (action->object.kind == ObjectKind::kDomain &&
+          action->is<op::AddConstraint, op::SetNotNull, op::ValidateConstraint>()) {
+        report("a constraint on domain " + action->object.name, std::unexpected("domains are not checked"));
+      }
+      if (holds_rows(action->table()) || action->is<op::CreateIndex>()) follow_table(*action);
+    }
+  }
+
+  [[nodiscard]] std::string here() const { return fmt::format("{}:{}", file_, line_); }
+
+  // ---- tables and columns
+
+  void follow_table(const Action& action) {
+    Table* table = tables_.find(action.table());
+    if (action.is<op::CreateTable, op::View>()) {
+      if (table == nullptr || !action.if_exists) create_table(action);
+      return;
+    }
+    if (table == nullptr) {
+      const bool constrains =
+          action.is<op::SetNotNull>() || migration::constraint_kind(action) != ConstraintKind::kNone;
+      if (constrains && !action.is<op::CreateTrigger>()) {
+        report("a constraint on " + action.table().name, std::unexpected("the database has no such table"));
+      }
+      return;
+    }
+    if (holds_rows(action.object) && action.is<op::Drop, op::RenameObject, op::SetSchema>()) {
+      if (in_block_) changes_.lose_track(here());
+      if (action.is<op::Drop>()) return tables_.drop(action.object);
+      return tables_.rename(action.object, migration::name_after(action));
+    }
+    if (action.is<op::CreateTrigger, op::CreateRule>()) table->has_side_effects = true;
+    if (action.is<op::AddColumn, op::DropColumn, op::RenameColumn, op::AlterColumnType, op::SetExpression>()) {
+      follow_column(action, *table);
+    } else {
+      follow_constraint(action, *table);
+    }
+  }
+
+  void create_table(const Action& action) {
+    Table& table = tables_.create(action.object);
+    if (in_block_ || action.is<op::Query, op::View>()) table.changed_by = here();
+    table.has_side_effects = action.is<op::CreateView, op::CreatePartition, op::CreateChildTable>();
+    if (Table* parent = action.is<op::CreatePartition, op::CreateChildTable>() ? tables_.find(action.other) : nullptr) {
+      parent->has_side_effects = true;
+    }
+  }
+
+  void follow_column(const Action& action, Table& table) {
+    const auto column = table.columns.find(action.part);
+    const bool exists = column != table.columns.end();
+    if (in_block_) {
+      if (exists && action.is<op::AddColumn>()) return;
+      for (const std::string& name : {action.part, migration::new_name_of(action)})
+        table.columns[name].changed_by = here();
+      const auto* added = action.as<op::AddColumn>();
+      if (action.is<op::AlterColumnType>() || (added != nullptr && (added->not_null || !added->parts.empty()))) {
+        require(table, "column " + action.object.name + "." + action.part, "", std::unexpected(""));
+      }
+    } else if (const auto* added = action.as<op::AddColumn>()) {
+      if (!exists) add_column(action, *added, table);
+    } else if (const auto* change = action.as<op::AlterColumnType>()) {
+      change_type(action, *change, table);
+    } else if (exists && action.is<op::SetExpression>()) {
+      column->second.changed_by = here();
+    } else if (exists) {
+      auto node = table.columns.extract(column);
+      if (!action.is<op::RenameColumn>()) return;
+      node.key() = migration::new_name_of(action);
+      std::ranges::replace(table.primary_key, action.part, node.key());
+      table.columns.insert(std::move(node));
+      table.not_valid.clear();  // they have the old name
+    }
+  }
+
+  // ---- what a statement demands
+
+  void report(std::string subject, Counting counting) {
+    RowCheck& check = checks_.emplace_back(RowCheck{file_, line_, std::move(subject)});
+    (counting ? check.query : check.why) = counting ? std::move(*counting) : std::move(counting.error());
+  }
+
+  // `sql` is what the query takes from the migration.
+  void require(const Table& table, std::string subject, const std::string& sql, Counting counting) {
+    if (!changes_.all_changed_by().empty()) {
+      counting = std::unexpected(changes_.all_changed_by() + " may change any row first");
+    } else if (table.stored.empty() && table.changed_by.empty()) {
+      return;
+    } else if (in_block_) {
+      counting = std::unexpected("it is in a DO block");
+    } else if (std::string obstacle = counting ? changes_.obstacle_in(sql) : ""; !obstacle.empty()) {
+      counting = std::unexpected(std::move(obstacle));
+    }
+    report(std::move(subject), std::move(counting));
+  }
+
+  Counting counting_for(const Constraint& constraint, const Subject& subject) {
+    if (const auto* not_null = std::get_if<NotNull>(&constraint)) {
+      return count_nulls(subject, db::quoted_identifier(not_null->column));
+    }
+    if (const auto* check = std::get_if<Check>(&constraint)) {
+      return count_where({subject.table, subject.name, !check->inherited}, "NOT (" + check->condition + ")");
+    }
+    if (const auto* unique = std::get_if<Unique>(&constraint)) return count_duplicates(subject, *unique);
+    const auto& key = std::get<ForeignKey>(constraint);
+    const Table* parent = tables_.find(key.parent);
+    if (parent == nullptr) return std::unexpected("the database has no table " + key.parent.name);
+    return count_orphans(subject.table, *parent, key);
+  }
+
+  void require(const Action& action, Table& table, const std::optional<Constraint>& constraint) {
+    const std::string& name = action.table().name;
+    if (!constraint) {
+      const std::string subject =
+          action.is<op::CreateIndex>() ? "index " + action.object.name : "constraint " + action.part;
+      return require(table, (subject.ends_with(' ') ? "a " + subject : subject + " ") + "on " + name, "",
+                     std::unexpected("its definition is not of a kind that is checked"));
+    }
+    const std::string sql = expressions_of(*constraint);
+    require(table, constraint_label(*constraint, name), sql, counting_for(*constraint, {table, name, action.only}));
+    for (const std::string& column : references_in(sql).names) {
+      if (table.columns.contains(column)) table.columns[column].constrained = true;
+    }
+  }
+
+  void require_not_null(const Action& action, Table& table, const std::string& name) {
+    const auto column = table.columns.find(name);
+    if (column != table.columns.end() && std::exchange(column->second.not_null, true)) return;
+    require(action, table, NotNull{name});
+  }
+
+  void follow_constraint(const Action& action, Table& table) {
+    if (action.is<op::SetNotNull>()) {
+      require_not_null(action, table, action.part);
+    } else if (action.is<op::DropNotNull>()) {
+      if (table.columns.contains(action.part)) table.columns[action.part].not_null = false;
+    } else if (const auto* added = action.as<op::AddConstraint>()) {
+      add_constraint(action, *added, table);
+    } else if (action.is<op::DropConstraint, op::RenameConstraint>()) {
+      table.valid.erase(action.part);
+      table.not_valid.erase(action.part);
+    } else if (action.is<op::ValidateConstraint>() && table.valid.insert(action.part).second) {
+      const auto known = table.not_valid.find(action.part);
+      require(action, table, known != table.not_valid.end() ? std::optional(known->second) : std::nullopt);
+    } else if (const auto* index = action.as<op::CreateIndex>()) {
+      if (action.if_exists && changes_.index_columns({ObjectKind::kIndex, action.on.schema, action.object.name}))
+        return;
+      changes_.add_index(action.object.name, index->columns);
+      if (index->kind == ConstraintKind::kNone || (action.only && table.partitioned)) return;
+      require(action, table, read_unique_index(clause_));
+    }
+  }
+
+  void add_constraint(const Action& action, const op::AddConstraint& added, Table& table) {
+    if (Table* parent = added.has_action ? tables_.find(action.other) : nullptr) parent->has_side_effects = true;
+    const std::optional<Constraint> constraint = read_constraint(clause_);
+    if (added.not_valid) {
+      if (constraint) table.not_valid.insert_or_assign(action.part, *constraint);
+      return;
+    }
+    table.valid.insert(action.part);
+    if (added.using_index.empty()) require(action, table, constraint);
+    if (added.kind != ConstraintKind::kPrimaryKey) return;
+    const auto columns = added.using_index.empty()
+                             ? added.columns
+                             : changes_.index_columns({ObjectKind::kIndex, action.object.schema, added.using_index});
+    if (!columns) return require(action, table, std::nullopt);
+    table.primary_key = *columns;
+    for (const std::string& column : *columns) require_not_null(action, table, column);
+  }
+
+  void add_column(const Action& action, const op::AddColumn& added, Table& table) {
+    const NewColumn definition = read_new_column(clause_);
+    Column& column = table.columns[action.part];
+    column.type = added.type;
+    column.generated = added.generated;
+    const bool is_null = !added.fills_itself && !changes_.is_domain(definition.type);
+    const std::string value = fmt::format("({})::{}{}{}", is_null ? "NULL" : definition.default_value, definition.type,
+                                          definition.collation.empty() ? "" : " COLLATE ", definition.collation);
+    if ((is_null || !definition.default_value.empty()) && changes_.obstacle_in(value).empty()) {
+      column.value = value;
+    } else if (is_null) {
+      column.value = "NULL";  // its type does not exist yet
+    } else {
+      column.changed_by = here();
+    }
+    // The server's own generators never return NULL.
+    column.not_null = added.serial || added.identity || added.default_kind == migration::DefaultKind::kStable ||
+                      added.default_kind == migration::DefaultKind::kVolatile ||
+                      (added.constant_default && !references_in(definition.default_value).names.contains("null"));
+    if (added.not_null || added.constraint == ConstraintKind::kPrimaryKey) require_not_null(action, table, action.part);
+    column.not_null = added.not_null;
+    for (const Constraint& constraint : definition.constraints) require(action, table, constraint);
+  }
+
+  // The condition that a value does not convert. nullopt: no query can tell.
+  std::optional<std::string> misfit(const Action& action, const op::AlterColumnType& change, const NewType& written,
+                                    const std::string& from) {
+    const std::string column = db::quoted_identifier(action.part);
+    std::vector<std::string> literals = changes_.new_enum_values(change.type.substr(change.type.rfind('.') + 1));
+    if (!literals.empty() && !change.converts) {
+      for (std::string& literal : literals) literal = db::quoted_literal(literal);
+      return fmt::format("{}::text NOT IN ({})", column, fmt::join(literals, ", "));
+    }
+    if (changes_.is_domain(written.type)) return std::nullopt;
+    return does_not_fit(column, from, change.type, written, !change.converts && change.casts.empty());
+  }
+
+  void change_type(const Action& action, const op::AlterColumnType& change, Table& table) {
+    const NewType written = read_new_type(clause_);
+    Column& column = table.columns[action.part];
+    const Subject subject{table, action.object.name};
+    const std::string name = action.object.name + "." + action.part;
+    const bool only_casts = !change.converts && change.casts.empty();
+    const bool widens = only_casts && is_widening(column.type, change.type);
+    if (!widens) {
+      const auto condition = misfit(action, change, written, column.type);
+      require(table, "type " + written.type + " for " + name, condition.value_or(""),
+              condition ? count_where(subject, *condition) : std::unexpected("that type is not checked"));
+    }
+    if (change.converts && column.not_null) {
+      require(table, "NOT NULL on " + name, written.conversion, count_nulls(subject, "(" + written.conversion + ")"));
+    }
+    // A cast to a shorter string truncates.
+    const bool keeps = only_casts && keeps_values(column.type, change.type) && change.collation.empty() &&
+                       (widens || written.conversion.empty() || !change.type.starts_with("varchar"));
+    if (!keeps && column.constrained) {
+      require(table, "the existing constraints on " + name, "", std::unexpected("the new type may change its values"));
+    }
+    if (!keeps || column.value.empty()) {
+      column.changed_by = here();
+    } else if (column.type != change.type) {
+      column.value = "(" + column.value + ")::" + written.type;
+    }
+    column.type = change.type;
+  }
+
+  Tables& tables_;
+  Changes changes_{tables_};
+  std::vector<RowCheck> checks_;
+  // The current statement and action.
+  std::string file_;
+  std::size_t line_ = 0;
+  std::string_view clause_;  // to the end of the statement; empty in a block
+  bool in_block_ = false;
+};
+
+}  // namespace
+
+std::vector<RowCheck> plan_row_checks(std::span<const migration::PlannedStep> pending, Tables& tables) {
+  RowPlanner planner(tables);
+  for (const migration::PlannedStep& step : pending) {
+    for (std::size_t i = 0; i < step.statements.size(); ++i) planner.follow(step, i);
+  }
+  return std::move(planner).checks();
+}
+
+}  // namespace syzygy::rows

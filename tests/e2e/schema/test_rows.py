@@ -1,0 +1,89 @@
+"""syzygy check --rows: when it connects, what it prints, and when it cannot know."""
+
+import json
+
+from tests.e2e.schema.project import POST, PRE, SchemaCase
+from tests.e2e.support.site import nobody
+
+TABLES = (
+    PRE
+    + """CREATE TABLE users (id int PRIMARY KEY, email text, age int);
+INSERT INTO users VALUES (1, 'secret@example.com', -1), (2, 'secret@example.com', 5), (3, NULL, 5);
+ALTER TABLE users ADD CONSTRAINT adult CHECK (age > 0) NOT VALID;
+CREATE TABLE orders (id int, user_id int REFERENCES users ON DELETE CASCADE);
+CREATE FUNCTION slow(n int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); RETURN true; END';"""
+)
+NOT_NULL = "ALTER TABLE users ALTER email SET NOT NULL;"
+
+
+class RowsTest(SchemaCase):
+    def setUp(self):
+        super().setUp()
+        self.migrations(TABLES)
+        self.syzygy("migrate", "--local")
+        self.commit()
+
+    def checks(self, *texts, flags=()):
+        """The count of each check, or why it is unknown."""
+        self.migrations(TABLES, *texts)
+        return self.results(*flags)
+
+    def results(self, *flags):
+        done = self.syzygy("check", "--rows", *flags, "--output", "json", code=None)
+        self.assertNotIn("secret", done.stdout + done.stderr)
+        return [check.get("rows", check.get("why")) for check in json.loads(done.stdout)["rows"]]
+
+    def test_a_violation_fails_the_check_and_shows_its_query(self):
+        self.migrations(TABLES, POST + "ALTER TABLE users VALIDATE CONSTRAINT adult;\nALTER TABLE users ALTER age SET NOT NULL;")
+        lines = self.syzygy("check", "--rows", code=65, said=["1 constraint satisfied, 1 violated, 0 unknown"]).stdout.splitlines()
+        [at] = [number for number, line in enumerate(lines) if "0002_m.sql:2: CHECK" in line and "1 row violates it" in line]
+        self.assertEqual(self.sql(lines[at + 1]), [(1,)])
+        self.syzygy("check", "--rows", "--output", "github", code=65, said=["line=2,title=ROWS_VIOLATE"])
+        self.sql("UPDATE users SET age = 1")
+        self.syzygy("check", "--rows", "--output", "markdown", said=["2 constraints satisfied"])
+
+    def test_only_the_command_line_makes_it_connect(self):
+        self.migrations(TABLES, POST + NOT_NULL)
+        (self.root / "syzygy.toml").write_text(f'database = "postgresql://postgres@{nobody()}/none"\n')
+        self.syzygy("check", SYZYGY_ROWS="true")
+        self.syzygy("check", "--rows", code=66)
+
+    def test_no_value_is_printed(self):
+        self.assertEqual(self.checks("CREATE UNIQUE INDEX ON users (email);"), [2])
+        self.assertEqual(self.checks("ALTER TABLE users ALTER email TYPE int USING email::int;"), ["the query failed with SQLSTATE 22P02"])
+        self.syzygy("check", "--rows", code=65, said=["at least one row violates it"])
+
+    def test_earlier_writes_make_only_their_columns_unknown(self):
+        self.assertEqual(
+            self.checks("UPDATE users SET email = '';", NOT_NULL + "ALTER TABLE users ALTER age SET NOT NULL;"),
+            ["migrations/0002_m.sql:1 writes column email first", 0],
+        )
+        self.assertEqual(
+            self.checks("DELETE FROM users;", "ALTER TABLE orders ALTER id SET NOT NULL;"),
+            ["migrations/0002_m.sql:1 may change any row first"],
+        )
+
+    def test_a_constraint_that_split_has_rewritten(self):
+        self.migrations(TABLES, NOT_NULL)
+        self.syzygy("split", "migrations/0002_m.sql")
+        self.assertEqual(set(self.results()), {1})
+
+    def test_the_time_limit(self):
+        [why] = self.checks(POST + "ALTER TABLE users ADD CHECK (slow(id));", flags=("--rows-timeout", "200ms"))
+        self.assertIn("time limit", why)
+
+    def test_hidden_rows(self):
+        self.sql("GRANT USAGE ON SCHEMA syzygy TO reader; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO reader")
+        self.env["DATABASE_URL"] = self.url("reader")
+        self.assertIn("permission denied", self.checks(POST + NOT_NULL)[0])
+        self.sql("GRANT SELECT ON users TO reader")
+        self.assertEqual(self.results(), [1])
+        self.sql("ALTER TABLE users ENABLE ROW LEVEL SECURITY")
+        self.assertIn("row-level security", self.results()[0])
+        self.syzygy("check", "--rows", said=["1 unknown"])
+
+    def test_code_with_side_effects_or_a_new_definition_is_not_run(self):
+        self.assertEqual(self.checks("ALTER TABLE users ADD CHECK (random() < 2);"), ["it calls the volatile function random"])
+        self.assertEqual(self.checks(r'ALTER TABLE users ADD CHECK (U&"r\0061ndom"() < 2);'), ["it has a subquery or an escaped name"])
+        replaced = "CREATE OR REPLACE FUNCTION slow(n int) RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT true';"
+        self.assertEqual(self.checks(replaced, "ALTER TABLE users ADD CHECK (slow(id));"), ["migrations/0002_m.sql:1 defines slow first"])
