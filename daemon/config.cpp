@@ -16,6 +16,7 @@
 #include "base/duration.h"
 #include "base/escaping.h"
 #include "base/name.h"
+#include "base/text.h"
 #include "base/text_decoding.h"
 #include "daemon/build.h"
 #include "store/open.h"
@@ -212,7 +213,7 @@ Exit codes: 0 clean shutdown, 2 usage or configuration error, 65 the store is da
 
 std::string variable_of(const std::string& name) {
   std::string variable = "SYZYGY_";
-  for (const char c : name) variable += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  for (const char c : name) variable += c == '-' ? '_' : to_upper(c);
   return variable;
 }
 
@@ -236,62 +237,73 @@ Result<std::string> read_file(const std::string& path, std::string_view what) {
   return content;
 }
 
+// A string or a list of strings; empty for any other value.
+std::vector<std::string> strings_of(const toml::node& node) {
+  if (const auto* one = node.as_string()) return {one->get()};
+  std::vector<std::string> texts;
+  if (const auto* many = node.as_array()) {
+    for (const toml::node& item : *many) {
+      const auto* one = item.as_string();
+      if (one == nullptr) return {};
+      texts.push_back(one->get());
+    }
+  }
+  return texts;
+}
+
+Result<void> set_kinds(notify::Receiver& receiver, const std::vector<std::string>& kinds) {
+  receiver.kinds.clear();
+  for (const std::string& kind : kinds) {
+    const auto found = std::ranges::find(notify::kKinds, kind);
+    if (found == notify::kKinds.end() || kind == "test") {
+      return bad(
+          "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue, rejected, backfill "
+          "or incompatible, not \"" +
+          printable(kind) + "\"");
+    }
+    receiver.kinds.push_back(static_cast<notify::Kind>(found - notify::kKinds.begin()));
+  }
+  return {};
+}
+
+Result<void> set_receiver_key(notify::Receiver& receiver, const std::string& name,
+                              const std::vector<std::string>& texts) {
+  if (texts.empty()) return bad(printable(name) + " must be a string, or a list of strings for kinds and targets");
+  if (name == "kinds") return set_kinds(receiver, texts);
+  const std::string& text = texts.front();
+  if (name == "targets") {
+    receiver.targets = texts;
+  } else if (name == "url") {
+    receiver.address = text;
+    auto url = notify::read_url(text);
+    if (!url) return bad("url " + url.error().message);
+    receiver.url = *std::move(url);
+  } else if (name == "format") {
+    if (text != "json" && text != "slack") return bad("format must be json or slack");
+    receiver.format = text == "slack" ? notify::Format::kSlack : notify::Format::kJson;
+  } else if (name == "waits_longer_than") {
+    const auto duration = read_duration(text);
+    if (!duration) return bad("waits_longer_than: " + duration.error().message);
+    receiver.waits_longer_than = *duration;
+  } else if (name == "url_file" || name == "secret_file" || name == "ca_file") {
+    if (text.empty()) return bad(name + " must not be empty");
+    (name == "url_file" ? receiver.url_file : name == "ca_file" ? receiver.ca_file : receiver.secret_file) = text;
+  } else {
+    return bad(
+        printable(name) +
+        " is not a valid key; the keys are url, url_file, format, kinds, targets, waits_longer_than, secret_file and "
+        "ca_file");
+  }
+  return {};
+}
+
 // Reads one [[notify]] table. The caller prefixes an error with the file and line.
 Result<notify::Receiver> read_receiver(const toml::table& table) {
   notify::Receiver receiver;
-  const auto list = [](const toml::node& node) {
-    std::vector<std::string> texts;
-    if (const auto* one = node.as_string()) texts.push_back(one->get());
-    if (const auto* many = node.as_array()) {
-      for (const toml::node& item : *many) {
-        const auto* one = item.as_string();
-        if (one == nullptr) return std::vector<std::string>();
-        texts.push_back(one->get());
-      }
-    }
-    return texts;
-  };
   for (const auto& [key, node] : table) {
     std::string name(key.str());
     std::ranges::replace(name, '-', '_');
-    const std::vector<std::string> texts = list(node);
-    if (texts.empty()) return bad(printable(name) + " must be a string, or a list of strings for kinds and targets");
-    const std::string& text = texts.front();
-    if (name == "kinds") {
-      receiver.kinds.clear();
-      for (const std::string& kind : texts) {
-        const auto found = std::ranges::find(notify::kKinds, kind);
-        if (found == notify::kKinds.end() || kind == "test") {
-          return bad(
-              "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue, rejected, backfill "
-              "or incompatible, not \"" +
-              printable(kind) + "\"");
-        }
-        receiver.kinds.push_back(static_cast<notify::Kind>(found - notify::kKinds.begin()));
-      }
-    } else if (name == "targets") {
-      receiver.targets = texts;
-    } else if (name == "url") {
-      receiver.address = text;
-      auto url = notify::read_url(text);
-      if (!url) return bad("url " + url.error().message);
-      receiver.url = *std::move(url);
-    } else if (name == "format") {
-      if (text != "json" && text != "slack") return bad("format must be json or slack");
-      receiver.format = text == "slack" ? notify::Format::kSlack : notify::Format::kJson;
-    } else if (name == "waits_longer_than") {
-      const auto duration = read_duration(text);
-      if (!duration) return bad("waits_longer_than: " + duration.error().message);
-      receiver.waits_longer_than = *duration;
-    } else if (name == "url_file" || name == "secret_file" || name == "ca_file") {
-      if (text.empty()) return bad(name + " must not be empty");
-      (name == "url_file" ? receiver.url_file : name == "ca_file" ? receiver.ca_file : receiver.secret_file) = text;
-    } else {
-      return bad(
-          printable(name) +
-          " is not a valid key; the keys are url, url_file, format, kinds, targets, waits_longer_than, secret_file and "
-          "ca_file");
-    }
+    if (auto set = set_receiver_key(receiver, name, strings_of(node)); !set) return std::unexpected(set.error());
   }
   if (receiver.address.empty() && receiver.url_file.empty()) return bad("url is missing; set url or url_file");
   if (!receiver.address.empty() && !receiver.url_file.empty()) return bad("url and url_file are both set; remove one");
@@ -573,31 +585,21 @@ Result<void> read_secrets(Config& config) {
   return config.token_file.empty() ? Result<void>{} : read_tokens(config);
 }
 
-Parsed parse(int argc, const char* const* argv, const Environment& environment) {
-  const auto usage = [&](const std::string& message) {
-    return Parsed{std::nullopt,
-                  "syzygyd: " + shown(address::without_passwords(message, {argv, argv + argc})) +
-                      "\nRun syzygyd --help for usage.\n",
-                  kExitUsage};
-  };
-  const std::vector<Setting> known = settings();
+namespace {
 
-  CLI::App app(
-      "Syzygy's daemon: waits for a quorum of clusters, elects one to apply the migrations, and reports the result to "
-      "all.",
-      "syzygyd");
-  app.footer(kFooter);
-  app.set_version_flag("--version", build_text());
-  app.get_formatter()->column_width(34);
+using Values = std::map<std::string, std::vector<std::string>>;  // by the name of the setting
+
+struct CommandLine {
+  std::optional<std::string> help;  // the output of --help or --version; nothing else is set
   std::string file;
-  app.add_option("--config", file, "configuration file [/etc/syzygy/syzygyd.toml, if it exists]")
-      ->type_name("FILE")
-      ->group("State");
   std::string replay;
-  app.add_option("--replay", replay, "replay a frozen target's file from --replay-dir, print the events, and exit")
-      ->type_name("FILE")
-      ->group("State");
-  std::map<std::string, std::vector<std::string>> flags;
+  Values flags;
+  StoreCommand store;
+  TokenCommand token;
+  bool test_notify = false;
+};
+
+void add_settings(CLI::App& app, const std::vector<Setting>& known, Values& flags) {
   for (const Setting& setting : known) {
     const std::string flag = "--" + setting.name;
     if (setting.value.empty()) {
@@ -610,10 +612,26 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
       if (!setting.list) option->multi_option_policy(CLI::MultiOptionPolicy::Throw);
     }
   }
-  StoreCommand store;
-  const StoreFlags store_flags = add_store_commands(app, store);
-  TokenCommand token;
-  add_token_commands(app, token);
+}
+
+Result<CommandLine> read_command_line(int argc, const char* const* argv, const std::vector<Setting>& known) {
+  CommandLine line;
+  CLI::App app(
+      "Syzygy's daemon: waits for a quorum of clusters, elects one to apply the migrations, and reports the result to "
+      "all.",
+      "syzygyd");
+  app.footer(kFooter);
+  app.set_version_flag("--version", build_text());
+  app.get_formatter()->column_width(34);
+  app.add_option("--config", line.file, "configuration file [/etc/syzygy/syzygyd.toml, if it exists]")
+      ->type_name("FILE")
+      ->group("State");
+  app.add_option("--replay", line.replay, "replay a frozen target's file from --replay-dir, print the events, and exit")
+      ->type_name("FILE")
+      ->group("State");
+  add_settings(app, known, line.flags);
+  const StoreFlags store_flags = add_store_commands(app, line.store);
+  add_token_commands(app, line.token);
   CLI::App* test =
       app.add_subcommand("notify", "Test the notification receivers in the configuration file ([[notify]])");
   test->fallthrough();
@@ -622,83 +640,96 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {
+    if (e.get_exit_code() != 0) {
+      const std::string wrong = store_flags.what_is_wrong();
+      return bad(wrong.empty() ? e.what() : wrong);
+    }
     std::ostringstream out;
-    if (e.get_exit_code() == 0) {
-      (void)app.exit(e, out, out);
-      return {std::nullopt, out.str(), 0};
-    }
-    const std::string wrong = store_flags.what_is_wrong();
-    return usage(wrong.empty() ? e.what() : wrong);
+    (void)app.exit(e, out, out);
+    line.help = out.str();
+    return line;
   }
-  if (!replay.empty()) return {std::nullopt, {}, 0, replay};
-  store.kind = store_flags.chosen();
-  if (store.kind == StoreCommand::Kind::kMigrate) {
-    for (const auto& [flag, url] : {std::pair{"--from", &store.from}, std::pair{"--to", &store.to}}) {
-      if (auto ok = store::check_store(*url); !ok) return usage(fmt::format("{}: {}", flag, ok.error().message));
-    }
-    return {std::nullopt, {}, 0, {}, std::move(store)};
-  }
+  line.store.kind = store_flags.chosen();
+  line.test_notify = test->parsed();
+  return line;
+}
 
-  Config config;
-  const auto given = [&](const std::string& name) -> std::optional<std::string> {
-    const char* value = environment(variable_of(name).c_str());
-    const std::string_view meant = address::trimmed(value == nullptr ? "" : value);
-    return meant.empty() ? std::nullopt : std::optional<std::string>(meant);
-  };
-  if (file.empty()) file = given("config").value_or("");
+// nullopt if the variable is unset or blank.
+std::optional<std::string> from_environment(const Environment& environment, const std::string& name) {
+  const char* value = environment(variable_of(name).c_str());
+  const std::string_view trimmed = trim(value == nullptr ? "" : value);
+  return trimmed.empty() ? std::nullopt : std::optional<std::string>(trimmed);
+}
+
+// Empty if there is none.
+std::string configuration_file(const CommandLine& line, const Environment& environment) {
+  if (!line.file.empty()) return line.file;
+  if (auto named = from_environment(environment, "config")) return *std::move(named);
   std::error_code ignored;
-  if (file.empty() && std::filesystem::exists(kDefaultFile, ignored)) file = kDefaultFile;
-  std::map<std::string, std::vector<std::string>> from_file;
-  if (!file.empty()) {
-    auto read = read_toml(file, known, config.receivers);
-    if (!read) return usage(read.error().message);
+  return std::filesystem::exists(kDefaultFile, ignored) ? kDefaultFile : "";
+}
+
+// Takes each setting from its flag, else from the environment, else from the file.
+Result<Config> merge_settings(const std::vector<Setting>& known, const CommandLine& line,
+                              const Environment& environment) {
+  Config config;
+  config.file = configuration_file(line, environment);
+  Values from_file;
+  if (!config.file.empty()) {
+    auto read = read_toml(config.file, known, config.receivers);
+    if (!read) return std::unexpected(read.error());
     from_file = *std::move(read);
-    config.file = file;
   }
   for (const Setting& setting : known) {
     std::vector<std::string> values;
     std::string source;
-    if (const auto& flag = flags[setting.name]; !flag.empty()) {
-      values = flag;
+    if (const auto flag = line.flags.find(setting.name); flag != line.flags.end() && !flag->second.empty()) {
+      values = flag->second;
       source = "--" + setting.name;
-    } else if (const auto variable = given(setting.name)) {
+    } else if (const auto variable = from_environment(environment, setting.name)) {
       values = {*variable};
       source = variable_of(setting.name);
     } else if (const auto found = from_file.find(setting.name); found != from_file.end()) {
       values = found->second;
-      source = fmt::format("{} in {}", setting.name, file);
+      source = fmt::format("{} in {}", setting.name, config.file);
     }
     for (const std::string& value : values) {
       if (auto ok = setting.set(config, value); !ok) {
-        return usage(fmt::format("{} is \"{}\": {}.", source, printable(value, 200), ok.error().message));
+        return bad(fmt::format("{} is \"{}\": {}.", source, printable(value, 200), ok.error().message));
       }
     }
   }
-  if (token.kind != TokenCommand::Kind::kNone) {
-    if (token.file.empty()) token.file = config.token_file;
-    if (token.file.empty())
-      return usage("no token file is configured. Specify the daemon's token file with --token-file FILE.");
-    return {std::nullopt, {}, 0, {}, {}, std::move(token)};
+  return config;
+}
+
+Result<Parsed> for_store_migration(StoreCommand store) {
+  for (const auto& [flag, url] : {std::pair{"--from", &store.from}, std::pair{"--to", &store.to}}) {
+    if (auto ok = store::check_store(*url); !ok) return bad(fmt::format("{}: {}", flag, ok.error().message));
   }
-  if (test->parsed()) {
-    if (config.receivers.empty()) {
-      return usage(file.empty()
-                       ? "no configuration file was found. Specify one that has a [[notify]] table with --config FILE."
-                       : "there is no [[notify]] in " + printable(file, 200) + ". Add a [[notify]] table with a url.");
-    }
-    return {std::move(config), {}, 0, {}, {}, {}, true};
-  }
-  if (config.store.empty()) {
-    const auto directory = default_directory(environment);
-    if (!directory) return usage(directory.error().message);
-    config.store = "sqlite:" + *directory;
-    config.store_chosen = true;
-  }
-  if (store.kind != StoreCommand::Kind::kNone) {
-    if (store.store.empty()) store.store = config.store;
-    if (auto ok = store::check_store(store.store); !ok) return usage(ok.error().message);
-    return {std::nullopt, {}, 0, {}, std::move(store)};
-  }
+  return Parsed{std::nullopt, {}, 0, {}, std::move(store)};
+}
+
+Result<Parsed> for_store_command(StoreCommand store, const Config& config) {
+  if (store.store.empty()) store.store = config.store;
+  if (auto ok = store::check_store(store.store); !ok) return std::unexpected(ok.error());
+  return Parsed{std::nullopt, {}, 0, {}, std::move(store)};
+}
+
+Result<Parsed> for_token_command(TokenCommand token, const Config& config) {
+  if (token.file.empty()) token.file = config.token_file;
+  if (token.file.empty())
+    return bad("no token file is configured. Specify the daemon's token file with --token-file FILE.");
+  return Parsed{std::nullopt, {}, 0, {}, {}, std::move(token)};
+}
+
+Result<Parsed> for_notify_test(Config config) {
+  if (!config.receivers.empty()) return Parsed{std::move(config), {}, 0, {}, {}, {}, true};
+  if (config.file.empty())
+    return bad("no configuration file was found. Specify one that has a [[notify]] table with --config FILE.");
+  return bad("there is no [[notify]] in " + printable(config.file, 200) + ". Add a [[notify]] table with a url.");
+}
+
+Result<Parsed> for_serving(Config config, const Environment& environment) {
   if (config.replay_directory.empty()) {
     std::string directory = store::directory_of_store(config.store);
     // Best effort: a daemon whose store is elsewhere may run where there is no directory to write to.
@@ -706,10 +737,41 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
     if (!directory.empty()) config.replay_directory = directory + "/replay";
   }
   for (const auto& check : {read_secrets(config), check_rules(config)}) {
-    if (!check) return usage(check.error().message);
+    if (!check) return std::unexpected(check.error());
   }
-  if (auto ok = check_listening(config); !ok) return usage(ok.error().message);
-  return {std::move(config), {}, 0};
+  if (auto ok = check_listening(config); !ok) return std::unexpected(ok.error());
+  return Parsed{std::move(config), {}, 0};
+}
+
+Result<Parsed> choose_command(int argc, const char* const* argv, const Environment& environment) {
+  const std::vector<Setting> known = settings();
+  auto line = read_command_line(argc, argv, known);
+  if (!line) return std::unexpected(line.error());
+  if (line->help) return Parsed{std::nullopt, *line->help, 0};
+  if (!line->replay.empty()) return Parsed{std::nullopt, {}, 0, line->replay};
+  if (line->store.kind == StoreCommand::Kind::kMigrate) return for_store_migration(std::move(line->store));
+
+  auto config = merge_settings(known, *line, environment);
+  if (!config) return std::unexpected(config.error());
+  if (line->token.kind != TokenCommand::Kind::kNone) return for_token_command(std::move(line->token), *config);
+  if (line->test_notify) return for_notify_test(*std::move(config));
+  if (config->store.empty()) {
+    const auto directory = default_directory(environment);
+    if (!directory) return std::unexpected(directory.error());
+    config->store = "sqlite:" + *directory;
+    config->store_chosen = true;
+  }
+  if (line->store.kind != StoreCommand::Kind::kNone) return for_store_command(std::move(line->store), *config);
+  return for_serving(*std::move(config), environment);
+}
+
+}  // namespace
+
+Parsed parse(int argc, const char* const* argv, const Environment& environment) {
+  auto parsed = choose_command(argc, argv, environment);
+  if (parsed) return *std::move(parsed);
+  const std::string message = shown(address::without_passwords(parsed.error().message, {argv, argv + argc}));
+  return {std::nullopt, "syzygyd: " + message + "\nRun syzygyd --help for usage.\n", kExitUsage};
 }
 
 }  // namespace syzygy::daemon

@@ -240,35 +240,38 @@ class Daemon {
     fresh.tls_key_file = config_.tls_key_file;
     fresh.tls_client_ca_file = config_.tls_client_ca_file;
     fresh.token_file = config_.token_file;
-    const auto read = read_secrets(fresh);
-    std::string reload_error = read ? "" : read.error().message;
-    if (read && fresh.token_warnings != config_.token_warnings) {
+    auto reloaded = read_secrets(fresh);
+    if (reloaded) reloaded = use_secrets(std::move(fresh), asked);
+    report_reload_error(reloaded ? "" : reloaded.error().message, asked);
+  }
+
+  Result<void> use_secrets(Config fresh, bool asked) {
+    if (fresh.token_warnings != config_.token_warnings) {
       config_.token_warnings = fresh.token_warnings;
       warn_about_tokens();
     }
-    const bool tls_changed =
-        read && fresh.tls &&
-        (fresh.tls->certificate_chain != config_.tls->certificate_chain ||
-         fresh.tls->private_key != config_.tls->private_key || fresh.tls->client_ca != config_.tls->client_ca);
-    if (tls_changed || (read && fresh.token != config_.token)) {
-      auto taken = http_->renew(for_http(fresh.tls), fresh.token);
-      if (taken) taken = grpc_->renew(fresh.tls, fresh.token);
-      if (taken) {
-        log::info("reloaded the certificate and tokens",
-                  {{"certificate", !fresh.tls    ? "none"
-                                   : tls_changed ? "new"
-                                                 : "as before"},
-                   {"certificate_ends", fresh.tls ? date_of(transport::ends_at(*fresh.tls)) : ""},
-                   {"token", fresh.token == config_.token ? "as before" : "new"}});
-        config_.tls = std::move(fresh.tls);
-        config_.token = std::move(fresh.token);
-        certificate_ends_at_ = 0;
-      } else {
-        reload_error = taken.error().message;
-      }
-    } else if (read && asked) {
-      log::info("reloaded the certificate and tokens: nothing has changed");
+    const bool tls_changed = fresh.tls && (fresh.tls->certificate_chain != config_.tls->certificate_chain ||
+                                           fresh.tls->private_key != config_.tls->private_key ||
+                                           fresh.tls->client_ca != config_.tls->client_ca);
+    if (!tls_changed && fresh.token == config_.token) {
+      if (asked) log::info("reloaded the certificate and tokens: nothing has changed");
+      return {};
     }
+    if (auto renewed = http_->renew(for_http(fresh.tls), fresh.token); !renewed) return renewed;
+    if (auto renewed = grpc_->renew(fresh.tls, fresh.token); !renewed) return renewed;
+    const char* certificate = tls_changed ? "new" : "as before";
+    log::info("reloaded the certificate and tokens",
+              {{"certificate", fresh.tls ? certificate : "none"},
+               {"certificate_ends", fresh.tls ? date_of(transport::ends_at(*fresh.tls)) : ""},
+               {"token", fresh.token == config_.token ? "as before" : "new"}});
+    config_.tls = std::move(fresh.tls);
+    config_.token = std::move(fresh.token);
+    certificate_ends_at_ = 0;
+    return {};
+  }
+
+  // `reload_error` is empty after a success.
+  void report_reload_error(std::string reload_error, bool asked) {
     // The files may mismatch briefly while they are replaced one at a time, so warn only if the error repeats.
     if (!reload_error.empty() && (asked || reload_error == previous_reload_error_) &&
         reload_error != logged_reload_error_) {

@@ -18,6 +18,7 @@
 #include "address/address.h"
 #include "base/kill_point.h"
 #include "base/name.h"
+#include "base/reasons.h"
 #include "base/shell.h"
 #include "daemon/config.h"
 #include "daemon/run.h"
@@ -47,8 +48,8 @@ constexpr std::size_t kChunkBytes = 4UZ << 20;
 
 int exit_code_for(const Error& error) {
   if (error.code == ErrorCode::kDataLoss) return kExitData;
-  if (error.reason == "STORE_ADDRESS_INVALID" || error.reason == "STORE_PATH_INVALID") return kExitUsage;
-  return error.reason == "STORE_IN_USE" ? kExitBusy : kExitUnavailable;
+  if (error.reason == reasons::kStoreAddressInvalid || error.reason == reasons::kStorePathInvalid) return kExitUsage;
+  return error.reason == reasons::kStoreInUse ? kExitBusy : kExitUnavailable;
 }
 
 int failed(const Error& error) {
@@ -284,7 +285,7 @@ Result<void> require_unused(store::Store& store) {
   if (others->empty()) return {};
   std::string names;
   for (const std::string& other : *others) names += (names.empty() ? "" : ", ") + other;
-  return failure(ErrorCode::kFailedPrecondition, "STORE_IN_USE",
+  return failure(ErrorCode::kFailedPrecondition, reasons::kStoreInUse,
                  fmt::format("{} is in use: {}. Stop every syzygyd that uses it, in every cluster, and rerun this "
                              "command. Waiting pipelines will keep waiting.",
                              store.describe(), names));
@@ -513,7 +514,7 @@ Result<Moved> move(store::Store& from, store::Store& to) {
   const auto same = are_the_same(from, to);
   if (!same) return std::unexpected(same.error());
   if (*same) {
-    return failure(ErrorCode::kInvalidArgument, "STORE_ADDRESS_INVALID",
+    return failure(ErrorCode::kInvalidArgument, reasons::kStoreAddressInvalid,
                    fmt::format("--from and --to are the same store, {}. Set --to to the new store.", from.describe()));
   }
   for (store::Store* store : {&from, &to}) {

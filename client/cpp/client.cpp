@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/reasons.h"
 #include "client/cpp/client_impl.h"
 #include "client/cpp/credentials.h"
 
@@ -17,7 +18,7 @@ namespace syzygy {
 namespace {
 
 // Each unanswered attempt gets a longer timeout, so that a slow daemon can eventually answer.
-constexpr int kPatienceMax = 6;
+constexpr int kTimeoutFactorMax = 6;
 
 int stop_fd(const Bound& bound) { return bound.stop != nullptr ? bound.stop->fd() : -1; }
 bool wants_stop(const Bound& bound) { return bound.stop != nullptr && bound.stop->signal() != 0; }
@@ -37,23 +38,23 @@ class Tries {
       : options_(options), backoff_(options.backoff_first, options.backoff_max) {}
 
   Duration pause_after(const Failed& why) {
-    patience_ = why.error.reason == "NO_ANSWER" ? std::min(patience_ + 1, kPatienceMax) : 1;
+    timeout_factor_ = why.error.reason == reasons::kNoAnswer ? std::min(timeout_factor_ + 1, kTimeoutFactorMax) : 1;
     if (++in_round_ < options_.endpoints.size()) return Duration{0};
     in_round_ = 0;
     return backoff_.pause(chance(), why.error.retry_after);
   }
   void reset() {
     in_round_ = 0;
-    patience_ = 1;
+    timeout_factor_ = 1;
     backoff_.reset();
   }
-  [[nodiscard]] Duration attempt_timeout() const { return options_.attempt_timeout * patience_; }
+  [[nodiscard]] Duration attempt_timeout() const { return options_.attempt_timeout * timeout_factor_; }
 
  private:
   const ClientOptions& options_;
   Backoff backoff_;
   std::size_t in_round_ = 0;
-  int patience_ = 1;
+  int timeout_factor_ = 1;
 };
 
 // One operation of a stream. Its owner must wait for done() before destroying it.
@@ -76,6 +77,24 @@ class Signal final : public Completion {
   std::shared_ptr<Waker> waker_;
   std::atomic<State> state_{kPending};
 };
+
+// Tells the link what the end of a stream says about its endpoint. `silent`: no message had arrived.
+Failed record_stream_failure(Link& link, const DaemonLine& line, const grpc::Status& status, const Bound& bound,
+                             BootTime began, bool silent) {
+  Failed why = failed(status, link.endpoint_text(line));
+  if (!why.passing) {
+    link.answered(line);
+    return why;
+  }
+  // A watch that this client ended says nothing about the endpoint.
+  if (wants_stop(bound) || BootClock::now() >= bound.until) return why;
+  link.lost(line, why, BootClock::now() - began);
+  if (auto hopeless = silent ? link.hopeless(line, why, bound.until, bound.stop) : std::nullopt) {
+    why.error = *std::move(hopeless);
+    why.passing = false;
+  }
+  return why;
+}
 
 }  // namespace
 
@@ -217,21 +236,9 @@ std::expected<void, Failed> Client::Impl::stream(Start start, const OnResponse<R
   while (!finished.done()) waker->wait(BootTime::max());
   if (enough) return {};
 
-  Failed why = failed(late && first ? grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "")
-                      : status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the daemon ended the stream")
-                                    : status,
-                      link.endpoint_text(*line));
-  // A watch that this client ended says nothing about the endpoint.
-  const bool on_purpose = wants_stop(bound) || BootClock::now() >= bound.until;
-  if (why.passing && !on_purpose) link.lost(*line, why, BootClock::now() - began);
-  if (!why.passing) link.answered(*line);
-  if (why.passing && !on_purpose && first) {
-    if (auto hopeless = link.hopeless(*line, why, bound.until, bound.stop)) {
-      why.error = *std::move(hopeless);
-      why.passing = false;
-    }
-  }
-  return std::unexpected(std::move(why));
+  if (late && first) status = grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "");
+  if (status.ok()) status = grpc::Status(grpc::StatusCode::UNAVAILABLE, "the daemon ended the stream");
+  return std::unexpected(record_stream_failure(link, *line, status, bound, began, first));
 }
 
 template <class Response, class Start>

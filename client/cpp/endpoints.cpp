@@ -5,17 +5,11 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/text.h"
 
 namespace syzygy {
 
 namespace {
-
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const auto from = text.find_first_not_of(kBlanks);
-  if (from == std::string_view::npos) return {};
-  return text.substr(from, text.find_last_not_of(kBlanks) - from + 1);
-}
 
 std::unexpected<Error> invalid(std::string_view endpoint, std::string_view why) {
   const std::string shown = printable(endpoint, 80);

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/name.h"
+#include "base/reasons.h"
 #include "client/cpp/credentials.h"
 #include "client/cpp/probe.h"
 #include "client/cpp/probe_until.h"
@@ -166,7 +167,7 @@ void Link::lost(const DaemonLine& line, const Failed& why, Duration waited) {
   const std::lock_guard lock(mutex_);
   Trouble& trouble = troubles_[line.endpoint];
   // An attempt that the caller's deadline cut short is less informative than the previous error.
-  const bool cut_short = why.error.reason == "NO_ANSWER" && waited < options_.attempt_timeout;
+  const bool cut_short = why.error.reason == reasons::kNoAnswer && waited < options_.attempt_timeout;
   if (!cut_short || trouble.said.empty()) {
     trouble = {};
     trouble.said = why.error.message;

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/reasons.h"
 #include "base/result.h"
 #include "client/cpp/boot_clock.h"
 #include "client/cpp/client.h"
@@ -220,7 +221,7 @@ std::expected<Response, Failed> land(Link& link, Flight<Response>& flight) {
 }
 
 inline std::unexpected<Error> stopped_by_request() {
-  return failure(ErrorCode::kCancelled, "STOPPED", "Stopped on request before the daemon answered.");
+  return failure(ErrorCode::kCancelled, reasons::kStopped, "Stopped on request before the daemon answered.");
 }
 
 }  // namespace syzygy

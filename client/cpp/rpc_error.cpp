@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/reasons.h"
 #include "syzygy/rpc/status.pb.h"
 
 namespace syzygy {
@@ -101,11 +102,11 @@ Failed failed(const grpc::Status& status, const std::string& endpoint) {
     case grpc::StatusCode::DEADLINE_EXCEEDED:
       out.passing = true;
       out.error.code = ErrorCode::kUnavailable;
-      out.error.reason = "NO_ANSWER";
+      out.error.reason = reasons::kNoAnswer;
       out.error.message = endpoint + ": no answer in time";
       break;
     case grpc::StatusCode::UNIMPLEMENTED:
-      out.error.reason = "NOT_SYZYGY";
+      out.error.reason = reasons::kNotSyzygy;
       out.error.message =
           endpoint +
           " does not implement this call: it is a proxy without a route to syzygyd, another service, or an "

@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <system_error>
 #include <utility>
+#include "base/reasons.h"
+#include "client/cpp/notice.h"
 #include "client/cpp/session_impl.h"
 
 namespace syzygy {
@@ -37,11 +39,6 @@ bool knows_no_votes(const v1::JoinResponse& response, const IncarnationId& own) 
   return !complete && std::ranges::none_of(round->members(), [&](const v1::Member& member) {
     return member.incarnation() == own.value && member.has_vote_until();
   });
-}
-
-// Older daemons end the notice with a count of the votes, which the round itself shows.
-std::string without_votes(const std::string& notice) {
-  return notice.starts_with("voted: ") ? "" : notice.substr(0, notice.find("; voted: "));
 }
 
 bool is_gathering(const v1::Target* view, const RoundId& round) {
@@ -139,7 +136,7 @@ std::optional<Happening> Session::Impl::tell_news() {
   const std::lock_guard lock(mutex_);
   const Error* lost = renew_lost_ ? &*renew_lost_ : watch_lost_ ? &*watch_lost_ : nullptr;
   // A daemon with a stalled store is silent at first and reports the cause later, which is a new happening.
-  const bool store = lost != nullptr && lost->reason == "STORE_UNAVAILABLE";
+  const bool store = lost != nullptr && lost->reason == reasons::kStoreUnavailable;
   if (lost != nullptr && (!contact_told_lost_ || (store && !store_told_lost_))) {
     store_told_lost_ = store;
     contact_told_lost_ = true;
@@ -210,7 +207,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
   join_began_ = BootClock::now();
   join_at_ = join_began_;
   joins_in_round_ = 0;
-  join_patience_ = 1;
+  join_timeout_factor_ = 1;
   join_token_refreshed_ = false;
   join_backoff_.reset();
   return std::nullopt;
@@ -235,7 +232,7 @@ std::optional<Happening> Session::Impl::go_on_joining() {
       return Unreachable{std::move(why)};
     }
     if (now < join_at_) return std::nullopt;
-    const BootTime by = std::min(give_up, plus(now, client_->options().attempt_timeout * join_patience_));
+    const BootTime by = std::min(give_up, plus(now, client_->options().attempt_timeout * join_timeout_factor_));
     join_flight_ = start_flight<v1::JoinResponse>(link(), join_, by, waker_);
     return std::nullopt;
   }
@@ -269,7 +266,7 @@ std::optional<Happening> Session::Impl::join_failed(Failed why) {
     }
     return Refused{std::move(why.error)};
   }
-  join_patience_ = why.error.reason == "NO_ANSWER" ? std::min(join_patience_ + 1, 6) : 1;
+  join_timeout_factor_ = why.error.reason == reasons::kNoAnswer ? std::min(join_timeout_factor_ + 1, 6) : 1;
   Duration pause{0};
   if (++joins_in_round_ >= client_->options().endpoints.size()) {
     joins_in_round_ = 0;
@@ -317,7 +314,7 @@ std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response,
   switch (response.verdict()) {
     case v1::VERDICT_DONE:
       // The round itself shows who has voted and who is missing.
-      if (const std::string notice = without_votes(response.notice()); !notice.empty())
+      if (const std::string notice = without_vote_count(response.notice()); !notice.empty())
         queue_.emplace_back(Notice{notice});
       queue_.emplace_back(finish(Ending::kVoted, present, round, {}));
       return std::nullopt;

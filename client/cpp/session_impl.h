@@ -153,7 +153,7 @@ class Session::Impl {
   BootTime join_began_{};  // connect timeout counts from here
   BootTime join_at_{};     // not tried again before
   std::size_t joins_in_round_ = 0;
-  int join_patience_ = 1;
+  int join_timeout_factor_ = 1;
   bool join_token_refreshed_ = false;
   Backoff join_backoff_;
   Backoff rejoin_backoff_;

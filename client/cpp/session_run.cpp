@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "base/reasons.h"
 
 namespace syzygy {
 namespace {
@@ -22,11 +23,11 @@ Error not_delivered(const Error& why) {
 // a proxy whose daemon is down, so that answer counts only if it is repeated after a daemon has responded.
 Result<v1::BeginStepResponse> ask_to_begin(Client& client, const v1::BeginStepRequest& request, const Bound& bound) {
   auto answer = client.begin_step(request, bound);
-  if (!answer && answer.error().reason == "NOT_SYZYGY") {
+  if (!answer && answer.error().reason == reasons::kNotSyzygy) {
     v1::GetTargetRequest probe;
     probe.set_target(request.target());
     if (auto target = client.get_target(probe, bound); !target) {
-      if (target.error().reason == "NOT_SYZYGY") target.error().code = ErrorCode::kUnavailable;
+      if (target.error().reason == reasons::kNotSyzygy) target.error().code = ErrorCode::kUnavailable;
       return std::unexpected(std::move(target.error()));
     }
     answer = client.begin_step(request, bound);
@@ -71,7 +72,7 @@ Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootT
     confirmed_ = true;
     return answer;
   }
-  const bool stopped = !answer && answer.error().reason == "STOPPED";
+  const bool stopped = !answer && answer.error().reason == reasons::kStopped;
   if (!stopped) self_.running = Token{};  // after a stop it is the caller's leave() that ends the run
   if (answer && answer->verdict() != v1::VERDICT_STOP) {
     return failure(ErrorCode::kInternal, "VERDICT_UNKNOWN",
@@ -138,7 +139,8 @@ Result<v1::ReportResponse> Session::Impl::report(const RunResult& result, BootTi
   // A stop request shortens the time, whether it came before or comes now; the request stays the same one.
   const auto hurried = [&] { return std::min(until, plus(BootClock::now(), kReportAfterStop)); };
   auto answer = client_->report(request, stop_wanted() ? Bound{hurried(), nullptr} : Bound{until, stop_});
-  if (!answer && answer.error().reason == "STOPPED") answer = client_->report(request, Bound{hurried(), nullptr});
+  if (!answer && answer.error().reason == reasons::kStopped)
+    answer = client_->report(request, Bound{hurried(), nullptr});
   if (answer) merge(answer->target(), nullptr, false);
   {
     const std::lock_guard lock(mutex_);

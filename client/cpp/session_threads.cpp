@@ -191,7 +191,7 @@ void Session::Impl::keep_lease() {
   while (ending_.signal() == 0) {
     v1::RenewRequest request;
     BootTime at;
-    Duration patience{0};
+    Duration attempt_timeout{0};
     bool member = false;
     {
       const std::lock_guard lock(mutex_);
@@ -200,7 +200,7 @@ void Session::Impl::keep_lease() {
       request.set_incarnation(options_.incarnation.value);
       request.set_token(self_.running.value);
       if (const auto known = memory(false)) *request.mutable_memory() = *known;
-      patience =
+      attempt_timeout =
           std::clamp(lease_length_ / 3, Duration{250}, std::max(client_->options().attempt_timeout, Duration{250}));
       at = self_.running != token_renewed ? BootTime{} : plus(lease_sent_, renew_after_);
     }
@@ -212,7 +212,7 @@ void Session::Impl::keep_lease() {
 
     // An attempt must leave time within the lease for another one, at another endpoint.
     const auto flight =
-        start_flight<v1::RenewResponse>(link(), request, plus(BootClock::now(), patience), lease_waker_);
+        start_flight<v1::RenewResponse>(link(), request, plus(BootClock::now(), attempt_timeout), lease_waker_);
     await_flight(*flight);
     if (ending_.signal() != 0) return;
     auto landed = land(link(), *flight);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "base/text.h"
 #include "migration/source/order.h"
 
 namespace syzygy::cli {
@@ -163,12 +164,6 @@ class AwaitedRun final : public Awaited {
   bool applied_ = false;
 };
 
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t' || text.back() == '\r')) text.remove_suffix(1);
-  return text;
-}
-
 }  // namespace
 
 std::unique_ptr<Awaited> awaited_of(std::vector<migration::Migration> directory, migration::PlanRequest request) {
@@ -223,15 +218,15 @@ Result<std::vector<std::string>> steps_in(std::string_view text) {
     const std::string_view line = text.substr(0, end);
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     ++number;
-    std::string_view word = trimmed(line);
+    std::string_view word = trim(line);
     const bool indented = !line.empty() && (line.front() == ' ' || line.front() == '\t');
     // Django indents a migration's operations below it, and marks an applied migration with "[X]".
     if (word.empty() || word.front() == '#' || indented || word == "Planned operations:" || word.starts_with("[X]") ||
         word.starts_with("[-]"))
       continue;
-    if (word.starts_with("[ ]")) word = trimmed(word.substr(3));
+    if (word.starts_with("[ ]")) word = trim(word.substr(3));
     if (const std::size_t behind = word.find(" ... ("); behind != std::string_view::npos)
-      word = trimmed(word.substr(0, behind));  // --verbosity 2 appends the dependencies
+      word = trim(word.substr(0, behind));  // --verbosity 2 appends the dependencies
     if (word.empty() || word.find_first_of(" \t") != std::string_view::npos) {
       return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
                      "line " + std::to_string(number) + " of --steps-file is not a migration name: \"" +

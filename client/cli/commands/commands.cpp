@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
 
+#include "base/text.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/region_terms.h"
 #include "client/cli/output/result.h"
@@ -77,7 +77,7 @@ int require(const Context& context, const std::string& value, const std::string&
   std::string variable = "SYZYGY_";
   std::string key;
   for (const char c : flag.substr(2)) {
-    variable.push_back(c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c))));
+    variable.push_back(c == '-' ? '_' : to_upper(c));
     key.push_back(c == '-' ? '_' : c);
   }
   return fail(context, kExitUsage,

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/escaping.h"
+#include "base/reasons.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
@@ -78,7 +79,7 @@ Result<void> claim_and_read(const Context& context, applier::Target& target, con
   }
   const auto* claimed = std::get_if<applier::Claimed>(&result);
   if (claimed == nullptr)
-    return failure(ErrorCode::kCancelled, "STOPPED", "stopped while claiming the fence; rerun this command");
+    return failure(ErrorCode::kCancelled, reasons::kStopped, "stopped while claiming the fence; rerun this command");
   finish.set_claimed(true);
   if (claimed->snapshot.outcome) {
     auto& found = *finish.mutable_found();

@@ -11,6 +11,7 @@
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
 #include "client/cpp/next_move.h"
+#include "client/cpp/notice.h"
 
 namespace syzygy::cli {
 namespace {
@@ -87,7 +88,7 @@ int run_command(const Context& context, const VoteArgs& args) {
   }
   const v1::Round* round = find_round(answer->target(), RoundId{answer->round_id()});
   // Older daemons send a count of the votes, which is printed below from the round itself.
-  if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.reporter.info(answer->notice());
+  if (const std::string notice = without_vote_count(answer->notice()); !notice.empty()) context.reporter.info(notice);
   fmt::print("{}{}\n", args.withdraw ? "withdrew the vote of " + legible(s.party) : "voted",
              round == nullptr ? "" : ", " + votes_text(*round));
   return kExitOk;

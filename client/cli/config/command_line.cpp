@@ -12,6 +12,7 @@
 #include "address/libpq_version.h"
 #include "base/escaping.h"
 #include "base/name.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "client/cli/config/configuration.h"
 #include "client/cli/config/deployment.h"
@@ -145,7 +146,7 @@ std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
     return "stages_after is \"" + shown(after) + "\", and must be the number of a migration, such as 0042";
   }
   // Suggested commands contain this placeholder, and it must not end up in the audit log.
-  if (const std::string_view reason = address::trimmed(s.reason); reason == "..." || reason == "…") {
+  if (const std::string_view reason = trim(s.reason); reason == "..." || reason == "…") {
     return "--reason \"...\" is a placeholder; replace it with the reason for this action";
   }
   if (!s.ca_file.empty()) s.tls = true;

@@ -1,12 +1,11 @@
 #include "client/cli/config/flags.h"
 
 #include <algorithm>
-#include <cctype>
 #include <string_view>
 
-#include "address/address.h"
 #include "base/duration.h"
 #include "base/name.h"
+#include "base/text.h"
 
 namespace syzygy::cli {
 namespace {
@@ -19,7 +18,7 @@ std::string key_of(const std::string& flag) {  // "--lock-timeout" -> "lock_time
 
 std::string variable_of(const std::string& key) {
   std::string name = "SYZYGY_";
-  for (const char c : key) name.push_back(static_cast<char>(std::toupper(static_cast<unsigned char>(c))));
+  for (const char c : key) name.push_back(to_upper(c));
   return name;
 }
 
@@ -92,7 +91,7 @@ std::string Flags::fill_from_environment(const std::function<const char*(const s
     const std::string variable = variable_of(key_of(flag));
     const char* const set = environment(variable);
     // A secret created with `echo` ends with a newline.
-    const std::string_view value = address::trimmed(set == nullptr ? "" : set);
+    const std::string_view value = trim(set == nullptr ? "" : set);
     if (option->count() > 0 || value.empty()) continue;
     if (value.size() > 1 && value.front() == value.back() && (value.front() == '"' || value.front() == '\'')) {
       return variable +

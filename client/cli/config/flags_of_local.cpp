@@ -1,5 +1,5 @@
 // Commands for a development database, which need no daemon: init, new, list, redo. Also the rules of migrate --local.
-#include "address/address.h"
+#include "base/text.h"
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {
@@ -49,7 +49,7 @@ std::string resolve_local(const Flags& flags, Settings& s, const Arguments& argu
   const bool reads_url =
       reads_database_url(s) || (check != nullptr && check->rows) || deploys_with_database_url(flags, s);
   if (const char* url = environment("DATABASE_URL"); url != nullptr && s.database.empty() && reads_url) {
-    s.database = address::trimmed(url);
+    s.database = trim(url);
     s.database_from_url = !s.database.empty();
   }
   return {};

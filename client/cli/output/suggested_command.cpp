@@ -5,6 +5,7 @@
 #include "address/address.h"
 #include "base/name.h"
 #include "base/shell.h"
+#include "base/text.h"
 #include "client/cli/output/daemon_text.h"
 #include "client/cli/output/region_terms.h"
 
@@ -14,14 +15,13 @@ namespace {
 std::string database(const std::string& url) {
   if (!url.empty() && address::redacted(url) == url) return " --database " + for_shell(legible(url));
   const char* known = std::getenv("SYZYGY_DATABASE");
-  return known != nullptr && url == address::trimmed(known) ? "" : " --database URL";
+  return known != nullptr && url == trim(known) ? "" : " --database URL";
 }
 
 // The command itself may contain a secret.
 std::string password_command(const std::string& command) {
   const char* known = std::getenv("SYZYGY_PASSWORD_COMMAND");
-  return command.empty() || (known != nullptr && command == address::trimmed(known)) ? ""
-                                                                                     : " --password-command COMMAND";
+  return command.empty() || (known != nullptr && command == trim(known)) ? "" : " --password-command COMMAND";
 }
 
 std::string flag_text(const char* name, const std::string& value, const std::string& usual) {

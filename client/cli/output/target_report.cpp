@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <string_view>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "client/cli/output/gate_report.h"
 #include "migration/source/formats.h"
 
@@ -109,8 +109,8 @@ std::string member_line(const v1::Member& member) {
   }
   const std::string standing =
       v1::Member::Standing_Name(member.standing()).substr(std::string_view("STANDING_").size());
-  return fmt::format("    {:<16} {:<9} {}{}\n", legible(member.party()), migration::lower_case(standing),
-                     legible(member.host()), member.may_apply() ? "" : "  (voter only)");
+  return fmt::format("    {:<16} {:<9} {}{}\n", legible(member.party()), to_lower(standing), legible(member.host()),
+                     member.may_apply() ? "" : "  (voter only)");
 }
 
 // The rounds that have not ended, and the one that the cause is about. Where instances report, the table of regions
@@ -152,8 +152,7 @@ std::string listed_state(const v1::TargetSummary& target) {
   if (target.archived()) return "ARCHIVED";
   // A cause without a round, such as an incompatible release, matters more than the outcome of the last one.
   if (std::string label = legible(target.cause().label()); !label.empty() && target.cause().round_id().empty()) {
-    std::ranges::transform(label, label.begin(),
-                           [](unsigned char c) { return c == ' ' ? '_' : static_cast<char>(std::toupper(c)); });
+    std::ranges::transform(label, label.begin(), [](char c) { return c == ' ' ? '_' : to_upper(c); });
     return label;
   }
   return target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state());

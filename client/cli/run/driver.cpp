@@ -16,6 +16,7 @@
 #include "base/escaping.h"
 #include "base/kill_point.h"
 #include "base/name.h"
+#include "base/reasons.h"
 #include "base/version.h"
 #include "client/cli/commands/vote.h"
 #include "client/cli/output/daemon_text.h"
@@ -192,7 +193,7 @@ struct RoundLoop {
     ended = Ended{kExitDisagree, "diverged", text, {}, {}, {}, 0, false};
   }
   void on(const happening::ContactLost& lost) const {
-    if (lost.why.reason == "STORE_UNAVAILABLE") {
+    if (lost.why.reason == reasons::kStoreUnavailable) {
       // The full message explains how to retry, which this client does itself. Older daemons send no summary.
       const auto summary = lost.why.metadata.find("summary");
       const std::string problem = summary != lost.why.metadata.end()
@@ -233,7 +234,7 @@ struct RoundLoop {
           in_user_terms(" (another party may be elected; if none can apply, fix this and rerun the command)"));
     }
     const auto answer = session.confirm(claimed, session.lease_until() + kReportBound);
-    if (!answer && answer.error().reason == "STOPPED") {
+    if (!answer && answer.error().reason == reasons::kStopped) {
       // The daemon may have received the claim anyway. Nothing was run under it.
       left_on = stop.signal();
       reporter.info("stopping: nothing was applied under this claim");

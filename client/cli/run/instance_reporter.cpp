@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/reasons.h"
 #include "base/shell.h"
 #include "client/cli/commands/sidecar.h"
 #include "client/cli/output/exit_codes.h"
@@ -124,7 +125,7 @@ void InstanceReporter::attend() {
   const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &context_.stop});
   if (answer) {
     accepted(*answer);
-  } else if (answer.error().reason != "STOPPED") {
+  } else if (answer.error().reason != reasons::kStopped) {
     refused(answer.error());
   }
 }

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 
+#include "base/reasons.h"
 #include "client/cli/run/migrations.h"
 #include "migration/rules/verdict.h"
 
@@ -46,7 +47,7 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
       migration::judge_release(directory, release_of(directory, plan),
                                {.dialect = dialect_of(settings), .stages = settings.stages, .quit = context.quit});
   if (context.quit.stop_requested()) {
-    return failure(ErrorCode::kCancelled, "STOPPED",
+    return failure(ErrorCode::kCancelled, reasons::kStopped,
                    "interrupted while planning; nothing was applied. Rerun this command to continue");
   }
   std::vector<migration::Objection> refused;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/name.h"
+#include "base/reasons.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/run/migrations.h"
 #include "db/pacing.h"
@@ -62,7 +63,7 @@ GateAnswer ask_gate(const Context& context, Session& session, const RoundId& rou
     if (answer && answer->verdict() != v1::VERDICT_WAIT) return stopped_by_daemon(session, round, *answer);
     if (answer) {
       give_up = plus(BootClock::now(), wait_max);
-    } else if (answer.error().reason == "STOPPED") {
+    } else if (answer.error().reason == reasons::kStopped) {
       return StepInterrupted{};
     } else if (!may_heal(answer.error()) || BootClock::now() >= give_up) {
       return RunUnasked{answer.error()};

@@ -10,6 +10,7 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
+#include "base/text.h"
 
 namespace syzygy::access {
 namespace {
@@ -38,8 +39,7 @@ bool is_proof(std::string_view text) {
 
 // Also matches a proof that is truncated, quoted or in capitals, because none of those is secret.
 bool looks_like_proof(std::string_view line) {
-  std::string lower(line);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string lower = to_lower(line);
   const std::size_t start = std::min(lower.size(), lower.find_first_not_of("\"'"));
   return lower.contains("sha256:") || std::string_view(lower).substr(start).starts_with("cert:");
 }
@@ -64,10 +64,7 @@ bool is_decoration(std::string_view line) {
 
 }  // namespace
 
-std::string_view trimmed_line(std::string_view line) {
-  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t\r\n")));
-  return line.substr(0, line.find_last_not_of(" \t\r\n") + 1);
-}
+std::string_view trimmed_line(std::string_view line) { return trim(line, " \t\r\n"); }
 
 LineKind kind_of_line(std::string_view line) {
   if (line.empty() || line.starts_with('#')) return LineKind::kComment;

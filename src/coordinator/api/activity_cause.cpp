@@ -213,15 +213,15 @@ std::string evidence_text(const activity::Evidence& evidence) {
   return legible(text + ".");
 }
 
-std::vector<BackfillAlert> backfill_alerts(const std::string& target, const ActivityRecord& record, Duration patience,
+std::vector<BackfillAlert> backfill_alerts(const std::string& target, const ActivityRecord& record, Duration delay,
                                            Instant listening_since) {
   std::vector<BackfillAlert> alerts;
   for (const auto& entry : record.backfills) {
     const activity::State state = entry.value.state;
     if (!entry.value.background || entry.value.finished() || state == activity::State::kPaused) continue;
-    Instant from = state == activity::State::kFailed ? entry.since : entry.since + patience;
+    Instant from = state == activity::State::kFailed ? entry.since : entry.since + delay;
     if (state == activity::State::kRunning) {
-      from = std::max(entry.at + patience, std::max(entry.at, listening_since) + kActivityLease);
+      from = std::max(entry.at + delay, std::max(entry.at, listening_since) + kActivityLease);
     }
     const ActivityRecord then = activity_at({.backfills = {entry}, .holds = {}}, std::max(from, listening_since));
     if (then.empty()) continue;

@@ -25,9 +25,9 @@ struct BackfillAlert {
   Cause cause;
 };
 
-// A missing worker is reported after `patience`. A worker could not report to a daemon that was down, so it also gets a
+// A missing worker is reported after `delay`. A worker could not report to a daemon that was down, so it also gets a
 // full lease from `listening_since`.
-std::vector<BackfillAlert> backfill_alerts(const std::string& target, const ActivityRecord& record, Duration patience,
+std::vector<BackfillAlert> backfill_alerts(const std::string& target, const ActivityRecord& record, Duration delay,
                                            Instant listening_since);
 
 }  // namespace syzygy::api

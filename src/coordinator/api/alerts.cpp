@@ -30,7 +30,7 @@ bool has_live_vote(const round::Round& r) {
 
 class AlertFinder {
  public:
-  AlertFinder(const round::Record& record, Duration patience) : record_(record), patience_(patience) {}
+  AlertFinder(const round::Record& record, Duration delay) : record_(record), delay_(delay) {}
 
   std::vector<Alert> find() && {
     for (const round::Round& r : record_.rounds) {
@@ -82,12 +82,12 @@ class AlertFinder {
     // Overlapping releases put one step into several rounds, so only the oldest round is reported as stuck.
     if (voted == 0) {
       if (has_conflict(r) && !has(Alert::Kind::kConflict)) {
-        add(Alert::Kind::kConflict, r.id.value + "/conflict", record_.now, patience_).round = r.id;
+        add(Alert::Kind::kConflict, r.id.value + "/conflict", record_.now, delay_).round = r.id;
       }
     } else if (round::first_applier(record_, r, record_.now) == nullptr &&
                round::ready_steps(record_, r, record_.now) > 0) {
       if (!record_.resync && !has(Alert::Kind::kNoApplier)) {
-        add(Alert::Kind::kNoApplier, r.id.value + "/ready", record_.now, patience_).round = r.id;
+        add(Alert::Kind::kNoApplier, r.id.value + "/ready", record_.now, delay_).round = r.id;
       }
     } else if (at_gate && !deliberate && gate.needs_action()) {
       add(Alert::Kind::kGateClosed, r.id.value, record_.now).round = r.id;
@@ -99,7 +99,7 @@ class AlertFinder {
     for (const round::Member& member : r.members) {
       if (round::is_present(member)) since = std::min(since.value_or(member.joined_at), member.joined_at);
     }
-    if (since) add(Alert::Kind::kWaiting, r.id.value, *since, patience_).round = r.id;
+    if (since) add(Alert::Kind::kWaiting, r.id.value, *since, delay_).round = r.id;
   }
 
   [[nodiscard]] bool has_conflict(const round::Round& r) const {
@@ -240,14 +240,14 @@ class AlertFinder {
   }
 
   const round::Record& record_;
-  const Duration patience_;
+  const Duration delay_;
   std::vector<Alert> alerts_;
 };
 
 }  // namespace
 
-std::vector<Alert> alerts_of(const round::Record& record, Duration patience, std::span<const Alert> before) {
-  std::vector<Alert> alerts = AlertFinder(record, patience).find();
+std::vector<Alert> alerts_of(const round::Record& record, Duration delay, std::span<const Alert> before) {
+  std::vector<Alert> alerts = AlertFinder(record, delay).find();
   for (Alert& alert : alerts) {
     const bool start_is_known = !alert.is_stuck() && alert.kind != Alert::Kind::kIncompatible;
     if (start_is_known || alert.since > record.now) continue;

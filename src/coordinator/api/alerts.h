@@ -44,9 +44,9 @@ struct Alert {
   }
 };
 
-// kWaiting, kNoApplier and kConflict are reported after `patience`. The record does not say when a target became stuck,
+// kWaiting, kNoApplier and kConflict are reported after `delay`. The record does not say when a target became stuck,
 // so pass the target's previous alerts as `before`: one that continues keeps its start.
-std::vector<Alert> alerts_of(const round::Record& record, Duration patience, std::span<const Alert> before = {});
+std::vector<Alert> alerts_of(const round::Record& record, Duration delay, std::span<const Alert> before = {});
 
 // Only `text` and `next` are meaningful. REQUIRES: the alert is of this record.
 Cause explain(const round::Record& record, const Alert& alert);

@@ -111,14 +111,20 @@ class Gathering {
     for (const RegionRollback& rollback : rollbacks_of(record_)) live.erase(rollback.party);
     if (!live.empty()) out_.text += " Finish the rollout in " + names_of(live) + ".";
     if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
-    const StepId& backfill = gate.stale_backfill;
-    if (!backfill.empty()) out_.attention = Attention::kNeedsSomebody;
+    if (!gate.stale_backfill.empty()) out_.attention = Attention::kNeedsSomebody;
     const bool expires = record_.gate.expire_after.count() > 0;
     if (!silent.empty() && expires) out_.text += " Silent instances expire without any action.";
     if ((!silent.empty() && !expires) || !gate.blind.empty() || !gate.rejected.empty() || gate.unconfirmed) {
       out_.attention = Attention::kNeedsSomebody;
     }
+    offer_remedies(gate, silent, unknown);
+  }
 
+  // `silent`: the parties with a release whose instances are all silent. `unknown`: the running releases without a
+  // manifest.
+  void offer_remedies(const round::GateView& gate, const std::set<PartyName>& silent,
+                      const std::set<ReleaseName>& unknown) {
+    const StepId& backfill = gate.stale_backfill;
     out_.next.push_back(suggest_inspection(record_, "List the releases and instances in each region"));
     if (gate.paused) offer({"gate", "--resume"}, "When the incident is over");
     for (const PartyName& party : first_few(silent)) {

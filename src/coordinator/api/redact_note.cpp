@@ -1,11 +1,11 @@
 #include <algorithm>
-#include <cctype>
 #include <optional>
 #include <span>
 
 #include "api/phrase.h"
 #include "api/redaction.h"
 #include "api/validation.h"
+#include "base/text.h"
 
 namespace syzygy::api {
 namespace {
@@ -127,8 +127,7 @@ constexpr std::string_view kStatementVerbs[] = {
 constexpr std::string_view kBeforeExpression[] = {"AS", "DEFAULT", "DO", "SELECT", "SET", "USING", "VALUES", "WHERE"};
 
 bool is_keyword(std::span<const std::string_view> keywords, std::string_view word) {
-  const auto same = [](char a, char b) { return a == std::toupper(static_cast<unsigned char>(b)); };
-  return std::ranges::any_of(keywords, [&](std::string_view one) { return std::ranges::equal(one, word, same); });
+  return std::ranges::any_of(keywords, [&](std::string_view one) { return equals_ignoring_case(one, word); });
 }
 
 bool is_identifier(std::string_view word) {

@@ -11,6 +11,7 @@
 #include "api/audit_entries.h"
 #include "api/redaction.h"
 #include "base/name.h"
+#include "base/reasons.h"
 #include "round/format.h"
 
 namespace syzygy::api {
@@ -60,7 +61,7 @@ void redact(round::Command& command) {
 // Whether repeating the report cannot help, unlike after an outage of the store.
 bool is_rejection(const Error& error) {
   return error.code == ErrorCode::kUnauthenticated || error.code == ErrorCode::kPermissionDenied ||
-         error.code == ErrorCode::kInvalidArgument || error.reason == "PRESENCES_LIMIT";
+         error.code == ErrorCode::kInvalidArgument || error.reason == reasons::kPresencesLimit;
 }
 
 // Each connection has another port, which would make one caller look like many.

@@ -1,6 +1,7 @@
 #include "engine/barrier_slot.h"
 
 #include <algorithm>
+#include "base/reasons.h"
 
 namespace syzygy::engine {
 
@@ -109,7 +110,7 @@ void BarrierSlot::expire(WaitId id) {
   if (wait == waits_.end()) return;
   if (!loaded_) {
     answer(id,
-           failure(ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+           failure(ErrorCode::kUnavailable, reasons::kStoreUnavailable,
                    "the store could not be reached while waiting at barrier " + printable(name_, 200) + "; try again"));
     return;
   }

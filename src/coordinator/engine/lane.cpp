@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/kill_point.h"
+#include "base/reasons.h"
 #include "engine/store_format.h"
 
 namespace syzygy::engine {
@@ -376,7 +377,7 @@ Error Lane::unavailable(bool reached) const {
       (reached ? "the store does not accept writes (" : "the store cannot be reached (") + trouble() + ")";
   Error error{
       ErrorCode::kUnavailable,
-      "STORE_UNAVAILABLE",
+      reasons::kStoreUnavailable,
       summary + ", so it is not known whether this took effect; repeat the same request, with the same request id",
       {{"summary", summary}},
       kProbe};
@@ -512,7 +513,7 @@ void Lane::look_at_moved() {
       continue;
     }
     // A record from a newer version stops the startup. A damaged record freezes only its own target.
-    if (!taken && recovering_ && taken.error().reason == "RECORD_NEWER" && !recovery_error_) {
+    if (!taken && recovering_ && taken.error().reason == reasons::kRecordNewer && !recovery_error_) {
       recovery_error_ = taken.error();
     }
     if (recovering_ && !slot->frozen() && slot->wake_at()) {

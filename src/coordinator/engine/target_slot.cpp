@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/reasons.h"
 #include "round/codec.h"
 #include "round/view.h"
 
@@ -342,7 +343,7 @@ std::optional<std::vector<round::Event>> TargetSlot::events_between(Revision aft
 void TargetSlot::expire(WaitId id) {
   if (!loaded_) {
     answer(id,
-           failure(ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+           failure(ErrorCode::kUnavailable, reasons::kStoreUnavailable,
                    "the store could not be reached while waiting for target " + printable(name_, 200) + "; try again"));
     return;
   }

@@ -5,19 +5,14 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <string_view>
 
 #include "address/address.h"
+#include "base/text.h"
 
 namespace syzygy::notify {
 namespace {
-
-std::string lower_case(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
-}
 
 // The 4 or 16 bytes of an IP address; empty if `text` is not one.
 std::string ip_bytes(const std::string& text) {
@@ -55,8 +50,8 @@ bool entry_matches(std::string_view entry, const std::string& host, const std::s
 }
 
 bool is_exempt(const Url& url, const std::string& no_proxy) {
-  const std::string host = lower_case(url.host);
-  const std::string list = "localhost,127.0.0.0/8,::1," + lower_case(no_proxy);
+  const std::string host = to_lower(url.host);
+  const std::string list = "localhost,127.0.0.0/8,::1," + to_lower(no_proxy);
   for (std::string_view rest = list; !rest.empty();) {
     const std::string_view entry = rest.substr(0, rest.find_first_of(", "));
     rest.remove_prefix(std::min(rest.size(), entry.size() + 1));
@@ -93,9 +88,9 @@ std::optional<Proxy> read_proxy(std::string_view text) {
 
 Result<std::optional<Proxy>> proxy_for(const Url& url, const std::function<const char*(const char*)>& environment) {
   const auto value_of = [&](const std::string& variable) {
-    for (const std::string& name : {lower_case(variable), variable}) {
+    for (const std::string& name : {to_lower(variable), variable}) {
       const char* value = environment(name.c_str());
-      if (value != nullptr && *value != '\0') return std::string(address::trimmed(value));
+      if (value != nullptr && *value != '\0') return std::string(trim(value));
     }
     return std::string();
   };

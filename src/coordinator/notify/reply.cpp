@@ -10,6 +10,7 @@
 
 #include "address/address.h"
 #include "base/name.h"
+#include "base/text.h"
 
 namespace syzygy::notify {
 namespace {
@@ -33,7 +34,7 @@ Duration retry_delay(const Reply& reply, Instant now) {
 }
 
 std::string error_text(const Reply& reply, const Url& url) {
-  std::string text(address::trimmed(reply.body));
+  std::string text(trim(reply.body));
   if (text.starts_with('<')) return {};
   std::vector<std::string> secrets;
   for (std::string_view rest = url.target; !rest.empty();) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/reasons.h"
 #include "round/barrier.h"
 
 namespace syzygy::barrier {
@@ -112,7 +113,7 @@ Result<Record> decode(std::string_view bytes) {
   Reader in(bytes);
   const std::uint64_t version = in.number();
   if (in.ok() && version > kRecordVersion) {
-    return failure(ErrorCode::kDataLoss, "RECORD_NEWER",
+    return failure(ErrorCode::kDataLoss, reasons::kRecordNewer,
                    "this barrier was written by a newer syzygyd (record version " + std::to_string(version) +
                        "; this daemon reads up to " + std::to_string(kRecordVersion) + "); upgrade this daemon",
                    {{"version", std::to_string(version)}, {"known", std::to_string(kRecordVersion)}});

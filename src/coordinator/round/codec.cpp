@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/reasons.h"
 #include "round/annex.h"
 #include "round/fields.h"
 
@@ -33,7 +34,7 @@ Result<T> decode_versioned(std::string_view what, std::uint64_t version, std::st
   Decoder decoder{.in = Reader(bytes)};
   const std::uint64_t found = decoder.in.number();
   if (decoder.in.ok() && found > version) {
-    return failure(ErrorCode::kDataLoss, "RECORD_NEWER",
+    return failure(ErrorCode::kDataLoss, reasons::kRecordNewer,
                    "a stored " + std::string(what) + " has version " + std::to_string(found) +
                        ", but this daemon reads up to " + std::to_string(version) +
                        "; upgrade this daemon to the version that wrote it");

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reasons.h"
 #include "round/compatibility.h"
 #include "round/display_state.h"
 #include "round/format.h"
@@ -225,7 +226,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
   }
   if (known == nullptr) {
     if (gate.presences.all().size() >= draft.settings.presences_max) {
-      return refused(ErrorCode::kResourceExhausted, "PRESENCES_LIMIT",
+      return refused(ErrorCode::kResourceExhausted, reasons::kPresencesLimit,
                      "target " + record.target.value + " already has " + std::to_string(gate.presences.all().size()) +
                          " instances, which is the limit; check whether they are still running: syzygy presence "
                          "--target " +

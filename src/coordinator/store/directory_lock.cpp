@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/reasons.h"
 
 namespace syzygy::store {
 namespace {
@@ -23,7 +24,7 @@ Result<void> make_directory(const std::filesystem::path& directory) {
   struct stat found{};
   if (stat(directory.c_str(), &found) == 0) {
     if (S_ISDIR(found.st_mode)) return {};
-    return failure(ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
+    return failure(ErrorCode::kInvalidArgument, reasons::kStorePathInvalid,
                    "The state directory " + printable(directory.native(), 400) +
                        " is a file. Specify a directory with --store sqlite:DIRECTORY; it is created if missing.",
                    {{"path", directory.native()}});
@@ -58,7 +59,7 @@ Error storage_error(int error_number, const std::string& doing, const std::files
     case EROFS:
     case EACCES:
     case EPERM:
-      return failure(ErrorCode::kResourceExhausted, "STORE_READ_ONLY",
+      return failure(ErrorCode::kResourceExhausted, reasons::kStoreReadOnly,
                      what + " Make it writable for the user that runs syzygyd (uid " + std::to_string(geteuid()) +
                          "), or choose another directory with --store sqlite:DIRECTORY.",
                      {{"path", path.native()}})
@@ -75,7 +76,7 @@ Error storage_error(int error_number, const std::string& doing, const std::files
     case ENOTDIR:
     case ENAMETOOLONG:
     case ELOOP:
-      return failure(ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
+      return failure(ErrorCode::kInvalidArgument, reasons::kStorePathInvalid,
                      what + " Specify a directory with --store sqlite:DIRECTORY; it is created if missing.",
                      {{"path", path.native()}})
           .error();
@@ -96,7 +97,7 @@ Result<DirectoryLock> DirectoryLock::acquire(const std::filesystem::path& direct
     if (errno != EWOULDBLOCK) return std::unexpected(storage_error(errno, "lock", file));
     const auto pid = holder_of(descriptor);
     const std::string holder = pid ? "process " + std::to_string(*pid) : "another process";
-    return failure(ErrorCode::kFailedPrecondition, "STORE_IN_USE",
+    return failure(ErrorCode::kFailedPrecondition, reasons::kStoreInUse,
                    "The state directory " + printable(directory.native(), 400) + " is in use by " + holder +
                        ". Stop that process, or choose another directory with --store sqlite:DIRECTORY.",
                    {{"path", directory.native()}, {"pid", pid ? std::to_string(*pid) : ""}});

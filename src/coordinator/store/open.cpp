@@ -5,8 +5,9 @@
 #include <algorithm>
 #include <array>
 
-#include "address/address.h"
 #include "base/name.h"
+#include "base/reasons.h"
+#include "base/text.h"
 #include "store/memory.h"
 #include "store/postgres.h"
 #include "store/redis.h"
@@ -16,7 +17,7 @@ namespace syzygy::store {
 namespace {
 
 std::unexpected<Error> bad(std::string message) {
-  return failure(ErrorCode::kInvalidArgument, "STORE_ADDRESS_INVALID", std::move(message));
+  return failure(ErrorCode::kInvalidArgument, reasons::kStoreAddressInvalid, std::move(message));
 }
 
 struct Kind {
@@ -81,7 +82,7 @@ const Kind* kind_of(std::string_view address) {
 }  // namespace
 
 Result<void> check_store(std::string_view address) {
-  address = address::trimmed(address);
+  address = trim(address);
   const Kind* kind = kind_of(address);
   // Print only the scheme of an unknown address: a password could be anywhere in the rest.
   if (kind == nullptr) {
@@ -95,12 +96,12 @@ Result<void> check_store(std::string_view address) {
 
 Result<std::unique_ptr<Store>> open_store(std::string_view address) {
   if (auto ok = check_store(address); !ok) return std::unexpected(std::move(ok.error()));
-  address = address::trimmed(address);
+  address = trim(address);
   return kind_of(address)->open(address);
 }
 
 std::string directory_of_store(std::string_view address) {
-  address = address::trimmed(address);
+  address = trim(address);
   const Kind* kind = kind_of(address);
   if (kind == nullptr || !kind->in_directory) return {};
   return std::string(address.substr(kind->begins.size()));

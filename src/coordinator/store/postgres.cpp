@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/reasons.h"
 #include "store/postgres_schema.h"
 #include "store/postgres_session.h"
 #include "store/server_clock.h"
@@ -445,11 +446,11 @@ Result<PostgresStore::Inside::Step> PostgresStore::Inside::commit_once(std::span
       return step;
     }
     if (said.state == pg::kStateHistory) {
-      const auto last = said.words.rfind(' ');
-      const auto change = said.words.rfind(' ', last - 1);
-      const std::size_t index = number(std::string_view(said.words).substr(change + 1, last - change - 1));
+      const auto last = said.message.rfind(' ');
+      const auto change = said.message.rfind(' ', last - 1);
+      const std::size_t index = number(std::string_view(said.message).substr(change + 1, last - change - 1));
       if (index >= 1 && index <= which.size()) {
-        auto rises = check_history_rises(changes[which[index - 1]], number(said.words.substr(last + 1)));
+        auto rises = check_history_rises(changes[which[index - 1]], number(said.message.substr(last + 1)));
         if (!rises) return std::unexpected(std::move(rises.error()));
       }
     }
@@ -542,15 +543,15 @@ void PostgresStore::Inside::hint(const std::string& key, const Version& version)
 
 // "HANDLE EPOCH COUNTER COMMIT KEY". Any session can notify on any channel, so other payloads are ignored.
 void PostgresStore::Inside::heard(const std::string& payload) {
-  std::vector<std::string_view> words;
-  for (std::string_view rest = payload; words.size() < 6;) {
+  std::vector<std::string_view> fields;
+  for (std::string_view rest = payload; fields.size() < 6;) {
     const auto end = std::min(rest.find(' '), rest.size());
-    words.push_back(rest.substr(0, end));
+    fields.push_back(rest.substr(0, end));
     if (end == rest.size()) break;
     rest.remove_prefix(end + 1);
   }
-  if (words.size() != 5 || words[0] == address_.handle) return;
-  hint(unhex(words[4]), {std::string(words[1]), number(words[2]), std::string(words[3])});
+  if (fields.size() != 5 || fields[0] == address_.handle) return;
+  hint(unhex(fields[4]), {std::string(fields[1]), number(fields[2]), std::string(fields[3])});
 }
 
 // Whether a pooled session keeps its server connection, as it does in session mode. In the other modes the connection
@@ -641,7 +642,8 @@ Result<std::unique_ptr<PostgresStore>> PostgresStore::open(std::string_view url)
     auto opened = inside->open();
     if (opened) return std::unique_ptr<PostgresStore>(new PostgresStore(std::move(inside)));
     // The first `syzygy migrate` in this database may have taken the schema since we chose it.
-    if (opened.error().reason != "STORE_FOREIGN" || tried == address->schema) return std::unexpected(opened.error());
+    if (opened.error().reason != reasons::kStoreForeign || tried == address->schema)
+      return std::unexpected(opened.error());
     tried = address->schema;
   }
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <thread>
 
+#include "base/reasons.h"
 #include "base/sha256.h"
 #include "store/store.h"
 
@@ -184,7 +185,7 @@ std::string quoted(const std::string& schema) { return '"' + schema + '"'; }
 
 Error foreign(const Address& address) {
   return Error{ErrorCode::kDataLoss,
-               "STORE_FOREIGN",
+               reasons::kStoreForeign,
                fmt::format("The schema {} in {} is not a syzygyd store: its table meta has an unexpected structure. "
                            "Choose another schema with --store postgresql://...?schema=NAME.",
                            address.schema, address.place),
@@ -281,27 +282,28 @@ Error store_newer(const Address& address, const std::string& version) {
 
 Error error_of(const Failure& failure, const Address& address) {
   const std::string& state = failure.state;
-  const std::string said = address.place + ": " + failure.words;
+  const std::string said = address.place + ": " + failure.message;
   const auto error = [&](ErrorCode code, std::string reason, std::string message) {
     return Error{code, std::move(reason), std::move(message), {{"store", address.place}, {"sqlstate", state}}, {}};
   };
   if (failure.kind == Failure::Kind::kLost) {
     std::string advice = ". The operation can be retried; run syzygyd store check to diagnose the problem.";
-    if (failure.words.find("read-only") != std::string::npos || failure.words.find("read only") != std::string::npos)
+    if (failure.message.find("read-only") != std::string::npos ||
+        failure.message.find("read only") != std::string::npos)
       advice =
           ". The store must be writable: list the primary, or all hosts, in --store, and use a role that can write.";
     return error(ErrorCode::kUnavailable, "STORE_UNREACHABLE", "The store cannot be reached at " + said + advice);
   }
-  if (state == kStateVersion) return store_newer(address, failure.words.substr(failure.words.rfind(' ') + 1));
+  if (state == kStateVersion) return store_newer(address, failure.message.substr(failure.message.rfind(' ') + 1));
   if (state == "53100" || state == "54023")
     return error(ErrorCode::kResourceExhausted, "STORE_FULL",
                  "The store's server is out of space: " + said + ". Nothing was stored. Free up space on its disk.");
   if (state == "25006")
-    return error(ErrorCode::kResourceExhausted, "STORE_READ_ONLY",
+    return error(ErrorCode::kResourceExhausted, reasons::kStoreReadOnly,
                  "The store's server is a replica or is set to read-only: " + said +
                      ". List the primary, or all hosts, in --store.");
   if (state == "42501")
-    return error(ErrorCode::kPermissionDenied, "STORE_PERMISSION",
+    return error(ErrorCode::kPermissionDenied, reasons::kStorePermission,
                  fmt::format("The store's role lacks a privilege: {}. As the database owner, run GRANT CREATE ON "
                              "DATABASE ... TO the role. If the schema already exists, GRANT USAGE ON SCHEMA {} and ALL "
                              "ON ALL TABLES and ALL SEQUENCES IN SCHEMA {} TO the role instead.",

@@ -18,6 +18,7 @@
 #include "address/postgres.h"
 #include "address/secret_files.h"
 #include "base/name.h"
+#include "base/reasons.h"
 #include "store/store.h"
 
 namespace syzygy::store::pg {
@@ -28,7 +29,7 @@ constexpr std::size_t kSchemaBytesMax = 48;
 constexpr std::size_t kNameBytesKept = 63;  // libpq warns on stderr about a longer application_name
 
 std::unexpected<Error> bad(std::string message) {
-  return failure(ErrorCode::kInvalidArgument, "STORE_ADDRESS_INVALID", std::move(message));
+  return failure(ErrorCode::kInvalidArgument, reasons::kStoreAddressInvalid, std::move(message));
 }
 
 // A name that needs no quotes anywhere.
@@ -62,12 +63,12 @@ Result<void> take_own_parameters(const address::Pairs& own, Address& address) {
 
 // Reduces a message to one line without secrets.
 std::string tidy(std::string_view said, const std::vector<std::string>& secrets) {
-  std::string words = address::without(std::string(said), secrets);
+  std::string message = address::without(std::string(said), secrets);
   // Drop CONTEXT and the statement that follows it.
-  if (const auto context = words.find("\nCONTEXT:"); context != std::string::npos) words.resize(context);
-  std::ranges::replace(words, '\n', ' ');
-  while (!words.empty() && (words.back() == ' ' || words.back() == '.')) words.pop_back();
-  return legible(std::string_view(words).substr(0, 600));
+  if (const auto context = message.find("\nCONTEXT:"); context != std::string::npos) message.resize(context);
+  std::ranges::replace(message, '\n', ' ');
+  while (!message.empty() && (message.back() == ' ' || message.back() == '.')) message.pop_back();
+  return legible(std::string_view(message).substr(0, 600));
 }
 
 // libpqxx 6 keeps the SQLSTATE of most errors, but reports these only by exception type.
@@ -138,9 +139,10 @@ class Listener final : public pqxx::notification_receiver {
 
 Result<Address> read_address(std::string_view url) {
   if (address::kind_of(url) != address::Kind::kPostgres) return bad("The store's URL must begin with postgresql://.");
-  auto read = address::read_postgres(
-      url,
-      {.flag = "--store", .reason = "STORE_ADDRESS_INVALID", .own = {"schema", "timeout"}, .schema_is = "schema=NAME"});
+  auto read = address::read_postgres(url, {.flag = "--store",
+                                           .reason = reasons::kStoreAddressInvalid,
+                                           .own = {"schema", "timeout"},
+                                           .schema_is = "schema=NAME"});
   if (!read) return std::unexpected(read.error());
   Address address;
   if (auto taken = take_own_parameters(read->own, address); !taken) return std::unexpected(taken.error());
@@ -246,8 +248,8 @@ struct Session::Inside {
 
   Failure lose(std::string_view said) {
     lost = true;
-    std::string words = tidy(said, address.secrets);
-    return {Failure::Kind::kLost, "", words.empty() ? "the connection was lost" : std::move(words), false};
+    std::string message = tidy(said, address.secrets);
+    return {Failure::Kind::kLost, "", message.empty() ? "the connection was lost" : std::move(message), false};
   }
 
   // Runs `call` under a deadline and converts its exceptions to a Failure.

@@ -84,9 +84,9 @@ struct Failure {
     kRefused,  // the server returned an error; nothing was changed
   };
   Kind kind = Kind::kLost;
-  std::string state;  // SQLSTATE, if known
-  std::string words;  // the server's or libpq's message, on one line, without secrets
-  bool late = false;  // lost because of a timeout
+  std::string state;    // SQLSTATE, if known
+  std::string message;  // the server's or libpq's message, on one line, without secrets
+  bool late = false;    // lost because of a timeout
 };
 template <class T>
 using Answer = std::expected<T, Failure>;

@@ -6,11 +6,13 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <deque>
 #include <limits>
 #include <map>
 #include <utility>
 
 #include "base/name.h"
+#include "base/reasons.h"
 #include "store/redis_scripts.h"
 #include "store/redis_version.h"
 
@@ -287,7 +289,7 @@ std::string RedisStore::key_of(std::string_view kind, std::string_view key) cons
 
 Error RedisStore::foreign(std::string_view key) const {
   return Error{ErrorCode::kDataLoss,
-               "STORE_FOREIGN",
+               reasons::kStoreForeign,
                fmt::format("The data in Redis at {} for record '{}' was not written by this store. Restore it from a "
                            "backup, or choose another prefix with --store redis://HOST/?prefix=NAME.",
                            route_->where(), printable(key)),
@@ -517,7 +519,7 @@ Result<void> RedisStore::confirm_replicas() {
     unconfirmed_ = false;
     return {};
   }
-  return failure(ErrorCode::kUnavailable, "STORE_TOO_FEW_REPLICAS",
+  return failure(ErrorCode::kUnavailable, reasons::kStoreTooFewReplicas,
                  fmt::format("Redis at {} has {} up-to-date replicas, but wait-replicas requires {}. Restore the "
                              "replicas, or lower wait-replicas.",
                              route_->where(), replies->back()->integer, url.wait_replicas));
@@ -564,19 +566,14 @@ Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> chang
 
   const std::string epoch = this->epoch();
   std::vector<std::string> keys = {key_of("epoch"), key_of("counter"), key_of("index")};
-  std::vector<std::string> words;  // owns the arguments that have no other owner
-  words.reserve(4 + 6 * changes.size());
+  std::deque<std::string> owned;  // the arguments that have no other owner
   std::vector<std::string_view> arguments;
   std::size_t bytes = 0;
-  const auto say = [&](std::string word) { arguments.emplace_back(words.emplace_back(std::move(word))); };
-  std::size_t rows = 0;
-  for (const Change& change : changes) rows += change.history.size();
-  std::vector<std::string> revisions;
-  revisions.reserve(rows);
-  say(std::string(kFormat) + epoch);
-  say(key_of("hints"));
+  const auto add = [&](std::string argument) { arguments.emplace_back(owned.emplace_back(std::move(argument))); };
+  add(std::string(kFormat) + epoch);
+  add(key_of("hints"));
   arguments.emplace_back(route_->handle());
-  say(std::to_string(changes.size()));
+  add(std::to_string(changes.size()));
   std::vector<CommitResult> results(changes.size());
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const Change& change = changes[i];
@@ -584,15 +581,15 @@ Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> chang
     keys.push_back(key_of("record", change.key));
     keys.push_back(key_of("history", change.key));
     arguments.emplace_back(change.key);
-    say(change.expected ? redis_text_of(*change.expected) : std::string());
+    add(change.expected ? redis_text_of(*change.expected) : std::string());
     arguments.emplace_back(results[i].version.commit);
     arguments.emplace_back(change.bytes);
-    say(std::to_string(change.history_floor));
+    add(std::to_string(change.history_floor));
     arguments.emplace_back(change.hint ? "1" : "0");
-    say(std::to_string(change.history.size()));
+    add(std::to_string(change.history.size()));
     bytes += change.bytes.size();
     for (const HistoryRow& row : change.history) {
-      arguments.emplace_back(revisions.emplace_back(std::to_string(row.revision)));
+      add(std::to_string(row.revision));
       arguments.emplace_back(row.bytes);
       bytes += row.bytes.size();
     }
@@ -610,7 +607,13 @@ Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> chang
     if (reply.error().sent) return all_alike(changes.size(), CommitOutcome::kUnknown);
     return failed(std::move(reply.error().error));
   }
-  const redisReply& answer = **reply;
+  return read_commit_reply(**reply, sent, changes, std::move(results));
+}
+
+// `results` hold the versions that were sent.
+Result<std::vector<CommitResult>> RedisStore::read_commit_reply(const redisReply& answer, Duration sent,
+                                                                std::span<const Change> changes,
+                                                                std::vector<CommitResult> results) {
   if (is_error(answer)) return failed(redis_error(text_of(answer), route_->where()));
   if (answer.type != REDIS_REPLY_ARRAY || answer.elements < 3 ||
       !learn_time(*answer.element[0], *answer.element[1], sent))
@@ -631,13 +634,19 @@ Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> chang
   }
   if (verdict == "denied" && rest.size() == 1) {
     Error error = redis_error(text_of(*rest[0]), route_->where());
-    if (error.reason == "STORE_READ_ONLY") route_->forget_master();
+    if (error.reason == reasons::kStoreReadOnly) route_->forget_master();
     return failed(std::move(error));
   }
   if (verdict != "done" || rest.size() != changes.size()) return all_alike(changes.size(), CommitOutcome::kUnknown);
+  return read_outcomes(rest, std::move(results));
+}
+
+// One outcome for each change: its new counter, or the record that it conflicts with.
+Result<std::vector<CommitResult>> RedisStore::read_outcomes(std::span<redisReply* const> outcomes,
+                                                            std::vector<CommitResult> results) {
   bool any = false;
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    const auto counter = number_of(text_of(*rest[i]));
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const auto counter = number_of(text_of(*outcomes[i]));
     results[i].outcome = counter ? CommitOutcome::kCommitted : CommitOutcome::kConflict;
     any = any || counter;
     if (counter) {
@@ -645,11 +654,11 @@ Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> chang
       continue;
     }
     results[i].version = {};
-    if (rest[i]->type == REDIS_REPLY_ARRAY && rest[i]->elements == 2) results[i].held = loaded_of(*rest[i]);
+    if (outcomes[i]->type == REDIS_REPLY_ARRAY && outcomes[i]->elements == 2) results[i].held = loaded_of(*outcomes[i]);
   }
   if (any && route_->url().wait_replicas > 0) {
     unconfirmed_ = true;
-    if (!confirm_replicas()) return all_alike(changes.size(), CommitOutcome::kUnknown);
+    if (!confirm_replicas()) return all_alike(results.size(), CommitOutcome::kUnknown);
   }
   return results;
 }

@@ -64,6 +64,11 @@ class RedisStore final : public Store {
                                                     std::span<const std::string_view> arguments, bool repeatable);
   Result<void> confirm_replicas();
   Result<std::vector<CommitResult>> send(std::span<const Change> changes);
+  Result<std::vector<CommitResult>> read_commit_reply(const redisReply& answer, Duration sent,
+                                                      std::span<const Change> changes,
+                                                      std::vector<CommitResult> results);
+  Result<std::vector<CommitResult>> read_outcomes(std::span<redisReply* const> outcomes,
+                                                  std::vector<CommitResult> results);
   void recheck_writable();
   [[nodiscard]] std::string key_of(std::string_view kind, std::string_view key = {}) const;
   Error foreign(std::string_view key) const;

@@ -20,6 +20,7 @@
 #include <optional>
 
 #include "base/name.h"
+#include "base/reasons.h"
 
 namespace syzygy::store {
 namespace {
@@ -50,7 +51,7 @@ struct FreeReader {
 
 Error unavailable(const std::string& where, const std::string& what) {
   return Error{ErrorCode::kUnavailable,
-               "STORE_UNAVAILABLE",
+               reasons::kStoreUnavailable,
                fmt::format("Redis at {} {}.", where, what),
                {{"server", where}},
                std::nullopt};
@@ -309,17 +310,17 @@ Result<void> RedisConnection::connect(RedisDeadline deadline) { return stream_->
 std::expected<void, RedisConnection::Lost> RedisConnection::send(std::span<const RedisCommand> commands,
                                                                  RedisDeadline deadline) {
   std::string bytes;
-  std::vector<const char*> words;
+  std::vector<const char*> argv;
   std::vector<std::size_t> sizes;
   for (const RedisCommand& command : commands) {
-    words.clear();
+    argv.clear();
     sizes.clear();
     for (const std::string_view word : command) {
-      words.push_back(word.data() == nullptr ? "" : word.data());
+      argv.push_back(word.data() == nullptr ? "" : word.data());
       sizes.push_back(word.size());
     }
     char* formatted = nullptr;
-    const auto size = redisFormatCommandArgv(&formatted, static_cast<int>(words.size()), words.data(), sizes.data());
+    const auto size = redisFormatCommandArgv(&formatted, static_cast<int>(argv.size()), argv.data(), sizes.data());
     if (size < 0) {
       return std::unexpected(Lost{.sent = false,
                                   .error = Error{ErrorCode::kResourceExhausted,

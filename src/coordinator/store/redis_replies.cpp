@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/name.h"
+#include "base/reasons.h"
 
 namespace syzygy::store {
 namespace {
@@ -25,35 +26,35 @@ constexpr Known kKnown[] = {
      "requires a password. Put it in a file and use --store redis://USER@HOST/?password-file=FILE"},
     {"WRONGPASS", ErrorCode::kUnauthenticated, "STORE_UNAUTHENTICATED",
      "rejected the user name or password. Check the user in --store and the contents of its password-file"},
-    {"NOPERM", ErrorCode::kPermissionDenied, "STORE_PERMISSION",
+    {"NOPERM", ErrorCode::kPermissionDenied, reasons::kStorePermission,
      "denied a permission that the store needs. Run the ACL SETUSER command in docs/operating/redis.md"},
     {"LOADING", ErrorCode::kUnavailable, "STORE_LOADING", "is still loading its data from disk. Wait for it to finish"},
-    {"READONLY", ErrorCode::kUnavailable, "STORE_READ_ONLY",
+    {"READONLY", ErrorCode::kUnavailable, reasons::kStoreReadOnly,
      "is a replica and is read-only. Point --store at the master, or use redis+sentinel:// to find it"},
     {"OOM", ErrorCode::kResourceExhausted, "STORE_FULL",
      "is out of memory (maxmemory). Raise maxmemory, or remove other data from it"},
     {"MISCONF", ErrorCode::kResourceExhausted, "STORE_CANNOT_PERSIST",
      "rejects writes because it cannot write to its disk. Check its log and free up disk space; writes then resume "
      "automatically"},
-    {"NOREPLICAS", ErrorCode::kUnavailable, "STORE_TOO_FEW_REPLICAS",
+    {"NOREPLICAS", ErrorCode::kUnavailable, reasons::kStoreTooFewReplicas,
      "has fewer replicas than min-replicas-to-write requires. Restore the replicas"},
-    {"CLUSTERDOWN", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+    {"CLUSTERDOWN", ErrorCode::kUnavailable, reasons::kStoreUnavailable,
      "belongs to a cluster that is down. Check CLUSTER INFO on its nodes"},
-    {"TRYAGAIN", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+    {"TRYAGAIN", ErrorCode::kUnavailable, reasons::kStoreUnavailable,
      "is moving the store's hash slot to another node. Wait for the move to finish"},
-    {"MASTERDOWN", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+    {"MASTERDOWN", ErrorCode::kUnavailable, reasons::kStoreUnavailable,
      "has lost its connection to the master. Check that the master is running"},
-    {"BUSY", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+    {"BUSY", ErrorCode::kUnavailable, reasons::kStoreUnavailable,
      "is busy running a script. If the script has not written anything, SCRIPT KILL or FUNCTION KILL stops it"},
-    {"ERR max number of clients reached", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+    {"ERR max number of clients reached", ErrorCode::kUnavailable, reasons::kStoreUnavailable,
      "has too many connections. Raise maxclients, or close unused connections (see CLIENT LIST)"},
-    {"DENIED", ErrorCode::kPermissionDenied, "STORE_PERMISSION",
+    {"DENIED", ErrorCode::kPermissionDenied, reasons::kStorePermission,
      "is in protected mode and rejects remote connections without a password. Set a password for its user"},
-    {"MOVED", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+    {"MOVED", ErrorCode::kUnavailable, reasons::kStoreUnavailable,
      "redirects to an unreachable node, or in a loop. Check CLUSTER SLOTS on its nodes"},
-    {"ASK", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+    {"ASK", ErrorCode::kUnavailable, reasons::kStoreUnavailable,
      "redirects to an unreachable node, or in a loop. Check CLUSTER SLOTS on its nodes"},
-    {"WRONGTYPE", ErrorCode::kDataLoss, "STORE_FOREIGN",
+    {"WRONGTYPE", ErrorCode::kDataLoss, reasons::kStoreForeign,
      "has other data under the store's keys. Choose another prefix with --store redis://HOST/?prefix=NAME"},
 };
 

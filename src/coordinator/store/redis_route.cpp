@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/reasons.h"
 #include "base/text_decoding.h"
 
 namespace syzygy::store {
@@ -19,7 +20,7 @@ constexpr int kRedirectionsMax = 8;
 constexpr std::size_t kPasswordBytesMax = 4096;
 
 Error unavailable(const std::string& what) {
-  return Error{ErrorCode::kUnavailable, "STORE_UNAVAILABLE", what, {}, std::nullopt};
+  return Error{ErrorCode::kUnavailable, reasons::kStoreUnavailable, what, {}, std::nullopt};
 }
 
 Result<void> read_password(RedisLogin& login) {
@@ -187,7 +188,7 @@ RedisRoute::Connected RedisRoute::find(RedisDeadline deadline) {
     auto found = greet(candidates[i], share(deadline, left));
     if (found) return found;
     // Any other error is more informative than a replica's READONLY.
-    if (!first || first->reason == "STORE_READ_ONLY") first = std::move(found.error());
+    if (!first || first->reason == reasons::kStoreReadOnly) first = std::move(found.error());
   }
   return std::unexpected(*std::move(first));
 }

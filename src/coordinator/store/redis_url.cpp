@@ -10,6 +10,7 @@
 #include "base/duration.h"
 #include "base/name.h"
 #include "base/percent.h"
+#include "base/reasons.h"
 
 namespace syzygy::store {
 namespace {
@@ -23,7 +24,7 @@ constexpr Duration kTimeoutMax{60'000};
 
 std::unexpected<Error> bad_url(const std::string& what) {
   return failure(
-      ErrorCode::kInvalidArgument, "STORE_ADDRESS_INVALID",
+      ErrorCode::kInvalidArgument, reasons::kStoreAddressInvalid,
       "--store: " + what + ". The format is redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE][?OPTION=VALUE&...].");
 }
 
@@ -169,6 +170,42 @@ Result<void> take_options(std::string_view query, RedisUrl& url) {
   return {};
 }
 
+Result<void> take_login(std::string_view login, RedisUrl& url) {
+  const auto colon = login.find(':');
+  const auto user = percent_decode(login.substr(0, colon));
+  const auto password =
+      colon == std::string_view::npos ? std::optional<std::string>("") : percent_decode(login.substr(colon + 1));
+  if (!user || !password)
+    return bad_url("a '%' in the user or password is not followed by two hexadecimal digits; write %25 for '%'");
+  url.login.user = *user;
+  url.login.password = *password;
+  return {};
+}
+
+Result<void> take_hosts(std::string_view list, RedisUrl& url) {
+  while (true) {
+    const auto comma = list.find(',');
+    auto endpoint = endpoint_of(list.substr(0, comma), url.sentinel ? kSentinelPort : kRedisPort);
+    if (!endpoint) return std::unexpected(std::move(endpoint.error()));
+    url.hosts.push_back(*std::move(endpoint));
+    if (url.hosts.size() > kHostsMax) return bad_url(fmt::format("the URL lists more than {} hosts", kHostsMax));
+    if (comma == std::string_view::npos) return {};
+    list = list.substr(comma + 1);
+  }
+}
+
+Result<void> check_combination(const RedisUrl& url) {
+  if (url.sentinel && url.master.empty())
+    return bad_url("redis+sentinel:// needs ?master=NAME, the master's name in Sentinel");
+  if (!url.sentinel && !url.master.empty()) return bad_url("?master= requires redis+sentinel://");
+  if (!url.login.password.empty() && !url.login.password_file.empty())
+    return bad_url("the URL has both a password and a password-file; remove one");
+  if (url.cert_file.empty() != url.key_file.empty()) return bad_url("cert and key must be given together");
+  const bool tls_options = !url.ca_file.empty() || !url.cert_file.empty() || !url.tls_name.empty();
+  if (tls_options && !url.tls) return bad_url("ca, cert, key and tls-name require rediss://");
+  return {};
+}
+
 }  // namespace
 
 std::string to_string(const RedisEndpoint& endpoint) {
@@ -204,41 +241,17 @@ Result<RedisUrl> parse_redis_url(std::string_view text) {
       return bad_url("the URL has an '@' after a '/'; percent-encode both in a password");
   }
   if (const auto at = rest.rfind('@'); at != std::string_view::npos) {
-    const std::string_view login = rest.substr(0, at);
+    if (auto taken = take_login(rest.substr(0, at), url); !taken) return std::unexpected(std::move(taken.error()));
     rest = rest.substr(at + 1);
-    const auto colon = login.find(':');
-    const auto user = percent_decode(login.substr(0, colon));
-    const auto password =
-        colon == std::string_view::npos ? std::optional<std::string>("") : percent_decode(login.substr(colon + 1));
-    if (!user || !password)
-      return bad_url("a '%' in the user or password is not followed by two hexadecimal digits; write %25 for '%'");
-    url.login.user = *user;
-    url.login.password = *password;
   }
-  while (true) {
-    const auto comma = rest.find(',');
-    auto endpoint = endpoint_of(rest.substr(0, comma), url.sentinel ? kSentinelPort : kRedisPort);
-    if (!endpoint) return std::unexpected(std::move(endpoint.error()));
-    url.hosts.push_back(*std::move(endpoint));
-    if (url.hosts.size() > kHostsMax) return bad_url(fmt::format("the URL lists more than {} hosts", kHostsMax));
-    if (comma == std::string_view::npos) break;
-    rest = rest.substr(comma + 1);
-  }
+  if (auto taken = take_hosts(rest, url); !taken) return std::unexpected(std::move(taken.error()));
   if (!path.empty()) {
     const auto database = number_of<unsigned>(path, 10'000);
     if (!database) return bad_url("the text after '/' must be a database number from 0 to 10000");
     url.database = *database;
   }
   if (auto taken = take_options(query, url); !taken) return std::unexpected(std::move(taken.error()));
-
-  if (url.sentinel && url.master.empty())
-    return bad_url("redis+sentinel:// needs ?master=NAME, the master's name in Sentinel");
-  if (!url.sentinel && !url.master.empty()) return bad_url("?master= requires redis+sentinel://");
-  if (!url.login.password.empty() && !url.login.password_file.empty())
-    return bad_url("the URL has both a password and a password-file; remove one");
-  if (url.cert_file.empty() != url.key_file.empty()) return bad_url("cert and key must be given together");
-  const bool tls_options = !url.ca_file.empty() || !url.cert_file.empty() || !url.tls_name.empty();
-  if (tls_options && !url.tls) return bad_url("ca, cert, key and tls-name require rediss://");
+  if (auto checked = check_combination(url); !checked) return std::unexpected(std::move(checked.error()));
   return url;
 }
 

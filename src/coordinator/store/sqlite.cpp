@@ -13,6 +13,7 @@
 
 #include "base/encoding.h"
 #include "base/name.h"
+#include "base/reasons.h"
 #include "base/sha256.h"
 #include "store/directory_lock.h"
 #include "store/sqlite_connection.h"
@@ -148,7 +149,7 @@ Result<std::filesystem::path> normal(const std::filesystem::path& directory) {
   auto path = std::filesystem::absolute(directory, error).lexically_normal();
   if (directory.empty() || error || directory.native().find('\0') != std::string::npos)
     return failure(
-        ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
+        ErrorCode::kInvalidArgument, reasons::kStorePathInvalid,
         "'" + printable(directory.native(), 400) +
             "' is not a valid directory name. Specify one with --store sqlite:DIRECTORY; it is created if missing.");
   return path.has_filename() ? path : path.parent_path();
@@ -193,7 +194,7 @@ Result<void> make_file(const std::filesystem::path& file, bool held) {
   if (stated != 0) return std::unexpected(storage_error(errno, "access the store file", file));
   if (!S_ISREG(found.st_mode))
     return failure(
-        ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
+        ErrorCode::kInvalidArgument, reasons::kStorePathInvalid,
         "The store file " + printable(file.native(), 400) +
             " is not a regular file. Move it elsewhere, or choose another directory with --store sqlite:DIRECTORY.",
         {{"path", file.native()}});
@@ -226,7 +227,7 @@ Result<void> claim_file(const Connection& connection, const std::filesystem::pat
 
   const bool empty = *application == "0" && *version == "0" && *things == "0";
   if (!empty && *application != std::to_string(kApplicationId))
-    return failure(ErrorCode::kDataLoss, "STORE_FOREIGN",
+    return failure(ErrorCode::kDataLoss, reasons::kStoreForeign,
                    fmt::format("{} is another program's database (its application id is {}, Syzygy's is {}). Move it "
                                "elsewhere, or choose another directory with --store sqlite:DIRECTORY.",
                                where, *application, kApplicationId),

@@ -10,6 +10,7 @@
 #include <limits>
 
 #include "base/name.h"
+#include "base/reasons.h"
 
 namespace syzygy::store {
 namespace {
@@ -49,8 +50,8 @@ std::string prefix_end(std::string_view prefix) {
 }
 
 bool takes_no_writes(const Error& error) {
-  return error.code == ErrorCode::kResourceExhausted || error.reason == "STORE_READ_ONLY" ||
-         error.reason == "STORE_TOO_FEW_REPLICAS" || error.reason == "STORE_PERMISSION";
+  return error.code == ErrorCode::kResourceExhausted || error.reason == reasons::kStoreReadOnly ||
+         error.reason == reasons::kStoreTooFewReplicas || error.reason == reasons::kStorePermission;
 }
 
 Result<void> check_changes(std::span<const Change> changes) {

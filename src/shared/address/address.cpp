@@ -6,24 +6,16 @@
 #include <utility>
 
 #include "base/percent.h"
+#include "base/text.h"
 
 namespace syzygy::address {
 namespace {
 
-constexpr std::string_view kSpace = " \t\r\n\f\v";
 constexpr std::string_view kHidden = "***";
-
-char small(char c) { return static_cast<char>(std::tolower(static_cast<unsigned char>(c))); }
-
-bool begins_with(std::string_view text, std::string_view word) {
-  return text.size() >= word.size() &&
-         std::ranges::equal(text.substr(0, word.size()), word, [](char a, char b) { return small(a) == b; });
-}
 
 bool holds_secret(std::string_view name) {
   constexpr std::array<std::string_view, 6> kWords = {"pass", "pwd", "secret", "token", "auth", "credential"};
-  std::string word(name);
-  std::ranges::transform(word, word.begin(), small);
+  const std::string word = to_lower(name);
   // "passfile" and "password-file" name a file.
   return !word.ends_with("file") &&
          std::ranges::any_of(kWords, [&](std::string_view one) { return word.contains(one); });
@@ -46,20 +38,14 @@ std::string without_secret_values(std::string text, std::size_t at) {
 
 }  // namespace
 
-std::string_view trimmed(std::string_view value) {
-  const std::size_t begin = value.find_first_not_of(kSpace);
-  if (begin == std::string_view::npos) return {};
-  return value.substr(begin, value.find_last_not_of(kSpace) + 1 - begin);
-}
-
 Kind kind_of(std::string_view address) {
-  address = trimmed(address);
-  if (begins_with(address, "jdbc:")) address.remove_prefix(5);
-  if (begins_with(address, "file:")) return Kind::kSqlite;
+  address = trim(address);
+  if (starts_with_ignoring_case(address, "jdbc:")) address.remove_prefix(5);
+  if (starts_with_ignoring_case(address, "file:")) return Kind::kSqlite;
   const std::string_view scheme = address.substr(0, address.find(':'));
   if (scheme.size() == address.size()) return Kind::kOther;
   const std::string_view tool = scheme.substr(0, scheme.find('+'));  // "postgresql+psycopg"
-  const auto is = [&](std::string_view name) { return tool.size() == name.size() && begins_with(tool, name); };
+  const auto is = [&](std::string_view name) { return equals_ignoring_case(tool, name); };
   if (is("sqlite") || is("sqlite3")) return Kind::kSqlite;
   const bool url = address.substr(scheme.size()).starts_with("://");
   const bool postgres = is("postgresql") || is("postgres") || is("pgx") || is("pgx4") || is("pgx5") || is("postgis");
@@ -93,7 +79,7 @@ std::string without_passwords(std::string_view text) {
                          std::string_view("+.-").contains(text[begin - 1]))) {
       --begin;
     }
-    std::size_t end = std::min(text.find_first_of(kSpace, mark), text.size());
+    std::size_t end = std::min(text.find_first_of(kWhiteSpace, mark), text.size());
     // Enclosing quotes are not part of the URL; other quotes may be.
     if (begin > 0 && std::string_view("\"'`").contains(text[begin - 1])) {
       end = std::min(end, text.find(text[begin - 1], mark));
@@ -112,7 +98,7 @@ std::string without_passwords(std::string_view text) {
   return shown;
 }
 
-std::string without_passwords(std::string_view text, const std::vector<std::string_view>& words) {
+std::string without_passwords(std::string_view text, const std::vector<std::string_view>& arguments) {
   std::string shown(text);
   const auto replace = [&shown](std::string_view word) {
     const std::string instead = redacted(word);
@@ -121,7 +107,7 @@ std::string without_passwords(std::string_view text, const std::vector<std::stri
       shown.replace(at, word.size(), instead);
     }
   };
-  for (const std::string_view word : words) {
+  for (const std::string_view word : arguments) {
     replace(word);
     if (word.starts_with("--") && word.contains('=')) replace(word.substr(word.find('=') + 1));
   }

@@ -17,9 +17,6 @@ enum class Kind { kPostgres, kSqlite, kOther };
 // whitespace.
 Kind kind_of(std::string_view address);
 
-// Strips surrounding whitespace: a secret created with `echo`, or saved on Windows, ends with a line break.
-std::string_view trimmed(std::string_view value);
-
 // Replaces everything that could be a password in one complete URL with "***".
 std::string redacted(std::string_view address);
 
@@ -27,8 +24,8 @@ std::string redacted(std::string_view address);
 // known, use without().
 std::string without_passwords(std::string_view text);
 
-// The same for a text that may quote the command-line arguments `words`, whose ends are known exactly.
-std::string without_passwords(std::string_view text, const std::vector<std::string_view>& words);
+// The same for a text that may quote the command-line arguments `arguments`, whose ends are known exactly.
+std::string without_passwords(std::string_view text, const std::vector<std::string_view>& arguments);
 
 // Replaces each of the secrets in `text` with "***".
 std::string without(std::string text, const std::vector<std::string>& secrets);

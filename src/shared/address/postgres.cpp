@@ -13,6 +13,7 @@
 
 #include "address/libpq_version.h"
 #include "base/name.h"
+#include "base/text.h"
 
 namespace syzygy::address {
 namespace {
@@ -139,7 +140,7 @@ std::string first_of_path(std::string_view path) {
       path.remove_prefix(std::min(i + 1, path.size()));
     } else {
       const std::size_t end = std::min(path.find_first_of(" \t,"), path.size());
-      for (const char c : path.substr(0, end)) name += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+      name += to_lower(path.substr(0, end));
       path.remove_prefix(end);
     }
     if (!name.empty() && name != "$user") return name;
@@ -152,7 +153,7 @@ class Reader {
   explicit Reader(const Asks& asks) : asks_(asks) {}
 
   Result<Postgres> read(std::string_view url) {
-    url = trimmed(url);
+    url = trim(url);
     if (std::ranges::any_of(url, [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; })) {
       return refuse("it contains a line break, tab or other control character. Put the URL on one line");
     }

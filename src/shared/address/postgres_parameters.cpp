@@ -3,12 +3,12 @@
 // golang-migrate.
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cstddef>
 #include <numeric>
 #include <utility>
 
 #include "address/postgres.h"
+#include "base/text.h"
 
 namespace syzygy::address {
 namespace {
@@ -116,13 +116,6 @@ constexpr std::array kKnown = {
     Known{"charset", {}},
 };
 
-std::string lower_case(std::string_view text) {
-  std::string small(text);
-  std::ranges::transform(small, small.begin(),
-                         [](char c) { return static_cast<char>(std::tolower(static_cast<unsigned char>(c))); });
-  return small;
-}
-
 // Levenshtein distance.
 std::size_t distance(std::string_view a, std::string_view b) {
   std::vector<std::size_t> row(b.size() + 1);
@@ -141,18 +134,18 @@ std::size_t distance(std::string_view a, std::string_view b) {
 }  // namespace
 
 std::optional<Meaning> meaning_of(std::string_view parameter) {
-  const std::string name = lower_case(parameter);
+  const std::string name = to_lower(parameter);
   const auto* found = std::ranges::find(kKnown, std::string_view(name), &Known::parameter);
   if (found == kKnown.end()) return std::nullopt;
   return found->meaning;
 }
 
 std::string_view nearest(std::string_view name, const std::vector<std::string_view>& names) {
-  const std::string small = lower_case(name);
+  const std::string lower = to_lower(name);
   std::string_view best;
-  std::size_t least = std::min<std::size_t>(3, small.size() / 3 + 1);
+  std::size_t least = std::min<std::size_t>(3, lower.size() / 3 + 1);
   for (const std::string_view one : names) {
-    const std::size_t away = distance(small, one);
+    const std::size_t away = distance(lower, one);
     if (away >= least) continue;
     least = away;
     best = one;

@@ -4,6 +4,7 @@
 #include <array>
 #include <cctype>
 #include <optional>
+#include "base/text.h"
 
 namespace syzygy::address {
 namespace {
@@ -117,7 +118,7 @@ Result<void> take(const Parameter& parameter, Sqlite& address) {
 }  // namespace
 
 Result<Sqlite> read_sqlite(std::string_view url) {
-  std::string_view rest = trimmed(url);
+  std::string_view rest = trim(url);
   const std::size_t colon = rest.starts_with("jdbc:") ? rest.find(':', 5) : rest.find(':');
   const bool encoded = rest.substr(0, colon).ends_with("file");
   rest.remove_prefix(std::min(colon, rest.size() - 1) + 1);

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/text.h"
+
 namespace syzygy {
 
 // Removes a UTF-8 byte-order mark and converts CR LF to LF. The error is a predicate, to follow the file's name.
@@ -25,10 +27,6 @@ inline std::expected<std::string, std::string> decode_text(std::string_view byte
 }
 
 // Strips surrounding blanks and empty lines.
-inline std::string_view only_line(std::string_view text) {
-  const auto begin = text.find_first_not_of(" \t\n");
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t\n") + 1 - begin);
-}
+inline std::string_view only_line(std::string_view text) { return trim(text, " \t\n"); }
 
 }  // namespace syzygy

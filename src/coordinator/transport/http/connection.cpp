@@ -6,9 +6,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "transport/http/origin.h"
 
 namespace syzygy::http {
@@ -34,9 +34,7 @@ Problem shutting_down() {
 
 // application/json, with or without parameters.
 bool is_json(std::string_view content_type) {
-  std::string_view type = content_type.substr(0, content_type.find(';'));
-  while (type.ends_with(' ') || type.ends_with('\t')) type.remove_suffix(1);
-  return std::ranges::equal(type, kJson, [](unsigned char a, unsigned char b) { return std::tolower(a) == b; });
+  return equals_ignoring_case(trim(content_type.substr(0, content_type.find(';'))), kJson);
 }
 
 // A number that is subtracted where it was added, so that a gauge never drifts.

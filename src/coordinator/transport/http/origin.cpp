@@ -3,27 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <ranges>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "transport/http/router.h"
 #include "transport/listen/address.h"
 
 namespace syzygy::http {
-
-namespace {
-
-bool same(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
-}
-
-bool names_loopback(std::string host) {
-  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return transport::is_loopback(host);
-}
-
-}  // namespace
 
 std::optional<std::string> host_of(std::string_view header) {
   if (header.starts_with('[')) {
@@ -46,9 +33,10 @@ std::optional<Problem> refuse_origin(std::string_view host_header, std::string_v
                                      std::span<const std::string> allowed_hosts) {
   const auto host = host_of(host_header);
   if (guarded) {
-    const bool known =
-        host && (names_loopback(*host) ||
-                 std::ranges::any_of(allowed_hosts, [&](const std::string& allowed) { return same(*host, allowed); }));
+    const bool known = host && (transport::is_loopback(to_lower(*host)) ||
+                                std::ranges::any_of(allowed_hosts, [&](const std::string& allowed) {
+                                  return equals_ignoring_case(*host, allowed);
+                                }));
     if (!known) {
       return Problem{421,
                      "HOST_REFUSED",
@@ -63,7 +51,7 @@ std::optional<Problem> refuse_origin(std::string_view host_header, std::string_v
   }
   if (!origin.empty()) {
     const std::size_t scheme = origin.find("://");
-    if (scheme == std::string_view::npos || !same(origin.substr(scheme + 3), host_header)) {
+    if (scheme == std::string_view::npos || !equals_ignoring_case(origin.substr(scheme + 3), host_header)) {
       return Problem{
           403,
           "ORIGIN_REFUSED",

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "access/credentials.h"
+#include "base/text.h"
 
 namespace syzygy::wire {
 namespace {
@@ -76,11 +77,7 @@ std::optional<access::IdentityPtr> Bearer::who(std::string_view authorization,
     return std::nullopt;
   }
   constexpr std::string_view kScheme = "bearer ";
-  if (authorization.size() <= kScheme.size() ||
-      !std::ranges::equal(authorization.substr(0, kScheme.size()), kScheme,
-                          [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a - 'A' + 'a' : a) == b; })) {
-    return std::nullopt;
-  }
+  if (authorization.size() <= kScheme.size() || !starts_with_ignoring_case(authorization, kScheme)) return std::nullopt;
   std::string_view given = authorization.substr(kScheme.size());
   while (given.starts_with(' ')) given.remove_prefix(1);
   std::optional<access::IdentityPtr> found;
