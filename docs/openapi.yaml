@@ -1096,6 +1096,18 @@ components:
           description: "index of the first step it applies"
         leaseLeft:
           $ref: "#/components/schemas/Duration"
+    CodedMessage:
+      type: object
+      description: "A request's note, reason or message as data, from which the daemon writes the text that it stores. Ignored when detecting repeated requests: if an older daemon refuses the field (JSON_INVALID), repeat the request without it."
+      properties:
+        code:
+          type: string
+          description: "such as STATEMENT_FAILED. An unknown code is shown as it is, with its arguments"
+        arguments:
+          type: object
+          additionalProperties:
+            type: string
+          description: "such as file, line, error and sql_state. The daemon removes row data from each, and drops those that it does not know"
     StepProgress:
       type: object
       properties:
@@ -1126,6 +1138,8 @@ components:
           $ref: "#/components/schemas/Duration"
         waited:
           $ref: "#/components/schemas/Duration"
+        codedNote:
+          $ref: "#/components/schemas/CodedMessage"
     StepProgress.Kind:
       type: string
       description: "If set, note is only displayed. blocker, attempt, retryIn and waited belong to KIND_LOCK_WAIT."
@@ -2005,6 +2019,8 @@ components:
         reason:
           type: string
           description: "for CLAIM_DECLINED"
+        codedReason:
+          $ref: "#/components/schemas/CodedMessage"
     ConfirmRequest.Claim:
       type: string
       description: "CLAIM_REFUSED: the fence row holds `row_token`. CLAIM_DECLINED: the database is unreachable or returned an error."
@@ -2121,6 +2137,8 @@ components:
           pattern: "^[0-9]+$"
         memory:
           $ref: "#/components/schemas/Memory"
+        codedMessage:
+          $ref: "#/components/schemas/CodedMessage"
     ReportRequest.Result:
       type: string
       description: "RESULT_CHANGED: the history already contained a step, so the plan must be compared again. RESULT_FENCED_OUT: a guard found `row_token`."

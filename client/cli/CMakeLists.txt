@@ -22,7 +22,7 @@ syzygy_library(syzygy_cli
   commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp
   output/row_report.cpp run/row_checks.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
-  commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp
+  commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/coded_messages.cpp run/compatibility.cpp run/manifest.cpp
   run/release_verdict.cpp run/accepted.cpp run/step_gate.cpp
   run/default_schema.cpp lint/exposed_down.cpp
   commands/run.cpp output/region_terms.cpp run/instance_reporter.cpp run/regional.cpp run/release_reader.cpp run/start_check.cpp run/supervisor.cpp

@@ -197,6 +197,7 @@ struct Claimed {
   std::optional<v1::Finding> finding;  // of a complete claim
   Token row_token;                     // of a refused one
   std::string reason;                  // of a declined one
+  v1::CodedMessage coded_reason = {};  // the same as data; without it, the daemon keeps only what it recognises
 };
 
 // A step that the applier is about to start.
@@ -215,6 +216,7 @@ struct RunResult {
   bool in_target = false;
   bool session_ended = false;
   Token row_token;
+  v1::CodedMessage coded_message = {};  // `message` as data; without it, the daemon keeps only what it recognises
 };
 
 class Session {

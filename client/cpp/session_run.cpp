@@ -58,6 +58,7 @@ Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootT
   if (claimed.finding) *request.mutable_finding() = *claimed.finding;
   request.set_row_token(claimed.row_token.value);
   request.set_reason(claimed.reason);
+  if (!claimed.coded_reason.code().empty()) *request.mutable_coded_reason() = claimed.coded_reason;
 
   const BootTime sent_at = BootClock::now();
   auto answer = client_->confirm(request, Bound{until, stop_told_ ? nullptr : stop_});
@@ -129,6 +130,7 @@ Result<v1::ReportResponse> Session::Impl::report(const RunResult& result, BootTi
   request.set_target(options_.target.value);
   request.set_result(result.result);
   request.set_message(result.message);
+  if (!result.coded_message.code().empty()) *request.mutable_coded_message() = result.coded_message;
   request.set_failed_step(result.failed_step);
   request.set_exit_code(result.exit_code);
   request.set_steps_done(result.steps_done);

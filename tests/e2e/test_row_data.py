@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Dict, Optional
 
 from .django.shop import Shop
-from .support.daemon import Daemon, get_json
+from .support.daemon import Daemon, get_json, post_json
 from .support.postgres import Postgres
 from .support.processes import ScratchDirectory, wait_until
 from .support.site import Site, syzygy
@@ -34,7 +34,7 @@ POSTGRES_ERRORS = {
     "SELECT (E'x\\nrelation \"' || secret || '\" does not exist')::int FROM t;": "invalid input syntax for type integer: ...",
     "SELECT secret::json FROM t;": "invalid input syntax for type json (SQLSTATE 22P02)",
     "CREATE TYPE mood AS ENUM ('ok'); SELECT secret::mood FROM t;": "invalid input value for enum mood: ...",
-    "SELECT current_setting(secret) FROM t;": OMITTED,
+    "SELECT current_setting(secret) FROM t;": "the database's log (SQLSTATE 42704)",
     with_secret("RAISE EXCEPTION 'bad %', s USING DETAIL = s || E'\\n' || s, HINT = s;"): OMITTED,
     with_secret("EXECUTE 'SELECT 1 FROM t t ' || s;"): "syntax error at or near ... (SQLSTATE 42601)",
     f"INSERT INTO missing VALUES ('{MARKER}');": 'relation "missing" does not exist (SQLSTATE 42P01)',
@@ -142,6 +142,21 @@ class RowData(unittest.TestCase):
                 outputs = {run.wait(): run.output() for run in runs}
                 self.assertEqual({code: MARKER in output for code, output in outputs.items()}, {1: True, 80: False}, shop.said())
                 self.assert_contained(shop.target, kept)
+
+    def test_a_code_of_a_newer_client_and_its_retry_without_the_code(self) -> None:
+        def post(verb: str, sequence: int, **body: object) -> dict:
+            request = {"incarnation": "one", "sequence": str(sequence)}
+            return post_json(f"{self.daemon.url}/v1/targets/newer/{verb}", {"request": request, **body})
+
+        plan = {"steps": [{"id": "1", "stage": "STAGE_PRE_DEPLOY", "content": "0" * 64, "atomic": True}]}
+        joined = post("join", 1, party="eu", quorum={"parties": 1}, plan=plan)
+        grant = {"roundId": joined["roundId"], "token": joined["target"]["token"]}
+        post("confirm", 2, claim="CLAIM_COMPLETE", fenced=True, finding={"kind": "KIND_WHOLE"}, **grant)
+        report = {"result": "RESULT_FAILED", "message": f"no space for {MARKER}", **grant}
+        coded = {"code": "DISK_FULL", "arguments": {"table": "orders", "row": MARKER, "statement": f"UPDATE orders SET a = '{MARKER}'"}}
+        self.assertEqual(post("report", 3, codedMessage=coded, **report)["verdict"], "VERDICT_DONE")
+        self.assertEqual(post("report", 3, **report)["verdict"], "VERDICT_DONE")
+        self.assert_contained("newer", "DISK_FULL, table orders, statement UPDATE orders SET ...")
 
     def test_output_and_arguments_of_exec(self) -> None:
         site = self.site("", None)

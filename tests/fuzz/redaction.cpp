@@ -1,6 +1,7 @@
 // The errors and progress notes that clients send.
 #include "api/redaction.h"
 
+#include "api/message_codes.h"
 #include "target.h"
 
 namespace syzygy::fuzz {
@@ -12,6 +13,9 @@ SYZYGY_FUZZ_TARGET(redaction) {
   require(!api::redact_error(text + "\n" + value).contains(value), "a later line of an error is omitted");
   require(!api::redact_note("NOTICE:  " + text + value).contains(value), "a notice is omitted");
   require(!api::redact_note(text + "\n'" + value).contains(value), "a literal is omitted");
+  const CodedMessage coded{
+      text, {{"error", text + "\n" + value}, {"statement", text + "\n'" + value}, {"waited", text}, {"row", value}}};
+  require(!api::describe(coded).contains(value), "the values in a coded message are omitted");
 }
 
 }  // namespace syzygy::fuzz

@@ -13,6 +13,7 @@
 #include "client/cli/output/progress.h"
 #include "client/cli/run/cancellation.h"
 #include "client/cli/run/child.h"
+#include "client/cli/run/coded_messages.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
@@ -77,8 +78,7 @@ class ExecRunner : public Runner {
     auto result = target_->claim(request, say, stop.token());
     if (const Error* error = std::get_if<Error>(&result)) {
       if (error->reason == "TARGET_NAME_DIFFERS") disqualification_ = *error;
-      claimed.claim = v1::ConfirmRequest::CLAIM_DECLINED;
-      claimed.reason = error->message;
+      claimed = declined_claim(*error);
     } else if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
       claimed.claim = v1::ConfirmRequest::CLAIM_REFUSED;
       claimed.row_token = refused->row.token;
@@ -93,8 +93,7 @@ class ExecRunner : public Runner {
         claimed.finding->set_sessions_gone(complete->previous.ended);
       }
     } else {
-      claimed.claim = v1::ConfirmRequest::CLAIM_DECLINED;
-      claimed.reason = "blocked while claiming the fence";
+      claimed = declined_claim("blocked while claiming the fence", CodedMessage{"CLAIM_BLOCKED"});
     }
     return claimed;
   }
@@ -106,7 +105,10 @@ class ExecRunner : public Runner {
     if (target_ != nullptr) {
       const char* pgoptions = std::getenv("PGOPTIONS");
       auto more = target_->exec_environment(info, pgoptions == nullptr ? "" : pgoptions);
-      if (!more) return failed("the command was not started: " + more.error().message, kExitFailed);
+      if (!more) {
+        return failed("the command was not started: " + more.error().message,
+                      CodedMessage{"COMMAND_NOT_STARTED", {{"reason", more.error().reason}}}, kExitFailed);
+      }
       environment.insert(environment.end(), more->begin(), more->end());
     }
     if (args_.lock_timeout.count() > 0) add_lock_timeout(environment);
@@ -119,14 +121,12 @@ class ExecRunner : public Runner {
     if (const Session::MustStop why = session_->must_stop(); why != Session::MustStop::kNo) {
       return not_started(token, why);
     }
-    if (const int code = child.start(args_.child, environment); code != 0) {
-      return failed("the command " + args_.child.front() + (code == 127 ? " was not found" : " cannot be executed") +
-                        "; nothing was run",
-                    code, ". Check its path and permissions");
-    }
-    context_.reporter.info(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
+    const std::string& command = args_.child.front();
+    if (const int code = child.start(args_.child, environment); code != 0) return not_executed(command, code);
+    context_.reporter.info(fmt::format("running {} (pid {})", command, child.pid()));
     applier::Progress started;
-    started.text = "running " + args_.child.front();
+    started.text = "running " + command;
+    started.coded = CodedMessage{"COMMAND_RUNNING", {{"command", command}}};
     session_->progress(to_proto(args_.plan_hash, 0, started));
     const BootTime until = args_.apply_timeout.count() > 0 ? BootClock::now() + args_.apply_timeout : BootTime::max();
     while (!child.ended_within(kTurn)) {
@@ -137,12 +137,15 @@ class ExecRunner : public Runner {
     }
     SYZYGY_KILL_POINT("applier.after_step");
     if (target_ != nullptr) static_cast<void>(target_->mark_ended(token, session_->incarnation()));
-    if (child.code() != 0)
-      return failed(fmt::format("{} exited with code {}", args_.child.front(), child.code()), child.code(),
-                    "; see its output, fix the error and rerun this command");
+    if (child.code() != 0) {
+      return failed(fmt::format("{} exited with code {}", command, child.code()),
+                    CodedMessage{"COMMAND_FAILED", {{"command", command}, {"exit_code", std::to_string(child.code())}}},
+                    child.code(), "; see its output, fix the error and rerun this command");
+    }
     RunReported done;
     done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
-    done.result.message = args_.child.front() + " succeeded";
+    done.result.message = command + " succeeded";
+    done.result.coded_message = to_proto(CodedMessage{"COMMAND_SUCCEEDED", {{"command", command}}});
     done.result.steps_done = 1;
     done.result.session_ended = true;
     return done;
@@ -171,16 +174,27 @@ class ExecRunner : public Runner {
     return left_cleanly(token, reason_of(why) + " before the command was started; nothing was run");
   }
 
-  // `hint` is only printed here: the daemon redacts a message that it does not know.
-  static RunEnd failed(std::string message, int code, const std::string& hint = {}) {
+  // `hint` is only printed here: an older daemon redacts a message that it does not know.
+  static RunEnd failed(std::string message, const CodedMessage& coded, int code, const std::string& hint = {}) {
     RunReported report;
     if (!hint.empty()) report.local_message = message + hint;
     report.result.result = v1::ReportRequest::RESULT_FAILED;
     report.result.message = std::move(message);
+    report.result.coded_message = to_proto(coded);
     report.result.exit_code = code;
     report.result.session_ended = true;
     report.exit_code = code;
     return report;
+  }
+
+  static RunEnd not_executed(const std::string& command, int code) {
+    const std::string hint = ". Check its path and permissions";
+    if (code == 127) {
+      return failed("the command " + command + " was not found; nothing was run",
+                    CodedMessage{"COMMAND_NOT_FOUND", {{"command", command}}}, code, hint);
+    }
+    return failed("the command " + command + " cannot be executed; nothing was run",
+                  CodedMessage{"COMMAND_NOT_EXECUTABLE", {{"command", command}}}, code, hint);
   }
 
   static std::string reason_of(Session::MustStop why) {
@@ -216,6 +230,8 @@ class ExecRunner : public Runner {
     report.result.message = reason +
                             ": the command was stopped, but the end of its database sessions cannot be verified" +
                             (target_ == nullptr ? " without --database" : "");
+    report.result.coded_message = to_proto(
+        CodedMessage{"SESSIONS_UNVERIFIED", {{"cause", reason}, {"option", target_ == nullptr ? "--database" : ""}}});
     report.exit_code = context_.stop.signal() > 0 ? kExitSignalBase + context_.stop.signal() : kExitIndeterminate;
     return report;
   }

@@ -14,6 +14,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/accepted.h"
 #include "client/cli/run/cancellation.h"
+#include "client/cli/run/coded_messages.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/manifest.h"
 #include "client/cli/run/release_verdict.h"
@@ -22,16 +23,6 @@
 #include "client/cli/run/summaries.h"
 
 namespace syzygy::cli {
-namespace {
-
-Claimed declined_claim(std::string why) {
-  Claimed claimed;
-  claimed.claim = v1::ConfirmRequest::CLAIM_DECLINED;
-  claimed.reason = std::move(why);
-  return claimed;
-}
-
-}  // namespace
 
 NativeRunner::NativeRunner(const Context& context, const MigrateArgs& args, Migrations migrations)
     : context_(context),
@@ -125,10 +116,10 @@ Claimed NativeRunner::claim(const happening::Elected& elected) {
   // The tables may have an older layout, which is enough for reading.
   if (auto prepared = migrations_.target().prepare(); !prepared) {
     if (applier::prepare_error_disqualifies(prepared.error())) disqualification_ = prepared.error();
-    return declined_claim(prepared.error().message);
+    return declined_claim(prepared.error());
   }
   const auto fencing = migrations_.target().fencing();
-  if (!fencing) return declined_claim(fencing.error().message);
+  if (!fencing) return declined_claim(fencing.error());
   const Plan plan = plan_of(elected.round.plan());
   fenced_ = applier::can_fence(plan, migrations_.directory(), *fencing);
   if (!fenced_) {
@@ -139,7 +130,7 @@ Claimed NativeRunner::claim(const happening::Elected& elected) {
   const applier::ClaimResult result = claim_fence(elected);
   if (const Error* error = std::get_if<Error>(&result)) {
     if (applier::claim_error_disqualifies(*error)) disqualification_ = *error;
-    return declined_claim(error->message);
+    return declined_claim(*error);
   }
   if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
     Claimed claimed;
@@ -147,10 +138,12 @@ Claimed NativeRunner::claim(const happening::Elected& elected) {
     claimed.row_token = refused->row.token;
     return claimed;
   }
-  if (const auto* blocked = std::get_if<applier::ClaimBlocked>(&result))
-    return declined_claim("blocked by " + blocked->blocker.session);
+  if (const auto* blocked = std::get_if<applier::ClaimBlocked>(&result)) {
+    const std::string& session = blocked->blocker.session;
+    return declined_claim("blocked by " + session, CodedMessage{"BLOCKED", {{"session", session}}});
+  }
   if (std::holds_alternative<applier::ClaimCancelled>(result))
-    return declined_claim("stopped while claiming the fence");
+    return declined_claim("stopped while claiming the fence", CodedMessage{"CLAIM_STOPPED"});
   SYZYGY_KILL_POINT("applier.claimed");
   return confirm(elected, plan, std::get<applier::Claimed>(result));
 }
@@ -171,9 +164,12 @@ applier::ClaimResult NativeRunner::claim_fence(const happening::Elected& elected
 // Recomputes the plan from the claim's snapshot, so that only steps that are still pending are applied.
 Claimed NativeRunner::confirm(const happening::Elected& elected, const Plan& plan, const applier::Claimed& claim) {
   auto current = migrations_.plan(claim.snapshot, migration::CommandFlags{});  // an error goes to the daemon
-  if (!current) return declined_claim("could not recompute the plan: " + current.error().message);
+  if (!current) {
+    return declined_claim("could not recompute the plan: " + current.error().message,
+                          CodedMessage{"PLAN_FAILED", {{"reason", current.error().reason}}});
+  }
   if (auto watched = veto_.watch(current->steps, claim.snapshot, migrations_.directory()); !watched)
-    return declined_claim(watched.error().message);
+    return declined_claim(watched.error());
 
   const RoundId round{elected.round.id()};
   const applier::Comparison comparison = applier::check_against_pending(

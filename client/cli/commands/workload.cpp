@@ -1,7 +1,7 @@
 // syzygy workload export: prints the statements that the application runs, for syzygy verify.
 #include <fmt/format.h>
 
-#include "applier/progress.h"
+#include "base/duration.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/migrations.h"
@@ -34,8 +34,8 @@ int run_command(const Context& context, const WorkloadArgs&) {
   context.reporter.info(
       fmt::format("exported {} statements of the last {}; left out {} utility statements, and withheld {} that cannot "
                   "be prepared or scrubbed",
-                  found.statements.size(), applier::readable_duration(std::chrono::seconds(found.period_seconds)),
-                  found.utility, found.withheld));
+                  found.statements.size(), readable_duration(std::chrono::seconds(found.period_seconds)), found.utility,
+                  found.withheld));
   if (found.evictions > 0) {
     context.reporter.warn(
         fmt::format("pg_stat_statements has evicted its rarest entries {} times, so statements may be missing; raise "

@@ -4,7 +4,7 @@
 
 #include <boost/json.hpp>
 
-#include "applier/progress.h"
+#include "base/duration.h"
 #include "base/escaping.h"
 
 namespace syzygy::cli {
@@ -17,7 +17,7 @@ std::string rate_and_estimate(const history::BackfillRecord& backfill) {
   std::string text;
   if (backfill.has_worker() && backfill.rate > 0) text = fmt::format(", {} {}s/s", backfill.rate, backfill.unit());
   if (const auto left = backfill.time_left()) {
-    text += ", about " + applier::readable_duration(*left) + (backfill.has_worker() ? " left" : " of work left");
+    text += ", about " + readable_duration(*left) + (backfill.has_worker() ? " left" : " of work left");
   }
   return text;
 }

@@ -7,6 +7,7 @@
 #include "base/name.h"
 #include "client/cli/output/backfill_report.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/run/coded_messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -52,6 +53,8 @@ v1::StepProgress to_proto(const std::string& step, std::size_t index, const appl
   message.set_step_id(step);
   message.set_step_index(static_cast<std::uint32_t>(index));
   message.set_note(progress.text);
+  if (!progress.text.empty())
+    *message.mutable_coded_note() = to_proto(progress.coded.code.empty() ? CodedMessage{"NOTICE"} : progress.coded);
   message.set_kind(kind_of(progress));
   if (message.kind() != v1::StepProgress::KIND_LOCK_WAIT) return message;
   if (progress.blocker) {

@@ -7,6 +7,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/run/coded_messages.h"
 #include "client/cli/run/convert.h"
 
 namespace syzygy::cli {
@@ -14,12 +15,14 @@ namespace {
 
 const std::string& step_id(const RunPosition& at) { return at.plan.steps[at.index].id.value; }
 
-// `hint` is only printed here: the daemon redacts a message that it does not know.
-RunReported failed_run(const RunPosition& at, std::string message, const std::string& hint = {}) {
+// `hint` is only printed here: an older daemon redacts a message that it does not know.
+RunReported failed_run(const RunPosition& at, std::string message, const CodedMessage& coded,
+                       const std::string& hint = {}) {
   RunReported report;
   if (!hint.empty()) report.local_message = message + hint;
   report.result.result = v1::ReportRequest::RESULT_FAILED;
   report.result.message = std::move(message);
+  report.result.coded_message = to_proto(coded);
   report.result.failed_step = step_id(at);
   report.result.steps_done = static_cast<std::uint32_t>(at.index);
   report.result.session_ended = true;
@@ -48,6 +51,7 @@ struct RunEndOf {
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_CHANGED;
     report.result.message = changed.detail;
+    report.result.coded_message = to_proto(CodedMessage{"HISTORY_CHANGED"});
     report.result.session_ended = true;
     return report;
   }
@@ -56,14 +60,15 @@ struct RunEndOf {
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_FENCED_OUT;
     report.result.message = "fenced out by token " + std::to_string(out.by.value);
+    report.result.coded_message = to_proto(CodedMessage{"FENCED_OUT", {{"token", std::to_string(out.by.value)}}});
     report.result.row_token = out.by;
     report.result.session_ended = true;
     return report;
   }
 
   RunEnd operator()(const applier::StepFailed& failure) const {
-    RunReported report =
-        failed_run(at, migrations.in_tool_syntax(failure.unfinished ? failure.report : failure.message));
+    RunReported report = failed_run(
+        at, migrations.in_tool_syntax(failure.unfinished ? failure.report : failure.message), coded_failure(failure));
     report.local_message = migrations.failure_text(at.plan.steps[at.index].id, failure);
     if (failure.unfinished) {
       report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
@@ -75,6 +80,7 @@ struct RunEndOf {
   RunEnd operator()(const applier::Cancelled& cancelled) const {
     if (at.timed_out) {
       return failed_run(at, "stopped after --apply-timeout " + duration_text(at.apply_timeout) + ", rolled back",
+                        CodedMessage{"APPLY_TIMEOUT", {{"limit", in_milliseconds(at.apply_timeout)}}},
                         "; raise --apply-timeout and rerun this command");
     }
     RunLeft left;
@@ -95,15 +101,19 @@ struct RunEndOf {
 
   RunEnd operator()(const applier::NotPending&) const {
     return failed_run(at, "step " + step_id(at) + " is no longer pending in this database, and was not run",
+                      CodedMessage{"STEP_NOT_PENDING", {{"step", step_id(at)}}},
                       "; rerun this command to recompute the plan");
   }
 
   RunEnd operator()(const applier::ConnectionUnstable& unstable) const {
-    return failed_run(at, unstable_text(step_id(at), unstable));
+    return failed_run(
+        at, unstable_text(step_id(at), unstable),
+        CodedMessage{"CONNECTION_UNSTABLE", {{"count", std::to_string(unstable.losses)}, {"step", step_id(at)}}});
   }
 
   RunEnd operator()(const applier::PartlyApplied&) const {
-    RunReported report = failed_run(at, partly_applied_text(step_id(at)));
+    RunReported report =
+        failed_run(at, partly_applied_text(step_id(at)), CodedMessage{"STEP_PARTLY_APPLIED", {{"step", step_id(at)}}});
     report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
     report.result.session_ended = false;
     report.exit_code = kExitIndeterminate;
@@ -133,7 +143,8 @@ RunEnd run_end_of(const applier::RunEnding& ending, const RunPosition& at, const
 }
 
 RunEnd run_end_of_hold(const RunPosition& at, const std::string& why) {
-  RunReported report = failed_run(at, "step " + step_id(at) + " was held by --unused-for, and was not run");
+  RunReported report = failed_run(at, "step " + step_id(at) + " was held by --unused-for, and was not run",
+                                  CodedMessage{"STEP_IN_USE", {{"step", step_id(at)}}});
   report.local_message = why;
   report.exit_code = kExitGate;
   return report;

@@ -7,6 +7,7 @@
 #include "base/name.h"
 #include "base/reasons.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/run/coded_messages.h"
 #include "client/cli/run/migrations.h"
 #include "db/pacing.h"
 #include "migration/plan/backfill_dependents.h"
@@ -29,6 +30,7 @@ GateAnswer stopped_by_daemon(const Session& session, const RoundId& id, const v1
   RunReported report;
   report.result.result = v1::ReportRequest::RESULT_CHANGED;
   report.result.message = "the applier no longer held the round, and did not start the next step";
+  report.result.coded_message = to_proto(CodedMessage{"GRANT_LOST"});
   report.result.session_ended = true;
   return report;
 }

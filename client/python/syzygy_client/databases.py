@@ -20,6 +20,7 @@ CHECK_CLIENT_MS = 2000  # how soon the server notices that this process has died
 Row = Sequence[Any]
 
 LOCK_STATES = ("55P03", "40P01")  # not given in time, or never would have been
+BREAK_GLASS_RUN = "a break-glass run"  # as the role of a blocker
 MADE_STATES = ("42P06", "42P07", "42701", "42710", "23505")
 LOST_STATES = ("57P01", "57P02", "57P03", "25P03")
 SERIALIZATION_FAILURE = "40001"
@@ -415,7 +416,7 @@ class Postgres(Database):
         pid, name, state, break_glass = rows[0]
         about = ", ".join(part for part in (name or "no application_name", state) if part)
         if break_glass:  # an operator asked for it by name, and only another one ends it
-            return 0, "a break-glass run", f"session {pid} ({about})"
+            return 0, BREAK_GLASS_RUN, f"session {pid} ({about})"
         return int(pid), "the old applier", f"session {pid} ({about})"
 
     def terminate(self, pid: int) -> None:

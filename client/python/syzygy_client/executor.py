@@ -14,8 +14,10 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 from django.db.utils import DatabaseError, InterfaceError
 
+from .coded import coded
 from .compare import Claim
-from .databases import Postgres, is_lock_timeout
+from .daemon import Message
+from .databases import Postgres, is_lock_timeout, state_of
 from .fence import Busy, Changed, Footing, Name, Target, Unfinished, words_of
 from .forecast import expected_locks, is_repeatable
 from .lock_wait import LockNotGranted, LockWait, StartOver
@@ -34,7 +36,7 @@ except ImportError:  # without django-syzygy, no migration has one of its stages
 LOSSES_MAX = 5  # connections that one migration may cost: it may be what ends them
 POLL_SECONDS = 0.25
 SETTLE_SECONDS = 600.0  # for a server that is away to come back
-WAITING = Progress("waiting for another process to finish migrating")
+WAITING = Progress("waiting for another process to finish migrating", coded_note=coded("MIGRATION_AWAITED"))
 
 DjangoPlan = List[Tuple[Migration, bool]]
 
@@ -303,11 +305,21 @@ class Run:
             raise Changed("the database is still unreachable, or another process has taken over")
         return snapshot.stands(step.id) == (step.direction == UP)
 
-    def why(self, error: BaseException) -> str:
-        """For the other parties: what failed and how, and nothing of the data."""
+    def why(self, error: BaseException) -> Tuple[str, Message]:
+        """For the other parties: what failed and how, as text and as a coded message."""
         place = _place_in_migration(error)
         what = "post_migrate" if self.done == self._count else self.at or "migrate"
-        return f"{what} failed with {type(error).__name__}{place}" + (f": {words_of(error)}" if isinstance(error, DatabaseError) else "")
+        text = f"{what} failed with {type(error).__name__}{place and ' at ' + place}"
+        return text + (f": {words_of(error)}" if isinstance(error, DatabaseError) else ""), coded_failure(what, error)
+
+
+def coded_failure(step: str, error: BaseException) -> Message:
+    if isinstance(error, LockNotGranted):
+        return error.coded_message
+    cause, state = (words_of(error), state_of(error)) if isinstance(error, DatabaseError) else ("", "")
+    return coded(
+        "MIGRATION_RAISED", step=step, exception=type(error).__name__, source=_place_in_migration(error), error=cause, sql_state=state
+    )
 
 
 def _without_apps(state: ProjectState) -> ProjectState:
@@ -316,12 +328,12 @@ def _without_apps(state: ProjectState) -> ProjectState:
 
 
 def _place_in_migration(error: BaseException) -> str:
-    """ " at shop/migrations/0002_fill.py:14", the innermost line of a migration that it went through."""
+    """The innermost line of a migration that it went through, such as shop/migrations/0002_fill.py:14."""
     place, trace = "", error.__traceback__
     while trace is not None:
         name = trace.tb_frame.f_code.co_filename
         parts = name.replace("\\", "/").split("/")
         if "migrations" in parts[:-1] and "django" not in parts:
-            place = f" at {'/'.join(parts[-3:])}:{trace.tb_lineno}"
+            place = f"{'/'.join(parts[-3:])}:{trace.tb_lineno}"
         trace = trace.tb_next
     return place

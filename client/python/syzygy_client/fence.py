@@ -15,9 +15,10 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
+from .coded import coded
 from .compare import Begun, Claim, Snapshot
 from .daemon import Message, printable
-from .databases import SERIALIZATION_FAILURE, Database, database_of, is_lock_timeout, is_made_already, state_of
+from .databases import BREAK_GLASS_RUN, SERIALIZATION_FAILURE, Database, database_of, is_lock_timeout, is_made_already, state_of
 from .errors import RoundEnded, SyzygyError
 from .ledger import LAYOUT, Ledger
 from .plan import UP, Step
@@ -235,7 +236,7 @@ class Target:
         text = f"blocked by {who}: {session}" if who else f"blocked by {session}"
         if text != self._told:
             self._told = text
-            self._say(Progress(text, LOCK_WAIT, pid, session))
+            self._say(Progress(text, LOCK_WAIT, pid, session, coded_note=_coded_blocker(who, session)))
         if terminate and pid:
             self._db.terminate(pid)
 
@@ -441,6 +442,12 @@ def left_unfinished(mark: Begun) -> str:
         f"Inspect the database. If the migration is complete, run: manage.py migrate --fake {' '.join(mark.step.split('.', 1))}; if it is safe to repeat, run: "
         f'syzygy history repair {mark.step} --database URL --reason "..."'
     )
+
+
+def _coded_blocker(who: str, session: str) -> Message:
+    if who == BREAK_GLASS_RUN:
+        return coded("BLOCKED_BY_BREAK_GLASS", session=session)
+    return coded("BLOCKED_BY_APPLIER", session=session) if who else coded("BLOCKED", session=session)
 
 
 def words_of(error: BaseException) -> str:

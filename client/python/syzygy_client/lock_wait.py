@@ -14,7 +14,8 @@ from typing import Callable, List, Optional, Sequence, Set, Tuple, TypeVar
 
 from django.db.utils import DatabaseError, OperationalError
 
-from .daemon import printable
+from .coded import coded
+from .daemon import Message, printable
 from .databases import ABORTED, IDLE, Postgres, is_lock_timeout, tightened
 from .progress import LOCK_WAIT, Progress
 from .sql_files import read_statements
@@ -42,6 +43,10 @@ T = TypeVar("T")
 
 class LockNotGranted(OperationalError):
     """Waiting any longer would not help, or is not allowed."""
+
+    def __init__(self, message: str, coded_message: Message) -> None:
+        self.coded_message = coded_message
+        super().__init__(message)
 
 
 class StartOver(Exception):
@@ -225,7 +230,8 @@ class LockWait:
             if stuck:
                 raise LockNotGranted(
                     f"deadlock: the migration needs a lock on {printable(stuck.table)}, but {stuck} holds one and is waiting for the migration. "
-                    "Move the RunPython operation into a migration of its own, then rerun this command"
+                    "Move the RunPython operation into a migration of its own, then rerun this command",
+                    coded("DEADLOCK_WITH_HOLDER", table=printable(stuck.table), session=str(stuck)),
                 )
             self._check_patience(holders, None)
             if self._approach.in_vain:
@@ -247,14 +253,16 @@ class LockWait:
             return
         self._told = (first.transaction, self._endured)
         others = f" and {len(holders) - 1} more" if len(holders) > 1 else ""
-        self._report_wait(f"waiting for a lock on {printable(first.table)}, held by {first}{others}", first)
+        table = printable(first.table)
+        coded_note = coded("LOCK_AWAITED", table=table, session=str(first), count=len(holders) - 1 or "")
+        self._report_wait(f"waiting for a lock on {table}, held by {first}{others}", coded_note, first)
         if first.autovacuum:
             self._displace_autovacuum(first.table)
 
-    def _report_wait(self, note: str, holder: Optional[Holder], retry_in: float = 0.0) -> None:
+    def _report_wait(self, note: str, coded_note: Message, holder: Optional[Holder], retry_in: float = 0.0) -> None:
         pid, blocker = (holder.pid, str(holder)) if holder else (0, "")
         self._wait_reported = True
-        self._tell(Progress(note, LOCK_WAIT, pid, blocker, self._refusals, retry_in, self._endured))
+        self._tell(Progress(note, LOCK_WAIT, pid, blocker, self._refusals, retry_in, self._endured, coded_note))
 
     def _report_running(self) -> None:
         """Otherwise the daemon would keep naming a blocker while the statement runs."""
@@ -285,8 +293,9 @@ class LockWait:
         shortest, longest = LONG_PAUSES if wait == self._timeout else BRIEF_PAUSES
         self._pause = min(shortest * 2 ** min(self._refusals - 1, 10), longest) * random.uniform(0.5, 1.0)
         if wait == self._timeout:
-            retry = f"attempt {self._refusals + 1} in {round(self._pause * 1000)} ms"
-            self._report_wait(f"timed out after {wait} ms waiting for a lock; {retry}", None, self._pause)
+            attempt, delay = self._refusals + 1, round(self._pause * 1000)
+            note = f"timed out after {wait} ms waiting for a lock; attempt {attempt} in {delay} ms"
+            self._report_wait(note, coded("RETRY_AFTER_LOCK_TIMEOUT", timeout=wait, attempt=attempt, delay=delay), None, self._pause)
         self._endured += self._pause
 
     def _rest(self) -> None:
@@ -298,8 +307,10 @@ class LockWait:
 
     def _check_patience(self, holders: Sequence[Holder], error: Optional[BaseException]) -> None:
         if self._out_of_patience():
-            which = f" on {printable(holders[0].table)}, held by {holders[0]}" if holders else ""
+            table, session = (printable(holders[0].table), str(holders[0])) if holders else ("", "")
+            which = f" on {table}, held by {session}" if holders else ""
             raise LockNotGranted(
                 f"timed out after {self._patience:g} s waiting for a lock{which}. "
-                "End the blocking transaction or raise SYZYGY_LOCK_PATIENCE, then rerun this command"
+                "End the blocking transaction or raise SYZYGY_LOCK_PATIENCE, then rerun this command",
+                coded("DJANGO_LOCK_WAIT_EXPIRED", waited=round(self._patience * 1000), table=table, session=session),
             ) from error

@@ -1,18 +1,18 @@
-"""What the applier is doing, as values. The daemon acts on the typed fields of ``StepProgress``, and only displays the note."""
+"""What the applier is doing, as values. The daemon acts on the typed fields of ``StepProgress``, and displays the coded note."""
 
 from dataclasses import dataclass
+from typing import Optional
 
 from .daemon import Message
 
 RUNNING = "KIND_RUNNING"
 LOCK_WAIT = "KIND_LOCK_WAIT"
 RECONNECTING = "KIND_RECONNECTING"
-UNTYPED_FIELDS = ("stepIndex", "stepCount", "stepId", "note")  # all that older daemons accept
 
 
 @dataclass(frozen=True)
 class Progress:
-    """The fields after `kind` belong to LOCK_WAIT. Times are in seconds."""
+    """The fields from `blocker_pid` to `waited` belong to LOCK_WAIT. Times are in seconds."""
 
     note: str = ""
     kind: str = RUNNING
@@ -21,9 +21,12 @@ class Progress:
     attempt: int = 0  # attempts that have timed out
     retry_in: float = 0.0
     waited: float = 0.0
+    coded_note: Optional[Message] = None
 
     def to_json(self) -> Message:
         fields: Message = {"note": self.note, "kind": self.kind}
+        if self.coded_note:
+            fields["codedNote"] = self.coded_note
         if self.blocker:
             fields["blocker"] = {"pid": self.blocker_pid, "holder": self.blocker}
         if self.attempt:

@@ -16,9 +16,9 @@ from urllib.parse import quote
 from . import rules
 from .daemon import BACKOFF_SECONDS, Daemon, Message, Trouble, printable, segment
 from .errors import Refused, RoundEnded, SyzygyError, Unavailable
-from .join_fields import JoinFields
+from .optional_fields import OF_CONFIRM_AND_REPORT, OF_JOIN, OF_PROGRESS, OptionalFields
 from .plan import Plan
-from .progress import UNTYPED_FIELDS, Progress
+from .progress import Progress
 
 REREAD_SECONDS = 30.0  # how often a waiting process checks that its plan is still current
 WATCH_SECONDS = 5.0  # the longest that one request waits for a change
@@ -120,11 +120,12 @@ class Session:
         self._at_gate = ""  # the status when the quorum was last complete, if the gate was closed: parties may have timed out since
         self._looked = False  # the round succeeded, but this database lacks its steps
         self._joined = False
-        self._fields = JoinFields()
+        self._join_fields = OptionalFields(OF_JOIN)
+        self._run_fields = OptionalFields(OF_CONFIRM_AND_REPORT)
         self.prefix: Optional[Plan] = None  # set while this process takes part with only these first steps of what is pending
         self._prefix_changed = False
         self._late_prefixes = 0
-        self._typed_progress = True  # until a daemon rejects it; belongs to the other thread
+        self._progress_fields = OptionalFields(OF_PROGRESS)  # belongs to the other thread
 
         self._lock = threading.Condition()  # guards what follows
         self.me = rules.Self(uuid.uuid4().hex)
@@ -230,7 +231,7 @@ class Session:
 
         what = "could not record the vote" if first_vote else "could not join the round"
         try:
-            answer = self._fields.send(
+            answer = self._join_fields.send(
                 self._join_request(pending, deadline), lambda body: self._daemon.insist(f"{self._base}/join", body, what, until)
             )
         except Unavailable:
@@ -266,7 +267,7 @@ class Session:
         """With nothing pending, returns at once, even without a daemon. It stays only to settle a round that lost its applier."""
         sent_at = now()
         try:
-            answer = self._fields.send(
+            answer = self._join_fields.send(
                 self._join_request(pending, self._deadline),
                 lambda body: self._daemon.ask(f"{self._base}/join", body, patience=LEAVE_SECONDS),
             )
@@ -532,7 +533,7 @@ class Session:
             allowed = min(patience, HURRIED_SECONDS) if self._hurried() else patience
             return self._daemon.clock() + began + allowed - now(), allowed
 
-        return self._daemon.insist(f"{self._base}/{verb}", body, what, until)[1]
+        return self._run_fields.send(body, lambda known: self._daemon.insist(f"{self._base}/{verb}", known, what, until))
 
     def _request(self) -> Message:
         self._sequence += 1
@@ -581,16 +582,12 @@ class Session:
 
     def _send_progress(self, round_id: str, token: int, progress: Message) -> bool:
         """True if the round was aborted. A failure is not retried, because the next report supersedes this one."""
-        if not self._typed_progress:
-            progress = {name: progress[name] for name in UNTYPED_FIELDS}
         body = {"roundId": round_id, "incarnation": self.me.incarnation, "token": str(token), "progress": progress}
         try:
-            return bool(self._daemon.ask(f"{self._base}/progress", body, patience=2.0)[1].get("severed"))
-        except (Trouble, SyzygyError) as error:
-            if not (self._typed_progress and isinstance(error, Refused) and error.status == 400):
-                return False
-        self._typed_progress = False  # older daemons reject unknown fields
-        return self._send_progress(round_id, token, progress)
+            answer = self._progress_fields.send(body, lambda known: self._daemon.ask(f"{self._base}/progress", known, patience=2.0))
+        except (Trouble, SyzygyError):
+            return False
+        return bool(answer.get("severed"))
 
     def _renew(self, body: Message, token: int, pause: float) -> Tuple[float, str]:
         """The pause before the next try, and why the run must stop, if it must."""

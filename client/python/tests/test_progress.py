@@ -4,9 +4,10 @@ import importlib.util
 import unittest
 from unittest import mock
 
+from syzygy_client.coded import coded
 from syzygy_client.daemon import Daemon
 from syzygy_client.plan import Plan
-from syzygy_client.progress import LOCK_WAIT, UNTYPED_FIELDS, Progress
+from syzygy_client.progress import LOCK_WAIT, Progress
 from syzygy_client.session import Pending, Session
 from syzygy_client.settings import load_rounds
 
@@ -17,7 +18,7 @@ WAIT = Progress("waiting", LOCK_WAIT, blocker_pid=7, blocker="session 7 (psql)",
 
 
 class ProgressTest(unittest.TestCase):
-    def applier(self, on_progress):
+    def applier(self, on_progress, on_report=None):
         """A session that has been elected and told to proceed."""
 
         def script(asked):
@@ -25,6 +26,9 @@ class ProgressTest(unittest.TestCase):
             if verb == "progress":
                 self.sent.append(asked.body["progress"])
                 return on_progress(asked.body["progress"])
+            if verb == "report":
+                self.sent.append(asked.body)
+                return on_report(asked.body)
             one = {"id": "r1", "state": "ROUND_STATE_ELECTED", "applier": {"incarnation": session.me.incarnation, "token": "1"}}
             verdict = "VERDICT_PROCEED" if verb == "confirm" else "VERDICT_WAIT"
             target = {"name": "orders", "revision": "1", "rounds": [one]}
@@ -86,7 +90,24 @@ class ProgressTest(unittest.TestCase):
         for count in (1, 2):
             session.progress(1, 3, "shop.0002", WAIT)
             until(lambda count=count: len(self.interrupts) == count)
-        self.assertEqual([tuple(one) for one in self.sent[1:]], [UNTYPED_FIELDS] * 2)
+        self.assertEqual([tuple(one) for one in self.sent[1:]], [("stepIndex", "stepCount", "stepId", "note")] * 2)
+
+    def test_a_daemon_without_codes_still_gets_the_typed_fields(self):
+        def older(progress):
+            return problem(400, "codedNote: Cannot find field.", "JSON_INVALID") if "codedNote" in progress else Reply(200, {})
+
+        self.applier(older).progress(1, 3, "shop.0002", Progress("waiting", LOCK_WAIT, coded_note=coded("BLOCKED", session="session 7")))
+        until(lambda: len(self.sent) == 2)
+        self.assertEqual(self.sent[0].pop("codedNote"), {"code": "BLOCKED", "arguments": {"session": "session 7"}})
+        self.assertEqual(self.sent[0], self.sent[1])
+
+    def test_a_daemon_without_codes_gets_the_report_again_under_the_same_id(self):
+        def older(report):
+            return problem(400, "codedMessage: Cannot find field.", "JSON_INVALID") if "codedMessage" in report else Reply(200, {})
+
+        self.applier(None, older).report("FAILED", message="differs", codedMessage=coded("PLAN_DIFFERS"))
+        first, second = self.sent
+        self.assertEqual(first, {**second, "codedMessage": {"code": "PLAN_DIFFERS", "arguments": {}}})
 
 
 @unittest.skipUnless(importlib.util.find_spec("django"), "needs Django")

@@ -1,5 +1,7 @@
 #include "api/database_errors.h"
 
+#include "api/phrase.h"
+
 namespace syzygy::api {
 namespace {
 
@@ -140,8 +142,43 @@ constexpr DatabaseError kDatabaseErrors[] = {
     {"", "attempt to write a readonly database"},
 };
 
+constexpr std::size_t kReleasedErrors = 129;  // the first of that list
+
+// The CLI joins the fields of a PostgreSQL error into one line.
+std::string_view primary_message(std::string_view line) {
+  for (const std::string_view label : {" DETAIL: ", " HINT: ", " CONTEXT: "}) line = line.substr(0, line.find(label));
+  return line.substr(0, line.find_last_not_of(". ") + 1);
+}
+
+// The author of RAISE EXCEPTION chooses the text, so it can resemble any template.
+bool was_raised(std::string_view message) { return message.contains(" at RAISE"); }
+
+std::optional<FilteredError> match_database_error(std::span<const DatabaseError> templates, std::string_view line) {
+  const std::string severity = line.starts_with("ERROR: ") ? "ERROR: " : "";
+  const std::string_view primary = primary_message(line.substr(severity.size()));
+  for (const DatabaseError& error : templates) {
+    if (const auto kept = match_whole(error.phrase, primary)) return FilteredError{severity + *kept, error.sql_state};
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::span<const DatabaseError> known_database_errors() { return kDatabaseErrors; }
+
+std::optional<FilteredError> filter_database_error(std::string_view message, std::string_view sql_state) {
+  constexpr std::string_view kRaiseException = "P0001";
+  if (was_raised(message) || sql_state == kRaiseException) return std::nullopt;
+  return match_database_error(known_database_errors(), message.substr(0, message.find('\n')));
+}
+
+std::optional<FilteredError> filter_released_database_error(std::string_view line) {
+  if (was_raised(line)) return std::nullopt;
+  return match_database_error(known_database_errors().first(kReleasedErrors), line);
+}
+
+bool is_sql_state(std::string_view text) {
+  return text.size() == 5 && text.find_first_not_of("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == std::string_view::npos;
+}
 
 }  // namespace syzygy::api

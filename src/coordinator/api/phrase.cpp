@@ -87,4 +87,9 @@ std::optional<PhraseMatch> match_phrase(std::string_view phrase, std::string_vie
   }
 }
 
+std::optional<std::string> match_whole(std::string_view phrase, std::string_view text) {
+  auto match = match_phrase(phrase, text);
+  return match && match->rest.empty() ? std::optional(std::move(match->kept)) : std::nullopt;
+}
+
 }  // namespace syzygy::api

@@ -30,5 +30,7 @@ struct PhraseMatch {
 
 // Matches at the start of `text`.
 std::optional<PhraseMatch> match_phrase(std::string_view phrase, std::string_view text);
+// Matches all of `text`, and returns what is kept.
+std::optional<std::string> match_whole(std::string_view phrase, std::string_view text);
 
 }  // namespace syzygy::api

@@ -9,11 +9,7 @@
 namespace syzygy::api {
 namespace {
 
-constexpr std::string_view kErrorOmitted =
-    "the error text is omitted because it may contain row data; see the applier's output or the database's log";
-constexpr std::string_view kDetailsOmitted = "For the full error, see the applier's output or the database's log.";
-
-// Whole messages that a client writes itself. In each list, keep the wording of released clients.
+// Whole messages that a client writes itself.
 constexpr std::string_view kClientMessages[] = {
     "{word} succeeded",
     "{word} exited with code {n}",
@@ -28,7 +24,7 @@ constexpr std::string_view kClientMessages[] = {
     "stopped while claiming the fence",
     "could not recompute the plan: {*}",
     "PostgreSQL {word} at {word} rejected the connection: {*}",
-    // Released clients; current ones still use some of these
+    // Earlier wording
     "{word} ended well",
     "{word} ended with code {n}",
     "the command {word} was not found; nothing was run",
@@ -79,7 +75,7 @@ constexpr std::string_view kClientErrors[] = {
     "every attempt was cancelled because it blocked other sessions for longer than --yield-after {*}",
     "transaction control is not allowed in a transactional migration; {*}",
     "the migration ended its own transaction, or ran CLOSE ALL",
-    // Released clients; current ones still use some of these
+    // Earlier wording
     "no lock on {word} within {time} (--lock-patience): session {n} {()} holds one",
     "no lock on {word} within {time} (--lock-patience): {*}",
     "it waited for a lock, and others waited behind it for longer than --lock-timeout",
@@ -98,16 +94,11 @@ constexpr std::string_view kStepStates[] = {
     "The migration was rolled back",
     "The migration is partly applied",
     "The statement committed an unknown part of its work",
-    // Released clients
+    // Earlier wording
     "Nothing of this step is left in the database",
     "What ran of this step before stays in the database",
     "This statement commits as it goes. A part of it stays in the database",
 };
-
-std::optional<std::string> match_whole(std::string_view phrase, std::string_view text) {
-  auto match = match_phrase(phrase, text);
-  return match && match->rest.empty() ? std::optional(std::move(match->kept)) : std::nullopt;
-}
 
 std::optional<std::string> match_any_whole(std::span<const std::string_view> phrases, std::string_view text) {
   for (const std::string_view phrase : phrases) {
@@ -123,8 +114,7 @@ std::string_view take_sql_state(std::string_view& message) {
   if (message.size() < kLabel.size() + kCodeBytes) return {};
   const std::string_view before = message.substr(0, message.size() - kCodeBytes);
   const std::string_view code = message.substr(before.size());
-  const auto is_code = [](char c) { return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z'); };
-  if (!before.ends_with(kLabel) || !std::ranges::all_of(code, is_code)) return {};
+  if (!before.ends_with(kLabel) || !is_sql_state(code)) return {};
   message = before.substr(0, before.size() - kLabel.size());
   return code;
 }
@@ -145,28 +135,6 @@ std::optional<PhraseMatch> match_file_location(std::string_view line) {
   return match;
 }
 
-// The CLI joins the fields of a PostgreSQL error into one line.
-std::string_view primary_message(std::string_view line) {
-  for (const std::string_view label : {" DETAIL: ", " HINT: ", " CONTEXT: "}) line = line.substr(0, line.find(label));
-  return line.substr(0, line.find_last_not_of(". ") + 1);
-}
-
-struct KnownError {
-  std::string kept;
-  std::string_view sql_state;
-};
-
-std::optional<KnownError> match_database_error(std::string_view line) {
-  // The author of RAISE EXCEPTION chooses the text, so it can resemble any template.
-  if (line.contains(" at RAISE")) return std::nullopt;
-  const std::string severity = line.starts_with("ERROR: ") ? "ERROR: " : "";
-  const std::string_view primary = primary_message(line.substr(severity.size()));
-  for (const DatabaseError& error : known_database_errors()) {
-    if (const auto kept = match_whole(error.phrase, primary)) return KnownError{severity + *kept, error.sql_state};
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 std::string redact_error(std::string_view message) {
@@ -184,7 +152,7 @@ std::string redact_error(std::string_view message) {
   bool omitted = false;
   if (const auto own = in_file ? match_any_whole(kClientErrors, line) : std::nullopt) {
     out += *own;
-  } else if (const auto known = match_database_error(line)) {
+  } else if (const auto known = filter_released_database_error(line)) {
     out += known->kept;
     if (sql_state.empty()) sql_state = known->sql_state;
   } else if (!line.empty() || out.empty()) {
@@ -196,7 +164,7 @@ std::string redact_error(std::string_view message) {
   for (const std::string_view state : kStepStates) {
     if (message.contains("\n" + std::string(state))) out.append("\n").append(state).append(".");
   }
-  if (!complete && !omitted) out.append("\n").append(kDetailsOmitted);
+  if (!complete && !omitted) out.append("\n").append(kSeeFullError);
   return out;
 }
 

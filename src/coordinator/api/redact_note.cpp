@@ -4,16 +4,16 @@
 
 #include "api/phrase.h"
 #include "api/redaction.h"
+#include "api/statement_head.h"
 #include "api/validation.h"
-#include "base/text.h"
 
 namespace syzygy::api {
 namespace {
 
 constexpr std::string_view kNoteOmitted = "(see the applier's output)";
 
-// The parts of a client's note, in current and released wording; never remove the latter. The first match counts. A
-// notice from the database begins with its severity, in the server's language, and so matches none.
+// The parts of a released client's note. The first match counts. A notice from the database begins with its severity,
+// in the server's language, and so matches none.
 constexpr std::string_view kNotePhrases[] = {
     // Lock waits
     "timed out after {n} ms waiting for a lock",
@@ -116,41 +116,6 @@ constexpr std::string_view kAfterStatement[] = {
     "; it waits for ",        "; 1 session waits behind it",   "; blocked by session {n} (",
     "; blocking {n} session", "; {n} sessions wait behind it",
 };
-
-constexpr std::string_view kStatementVerbs[] = {
-    "ALTER",  "ANALYZE", "CALL",  "CLUSTER",  "COMMENT", "COMMIT", "CREATE",  "DELETE",
-    "DO",     "DROP",    "GRANT", "INSERT",   "LOCK",    "MERGE",  "REFRESH", "REINDEX",
-    "REVOKE", "SELECT",  "SET",   "TRUNCATE", "UPDATE",  "VACUUM", "WITH",
-};
-
-// An expression may follow, and SQLite and SET accept a value without single quotes.
-constexpr std::string_view kBeforeExpression[] = {"AS", "DEFAULT", "DO", "SELECT", "SET", "USING", "VALUES", "WHERE"};
-
-bool is_keyword(std::span<const std::string_view> keywords, std::string_view word) {
-  return std::ranges::any_of(keywords, [&](std::string_view one) { return equals_ignoring_case(one, word); });
-}
-
-bool is_identifier(std::string_view word) {
-  std::string unquoted(word);
-  std::erase(unquoted, '"');
-  const auto match = match_phrase("{name}", unquoted);
-  return match && match->rest.empty();
-}
-
-// "ALTER TABLE users ADD COLUMN plan text DEFAULT ...". Empty: `text` is not a statement.
-std::string statement_head(std::string_view text) {
-  std::string head;
-  while (!text.empty()) {
-    std::string_view word = text.substr(0, text.find(' '));
-    text.remove_prefix(std::min(text.size(), word.size() + 1));
-    if (text.empty() && word.ends_with(';')) word.remove_suffix(1);
-    if (head.empty() && !is_keyword(kStatementVerbs, word)) return {};
-    if (!is_identifier(word)) return head + " ...";
-    head.append(head.empty() ? "" : " ").append(word);
-    if (!text.empty() && is_keyword(kBeforeExpression, word)) return head + " ...";
-  }
-  return head;
-}
 
 std::optional<PhraseMatch> match_first(std::span<const std::string_view> phrases, std::string_view text) {
   for (const std::string_view phrase : phrases) {

@@ -1,8 +1,11 @@
-// redaction.h - keeps row data that clients send out of the store, the log, the dashboard and notifications.
+// redaction.h - removes row data from the text of a client that sends no coded message (message_codes.h).
 //
 // A database quotes values in its errors and notices, and a statement has literals. So client text is never copied: it
 // is rebuilt from the parts that match a known template (phrase.h), and everything else is omitted. A reworded,
 // translated or unknown message therefore loses detail, but does not leak. Pure.
+//
+// The templates are frozen, which tests/architecture/messages_test.py checks. Daemons of different versions recognise a
+// repeated request by a digest of the redacted text, so they must all redact it alike.
 #pragma once
 
 #include <string>

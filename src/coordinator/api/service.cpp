@@ -51,7 +51,7 @@ RoundId fresh_round() {
   return RoundId{std::move(text)};
 }
 
-// Every field that can carry text from a database.
+// Every field that can carry text from a database. Beside a description, it still identifies a repeated request.
 void redact(round::Command& command) {
   if (auto* report = std::get_if<round::Report>(&command)) report->message = redact_error(report->message);
   if (auto* confirm = std::get_if<round::Confirm>(&command)) confirm->reason = redact_error(confirm->reason);

@@ -308,6 +308,7 @@ struct Checker {
     if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
     if (auto ok = token_given(c.token); !ok) return ok;
     c.reason = clean_text(c.reason, kTextBytesMax);
+    if (c.description) c.description = clean_text(*c.description, kTextBytesMax);
     return finding(c.finding);
   }
   Checked operator()(round::BeginStep& c) const {
@@ -328,6 +329,7 @@ struct Checker {
     if (auto ok = steps_done("progress.step_index", c.step_index); !ok) return ok;
     if (auto ok = optional_name("progress.step_id", "step", c.step.value); !ok) return ok;
     c.note = clean_text(c.note, kTextBytesMax);
+    if (c.description) c.description = clean_text(*c.description, kTextBytesMax);
     if (c.activity) c.activity->blocker = clean_text(c.activity->blocker, kBlockerBytesMax);
     return {};
   }
@@ -338,6 +340,7 @@ struct Checker {
     if (auto ok = optional_name("failed_step", "step", c.failed_step.value); !ok) return ok;
     if (auto ok = steps_done("steps_done", c.steps_done); !ok) return ok;
     c.message = clean_lines(c.message, kTextBytesMax);
+    if (c.description) c.description = clean_lines(*c.description, kTextBytesMax);
     return memory(target, c.memory);
   }
   Checked operator()(round::Leave& c) const {

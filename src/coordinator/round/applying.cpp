@@ -222,8 +222,8 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
     event.party = grant.party;
     event.incarnation = grant.incarnation;
     event.token = grant.token;
-    event.text = confirm.reason;
-    draft.recover(*round, grant.party.value + " declined: " + confirm.reason);
+    event.text = confirm.description.value_or(confirm.reason);
+    draft.recover(*round, grant.party.value + " declined: " + confirm.description.value_or(confirm.reason));
     return answer(Verdict::kStop, *round);
   }
   const Finding& finding = confirm.finding;
@@ -253,11 +253,12 @@ Reply on_progress(Draft& draft, const Progressed& progressed) {
     reply.verdict = Verdict::kStop;
     return reply;
   }
-  round->progress = Progress{progressed.step_index, progressed.step, progressed.note, draft.now, progressed.activity};
+  const std::string note = progressed.description.value_or(progressed.note);
+  round->progress = Progress{progressed.step_index, progressed.step, note, draft.now, progressed.activity};
   Event& event = draft.note(EventKind::kStepProgress, round);
   event.party = round->grant->party;
   event.token = progressed.token;
-  event.text = progressed.note;
+  event.text = note;
   event.data = progressed.step.value;
   return answer(round->sever ? Verdict::kStop : Verdict::kDone, *round);
 }
@@ -268,7 +269,7 @@ Reply on_report(Draft& draft, const Report& report) {
     Event& event = draft.note(EventKind::kEvidence, round);
     event.incarnation = report.request.incarnation;
     event.token = report.token;
-    event.text = "a late report: " + report.message;
+    event.text = "a late report: " + report.description.value_or(report.message);
     Reply reply;
     reply.verdict = Verdict::kEvidence;
     if (round != nullptr) reply.round = round->id;
@@ -286,7 +287,7 @@ Reply on_report(Draft& draft, const Report& report) {
   if (!current && !last) return evidence();
 
   Outcome outcome;
-  outcome.message = report.message;
+  outcome.message = report.description.value_or(report.message);
   outcome.failed_step = report.failed_step;
   outcome.exit_code = report.exit_code;
   outcome.steps_done = report.steps_done;

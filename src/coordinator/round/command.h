@@ -95,6 +95,10 @@ struct Renew {
   std::optional<Memory> memory = {};  // so that a braced list may leave it out
 };
 
+// The daemon's own text for a coded message (api/message_codes.h), which is stored in place of the client's. It is not
+// part of the request's encoding: a retry may reach a daemon that knows no codes, or words them differently.
+using Description = std::optional<std::string>;
+
 enum class Claim : std::uint8_t { kComplete, kRefused, kDeclined };
 
 // What the claim found of the round's steps.
@@ -120,6 +124,7 @@ struct Confirm {
   Finding finding;
   Token row_token;     // kRefused
   std::string reason;  // kDeclined
+  Description description = {};
 };
 
 // The applier asks whether it may start a step. The steps before it are applied, and nothing is running.
@@ -140,6 +145,7 @@ struct Progressed {
   StepId step;
   std::string note;
   std::optional<Activity> activity = {};
+  Description description = {};
 };
 
 enum class RunResult : std::uint8_t { kSucceeded, kFailed, kIndeterminate, kChanged, kFencedOut };
@@ -157,6 +163,7 @@ struct Report {
   bool session_ended = false;
   Token row_token;  // kFencedOut
   std::optional<Memory> memory;
+  Description description = {};
 };
 
 struct Leave {

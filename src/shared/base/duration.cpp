@@ -48,4 +48,12 @@ std::expected<Duration, DurationError> parse_duration(std::string_view text, con
   return total;
 }
 
+std::string readable_duration(Duration time) {
+  const auto seconds = (time.count() + 500) / 1'000;
+  if (time.count() < 1'000) return std::to_string(time.count()) + " ms";
+  if (seconds < 60) return std::to_string(seconds) + " s";
+  if (seconds >= 5'400) return std::to_string((seconds + 1'800) / 3'600) + " h";
+  return std::to_string(seconds / 60) + " min" + (seconds % 60 == 0 ? "" : " " + std::to_string(seconds % 60) + " s");
+}
+
 }  // namespace syzygy

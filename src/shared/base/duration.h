@@ -1,4 +1,4 @@
-// duration.h - parses the durations in flags, configuration files and URLs. Pure.
+// duration.h - parses the durations in flags, configuration files and URLs, and formats those in messages. Pure.
 //
 // A duration is one or more whole numbers, each followed by a unit (ms, s, m, h or d): "500ms", "2h", "1h30m". Zero
 // needs no unit.
@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <string>
 #include <string_view>
 
 #include "base/time.h"
@@ -23,5 +24,8 @@ enum class DurationError : std::uint8_t {
 };
 
 std::expected<Duration, DurationError> parse_duration(std::string_view text, const DurationRules& rules);
+
+// Rounded: "450 ms", "4 min 50 s", "3 h".
+std::string readable_duration(Duration time);
 
 }  // namespace syzygy

@@ -13,8 +13,8 @@ void report(const OnProgress& progress, const Progress& event) {
   if (progress) progress(event);
 }
 
-void report(const OnProgress& progress, Progress::Kind kind, std::string text) {
-  report(progress, {.kind = kind, .text = std::move(text), .blocker = std::nullopt});
+void report(const OnProgress& progress, Progress::Kind kind, std::string text, CodedMessage coded) {
+  report(progress, {.kind = kind, .text = std::move(text), .coded = std::move(coded), .blocker = std::nullopt});
 }
 
 std::string statement_excerpt(std::string_view statement) {
@@ -28,14 +28,6 @@ std::string statement_excerpt(std::string_view statement) {
   std::size_t cut = kShownBytesMax;
   while (cut > 0 && (static_cast<unsigned char>(line[cut]) & 0xC0u) == 0x80u) --cut;  // never inside a character
   return line.substr(0, cut) + "…";
-}
-
-std::string readable_duration(Duration time) {
-  const auto seconds = (time.count() + 500) / 1'000;
-  if (time.count() < 1'000) return std::to_string(time.count()) + " ms";
-  if (seconds < 60) return std::to_string(seconds) + " s";
-  if (seconds >= 5'400) return std::to_string((seconds + 1'800) / 3'600) + " h";
-  return std::to_string(seconds / 60) + " min" + (seconds % 60 == 0 ? "" : " " + std::to_string(seconds % 60) + " s");
 }
 
 }  // namespace syzygy::applier

@@ -101,7 +101,8 @@ Result<void> Replicas::await(db::Driver& primary, const db::TargetOptions& optio
       if (waited >= report_at) {
         report_at =
             waited + std::clamp(waited, options.report_after, std::max(options.report_after, kReportIntervalMax));
-        report(progress, Progress::Kind::kWaiting, "waiting for replica " + name + ": " + why);
+        report(progress, Progress::Kind::kWaiting, "waiting for replica " + name + ": " + why,
+               CodedMessage{"REPLICA_AWAITED", {{"database", name}}});
       }
       const bool over = options.lock_patience.count() > 0 && waited >= options.lock_patience;
       if (!over && db::pause(replica.db->connected() ? kReplayPoll : options.poll_interval, stop)) continue;

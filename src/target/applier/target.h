@@ -23,6 +23,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/coded_message.h"
 #include "base/ids.h"
 #include "base/plan.h"
 #include "base/result.h"
@@ -54,8 +55,9 @@ struct Progress {
     kBackfill,      // the state of `backfill`; `text` is empty unless it belongs in a log
   };
   Kind kind = Kind::kStatement;
-  std::string text;  // one line, for display
-  int index = 0;     // 1-based
+  std::string text;         // one line, for display
+  CodedMessage coded = {};  // the same for the daemon; empty: the text may contain row data, or is only for the log
+  int index = 0;            // 1-based
   int total = 0;
   int attempt = 0;
   std::optional<db::Blocker> blocker;
@@ -125,6 +127,7 @@ struct StepFailed {
   bool exists = false;      // the statement of an up step creates something that exists already
   std::string message;      // for display: what happened, where, what remains, and what to do
   std::string report;       // if `unfinished`: the message for the daemon, without options.command_flags
+  CodedMessage coded;       // `cause` for the daemon
 };
 // The connection was lost, and the step's outcome is unknown. Call settle().
 struct Lost {

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/coded_message.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "db/types.h"
@@ -49,6 +50,7 @@ struct SqlError {
   std::string state;                            // SQLSTATE; "" for SQLite
   std::size_t line = 0;                         // within the statement, from 1; 0 if the database does not say
   std::optional<Origin> origin = std::nullopt;  // set if the statement was not the one of the call that failed
+  CodedMessage coded = {};                      // set if `message` is Syzygy's own, and the other parties may see it
 };
 
 template <class T>

@@ -63,6 +63,8 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
     case SqlError::Kind::kRefused:
       break;
   }
+  metadata.insert({{"database", driver.describe()}, {"operation", std::string(doing)}, {"error", error.message}});
+  if (!error.state.empty()) metadata["sql_state"] = error.state;
   std::string message = driver.describe() + ": could not " + std::string(doing) + ": " + error.message;
   std::string next = driver.advice(error);
   if (next.empty()) next = std::move(otherwise);

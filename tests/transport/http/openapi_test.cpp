@@ -3,6 +3,7 @@
 #include <google/protobuf/descriptor.h>
 #include <gtest/gtest.h>
 
+#include <google/protobuf/descriptor.pb.h>
 #include <fstream>
 #include <map>
 #include <set>
@@ -239,16 +240,19 @@ std::string shape_of(const Node& node) {
 }
 
 void expect_message(const Descriptor* type) {
+  if (type->options().map_entry()) return;
   const Node* schema = section("components", "schemas").find(schema_name(type->full_name()));
   ASSERT_NE(schema, nullptr) << type->full_name();
   std::map<std::string, std::string> written, known;
   for (const Node& node : schema->find("properties")->children) {
     const bool list = node.at("type") == "array";
     written[node.name] = list ? "[] " + shape_of(*node.find("items")) : shape_of(node);
+    if (const Node* values = node.find("additionalProperties")) written[node.name] = "{} " + shape_of(*values);
   }
   for (int i = 0; i < type->field_count(); ++i) {
     const auto* field = type->field(i);
     known[field->json_name()] = (field->is_repeated() ? "[] " : "") + shape_of(field);
+    if (field->is_map()) known[field->json_name()] = "{} " + shape_of(field->message_type()->map_value());
   }
   EXPECT_EQ(written, known) << type->full_name();
   for (int i = 0; i < type->nested_type_count(); ++i) expect_message(type->nested_type(i));
@@ -262,7 +266,7 @@ TEST(OpenApi, SchemasAreTheMessages) {
                                        "ListPresencesRequest", "ListActivityRequest"};
   std::set<std::string> known{"Problem", "Duration"};
   const std::function<void(const Descriptor*)> add = [&](const Descriptor* type) {
-    known.insert(schema_name(type->full_name()));
+    if (!type->options().map_entry()) known.insert(schema_name(type->full_name()));
     for (int i = 0; i < type->nested_type_count(); ++i) add(type->nested_type(i));
     for (int i = 0; i < type->enum_type_count(); ++i) known.insert(schema_name(type->enum_type(i)->full_name()));
   };

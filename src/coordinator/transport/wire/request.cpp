@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/message_codes.h"
 #include "api/service.h"
 #include "base/name.h"
 #include "base/version.h"
@@ -299,6 +300,13 @@ Result<round::Finding> finding_of(const v1::Finding& message) {
   return finding;
 }
 
+round::Description description_of(const v1::CodedMessage& message) {
+  if (message.code().empty()) return std::nullopt;
+  CodedMessage coded{message.code()};
+  for (const auto& [name, value] : message.arguments()) coded.arguments.emplace(name, value);
+  return api::describe(coded);
+}
+
 }  // namespace
 
 // Assigns the value of `expression` to `name`, or returns its error.
@@ -411,6 +419,7 @@ Result<TargetCommand> to_command(const v1::ConfirmRequest& request) {
   }
   confirm.row_token = Token(request.row_token());
   confirm.reason = request.reason();
+  confirm.description = description_of(request.coded_reason());
   return TargetCommand{request.target(), std::move(confirm)};
 }
 
@@ -457,13 +466,15 @@ Result<TargetCommand> to_command(const v1::BeginStepRequest& request) {
 Result<TargetCommand> to_command(const v1::ProgressRequest& request) {
   if (!request.has_progress()) return missing("progress", "set it to the applier's current step");
   SYZYGY_READ(activity, activity_of(request.progress()));
-  return TargetCommand{request.target(), round::Progressed{.round = RoundId(request.round_id()),
-                                                           .incarnation = IncarnationId(request.incarnation()),
-                                                           .token = Token(request.token()),
-                                                           .step_index = request.progress().step_index(),
-                                                           .step = StepId(request.progress().step_id()),
-                                                           .note = request.progress().note(),
-                                                           .activity = std::move(activity)}};
+  return TargetCommand{request.target(),
+                       round::Progressed{.round = RoundId(request.round_id()),
+                                         .incarnation = IncarnationId(request.incarnation()),
+                                         .token = Token(request.token()),
+                                         .step_index = request.progress().step_index(),
+                                         .step = StepId(request.progress().step_id()),
+                                         .note = request.progress().note(),
+                                         .activity = std::move(activity),
+                                         .description = description_of(request.progress().coded_note())}};
 }
 
 Result<TargetCommand> to_command(const v1::ReportRequest& request) {
@@ -493,6 +504,7 @@ Result<TargetCommand> to_command(const v1::ReportRequest& request) {
                           "RESULT_SUCCEEDED, RESULT_FAILED, RESULT_INDETERMINATE, RESULT_CHANGED, RESULT_FENCED_OUT");
   }
   report.message = request.message();
+  report.description = description_of(request.coded_message());
   report.failed_step = StepId(request.failed_step());
   report.exit_code = request.exit_code();
   report.steps_done = request.steps_done();

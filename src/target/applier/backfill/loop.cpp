@@ -46,7 +46,11 @@ BackfillLoop::Ending BackfillLoop::run() {
   if (record_.done > 0) {
     report(context_.progress, Progress::Kind::kNotice,
            "resuming at " + std::string(record_.unit()) + " " + std::to_string(record_.done) + " of " +
-               std::to_string(record_.total) + ": " + setup_.what);
+               std::to_string(record_.total) + ": " + setup_.what,
+           CodedMessage{"BACKFILL_RESUMED",
+                        {{"unit", std::string(record_.unit())},
+                         {"position", std::to_string(record_.done)},
+                         {"count", std::to_string(record_.total)}}});
   }
   Ending ending = loop();
   const auto* end = std::get_if<BackfillEnd>(&ending);

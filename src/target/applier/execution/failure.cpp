@@ -75,6 +75,11 @@ bool creates_existing(db::Driver& db, const db::SqlError& error, const migration
 
 }  // namespace
 
+CodedMessage coded_cause(const db::SqlError& error) {
+  if (!error.coded.code.empty()) return error.coded;
+  return CodedMessage{"STATEMENT_FAILED", {{"error", error.message}, {"sql_state", error.state}}};
+}
+
 Rejection rejection_of(db::SqlError error, std::optional<std::size_t> statement, std::string what) {
   Rejection refused{std::move(error), statement, std::move(what)};
   if (!refused.error.origin) return refused;
@@ -98,6 +103,7 @@ Rejection rejection_of(db::SqlError error, std::optional<std::size_t> statement,
       refused.what = "the final check";
       if (refused.error.kind != db::SqlError::Kind::kRefused) break;
       refused.error.message = "the migration ended its own transaction, or ran CLOSE ALL";
+      refused.error.coded = CodedMessage{"TRANSACTION_ENDED"};
       refused.committed = true;
       break;
   }
@@ -120,6 +126,7 @@ ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left)
   failed.file = step_.file;
   failed.cause = error.message;
   failed.sql_state = error.state;
+  failed.coded = coded_cause(error);
   failed.nothing_left = nothing_left;
   failed.unfinished = left == Leftover::kUnknownPart;
   // The database's message comes first, because users recognise it and search for it.

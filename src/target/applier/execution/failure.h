@@ -11,6 +11,9 @@
 
 namespace syzygy::applier {
 
+// The error as a code and arguments, whether the database or Syzygy wrote it.
+CodedMessage coded_cause(const db::SqlError& error);
+
 // `statement` and `what` apply unless the error has an origin.
 Rejection rejection_of(db::SqlError error, std::optional<std::size_t> statement, std::string what);
 

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "applier/execution/failure.h"
 #include "applier/progress.h"
 #include "applier/statements.h"
 
@@ -20,6 +21,16 @@ std::vector<std::string> transactions_of(const std::vector<db::LockHolder>& hold
   transactions.reserve(holders.size());
   for (const db::LockHolder& holder : holders) transactions.push_back(holder.transaction);
   return transactions;
+}
+
+// Why an attempt is repeated, in words and as a code.
+std::pair<std::string, CodedMessage> retry_cause(bool yielded, db::ErrorClass error, Duration limit) {
+  if (yielded) return {"yielded to the sessions that it blocked", CodedMessage{"RETRY_AFTER_YIELD"}};
+  if (error == db::ErrorClass::kDeadlock) return {"rolled back after a deadlock", CodedMessage{"RETRY_AFTER_DEADLOCK"}};
+  if (error == db::ErrorClass::kSerializationFailure)
+    return {"the transaction conflicted with a concurrent one", CodedMessage{"RETRY_AFTER_CONFLICT"}};
+  return {"timed out after " + in_milliseconds(limit) + " ms waiting for a lock",
+          CodedMessage{"RETRY_AFTER_LOCK_TIMEOUT", {{"timeout", in_milliseconds(limit)}}}};
 }
 
 }  // namespace
@@ -63,11 +74,7 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
       return {};
     }
     const db::LockHolder& first = seen->holders.front();
-    if (is_exhausted()) {
-      return refused(db_.lock_timeout_error("timed out after " + readable_duration(waited_) +
-                                            " (--lock-patience) waiting for a lock on " + first.table + ", held by " +
-                                            first.blocker.session));
-    }
+    if (is_exhausted()) return refused(expired_error(first));
     if (approach_.has_long_holder()) {
       if (first.cancellable && std::exchange(ended_autovacuum, first.blocker.pid) != first.blocker.pid) {
         locking->end_autovacuum(ended_autovacuum);
@@ -77,6 +84,16 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
     if (!db::pause(approach_.pause(), context_.stop)) break;
   }
   return refused(stopped_error());
+}
+
+db::SqlError LockWaiter::expired_error(const db::LockHolder& holder) const {
+  const std::string& session = holder.blocker.session;
+  db::SqlError error =
+      db_.lock_timeout_error("timed out after " + readable_duration(waited_) +
+                             " (--lock-patience) waiting for a lock on " + holder.table + ", held by " + session);
+  error.coded = CodedMessage{"LOCK_WAIT_EXPIRED",
+                             {{"waited", in_milliseconds(waited_)}, {"table", holder.table}, {"session", session}}};
+  return error;
 }
 
 // The holders include those on the replicas.
@@ -110,6 +127,11 @@ void LockWaiter::report_holders(const std::vector<db::LockHolder>& holders) {
                              .text = "waiting for a lock on " + first.table + ", held by " + first.blocker.session +
                                      (others == 0 ? "" : " and " + std::to_string(others) + " more") +
                                      "; no queries are blocked" + time_left(),
+                             .coded = CodedMessage{"LOCK_AWAITED_OUTSIDE_QUEUE",
+                                                   {{"table", first.table},
+                                                    {"session", first.blocker.session},
+                                                    {"count", others == 0 ? "" : std::to_string(others)},
+                                                    {"remaining", milliseconds_left()}}},
                              .blocker = first.blocker,
                              .waited = waited_});
 }
@@ -193,15 +215,17 @@ void LockWaiter::report_retry(const Rejection& refused, Duration delay) {
   const std::optional<db::Blocker> by = context_.progress && !yielded ? holder(refused) : std::nullopt;
   const std::string what =
       refused.statement ? statement_excerpt(context_.step.statements[*refused.statement].text) : refused.what;
-  std::string why = "timed out after " + std::to_string(limit_.count()) + " ms waiting for a lock";
-  const db::ErrorClass cause = db_.classify(refused.error.state);
-  if (cause == db::ErrorClass::kDeadlock) why = "rolled back after a deadlock";
-  if (cause == db::ErrorClass::kSerializationFailure) why = "the transaction conflicted with a concurrent one";
-  if (yielded) why = "yielded to the sessions that it blocked";
+  auto [why, coded] = retry_cause(yielded, db_.classify(refused.error.state), limit_);
+  coded.arguments.insert({{"session", by ? by->session : ""},
+                          {"statement", what},
+                          {"attempt", std::to_string(attempts_ + 1)},
+                          {"delay", in_milliseconds(delay)},
+                          {"remaining", milliseconds_left()}});
   report(context_.progress,
          {.kind = yielded ? Progress::Kind::kYielded : Progress::Kind::kLockTimeout,
           .text = why + (by ? ", held by " + by->session : "") + ": " + what + "; attempt " +
                   std::to_string(attempts_ + 1) + " in " + std::to_string(delay.count()) + " ms" + time_left(),
+          .coded = std::move(coded),
           .attempt = attempts_,
           .blocker = by,
           .retry_in = delay,
@@ -216,11 +240,16 @@ void LockWaiter::explain_lock_timeout(Rejection& refused) {
         "every attempt was cancelled because it blocked other sessions for longer than --yield-after " +
         readable_duration(options_.yield_after) + " (" + tried +
         "). Run it when the database is less busy, or raise --yield-after";
+    refused.error.coded = CodedMessage{"YIELDED_EVERY_ATTEMPT", {{"limit", in_milliseconds(options_.yield_after)}}};
     return;
   }
   if (attempts_ == 0) return;  // the lock was never requested, and the error says why
   const std::optional<db::Blocker> by = holder(refused);
-  refused.error.message += " (" + tried + "; the lock is held by " + (by ? by->session : "another session") + ")";
+  const std::string session = by ? by->session : "another session";
+  refused.error.coded = coded_cause(refused.error);
+  refused.error.coded.arguments.insert(
+      {{"attempts", std::to_string(attempts_)}, {"waited", in_milliseconds(waited_)}, {"session", session}});
+  refused.error.message += " (" + tried + "; the lock is held by " + session + ")";
 }
 
 // Best effort: by now the holder may be another one, or none.
@@ -255,6 +284,11 @@ std::string LockWaiter::time_left() const {
   if (options_.lock_patience.count() == 0) return "";
   return "; giving up in " + readable_duration(std::max(Duration{0}, options_.lock_patience - waited_)) +
          " (--lock-patience)";
+}
+
+std::string LockWaiter::milliseconds_left() const {
+  if (options_.lock_patience.count() == 0) return "";
+  return in_milliseconds(std::max(Duration{0}, options_.lock_patience - waited_));
 }
 
 bool LockWaiter::is_exhausted() const {

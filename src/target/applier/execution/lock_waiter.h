@@ -66,6 +66,8 @@ class LockWaiter {
   [[nodiscard]] std::vector<std::size_t> strong_locks_of(std::size_t statement) const;
   [[nodiscard]] Duration report_interval() const;
   [[nodiscard]] std::string time_left() const;
+  [[nodiscard]] std::string milliseconds_left() const;  // empty: there is no limit
+  [[nodiscard]] db::SqlError expired_error(const db::LockHolder& holder) const;
   [[nodiscard]] bool is_exhausted() const;
 
   TargetSession& session_;

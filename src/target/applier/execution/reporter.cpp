@@ -23,7 +23,9 @@ class ObservedStatus {
     std::string text;
     const auto add = [&](const std::string& more) { text += (text.empty() ? "" : "; ") + more; };
     if (seen_.done) {
-      add(std::to_string(static_cast<int>(*seen_.done * 100)) + " % done" + left() + " (" + seen_.phase + ")");
+      const auto left = time_left();
+      add(percent() + " % done" + (left ? ", about " + readable_duration(*left) + " left" : "") + " (" + seen_.phase +
+          ")");
     } else if (!seen_.phase.empty()) {
       add(seen_.phase);
     }
@@ -35,15 +37,32 @@ class ObservedStatus {
     }
     return text;
   }
+  [[nodiscard]] CodedMessage coded(const std::string& statement, std::optional<Duration> elapsed = std::nullopt) const {
+    const auto left = time_left();
+    return CodedMessage{"STATEMENT_RUNNING",
+                        {{"statement", statement},
+                         {"elapsed", elapsed ? in_milliseconds(*elapsed) : ""},
+                         {"percent", percent()},
+                         {"remaining", left ? in_milliseconds(*left) : ""},
+                         {"phase", seen_.phase},
+                         {"session", seen_.ahead ? seen_.ahead->session : ""},
+                         {"sessions", std::to_string(seen_.behind)},
+                         {"waited", in_milliseconds(seen_.behind_for)},
+                         {"blocked_session", seen_.first_behind ? seen_.first_behind->session : ""}}};
+  }
   [[nodiscard]] const db::StatementStatus& last() const { return seen_; }
 
  private:
+  [[nodiscard]] std::string percent() const {
+    return seen_.done ? std::to_string(static_cast<int>(*seen_.done * 100)) : "";
+  }
+
   // Uses the rate since progress was first seen, because earlier lock waits would distort it.
-  [[nodiscard]] std::string left() const {
+  [[nodiscard]] std::optional<Duration> time_left() const {
     constexpr double kEnough = 0.01;
-    if (!from_ || *seen_.done - from_->second < kEnough || *seen_.done >= 1) return "";
+    if (!from_ || !seen_.done || *seen_.done - from_->second < kEnough || *seen_.done >= 1) return std::nullopt;
     const double pace = static_cast<double>(db::since(from_->first).count()) / (*seen_.done - from_->second);
-    return ", about " + readable_duration(Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))}) + " left";
+    return Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))};
   }
 
   db::StatementStatus seen_;
@@ -60,6 +79,7 @@ class StatementMonitor {
     current_ = {statement_excerpt(step.statements[index].text)};
     report(progress_, {.kind = Progress::Kind::kStatement,
                        .text = current_.what,
+                       .coded = CodedMessage{"STATEMENT_STARTED", {{"statement", current_.what}}},
                        .index = static_cast<int>(index) + 1,
                        .total = static_cast<int>(step.statements.size()),
                        .attempt = attempt,
@@ -74,11 +94,14 @@ class StatementMonitor {
       report(progress_,
              {.kind = Progress::Kind::kWaiting,
               .text = text + ": " + current_.what + (could_yield ? " (--yield-after would cancel and retry it)" : ""),
+              .coded = current_.status.coded(current_.what),
               .blocker = status.ahead});
     } else if (!text.empty() && db::since(current_.reported_at) >= kWorkingEvery) {
       current_.reported_at = db::Steady::now();
-      report(progress_,
-             {.kind = Progress::Kind::kWorking, .text = text + ": " + current_.what, .blocker = status.ahead});
+      report(progress_, {.kind = Progress::Kind::kWorking,
+                         .text = text + ": " + current_.what,
+                         .coded = current_.status.coded(current_.what),
+                         .blocker = status.ahead});
     }
   }
 
@@ -93,12 +116,14 @@ class StatementMonitor {
           progress_, Progress::Kind::kWaiting,
           db_.describe() + " has not answered for " + readable_duration(waited) +
               " and accepts no new connections (it may be frozen, overloaded or unreachable); still waiting for: " +
-              current_.what);
+              current_.what,
+          CodedMessage{"DATABASE_SILENT", {{"database", db_.describe()}, {"waited", in_milliseconds(waited)}}});
     }
     const std::string text = current_.status.description();
     report(progress_, {.kind = Progress::Kind::kWaiting,
                        .text = "still running after " + readable_duration(waited) + ": " + current_.what +
                                (text.empty() ? "" : "; " + text),
+                       .coded = current_.status.coded(current_.what, waited),
                        .blocker = current_.status.last().ahead});
   }
 

@@ -5,6 +5,23 @@
 #include "applier/progress.h"
 
 namespace syzygy::applier {
+namespace {
+
+Progress termination_of(const db::Blocker& blocker, const db::Sql<bool>& terminated) {
+  const std::string& session = blocker.session;
+  const auto result = [&](std::string text, CodedMessage coded) {
+    return Progress{
+        .kind = Progress::Kind::kTerminated, .text = std::move(text), .coded = std::move(coded), .blocker = blocker};
+  };
+  if (!terminated) {
+    return result("could not terminate the session: " + terminated.error().message,
+                  CodedMessage{"SESSION_NOT_TERMINATED", {{"session", session}}});
+  }
+  if (*terminated) return result("terminated: " + session, CodedMessage{"SESSION_TERMINATED", {{"session", session}}});
+  return result("already ended: " + session, CodedMessage{"SESSION_ALREADY_ENDED", {{"session", session}}});
+}
+
+}  // namespace
 
 db::Sql<std::variant<history::Ledger::Fence, LockBusy>> take_fence_row(TargetSession& session) {
   db::Driver& db = session.db();
@@ -47,16 +64,17 @@ db::Sql<std::optional<LockBusy>> check_step_lock(db::Driver& db, db::StepLock mo
 void BlockerHandler::handle(const db::Blocker& blocker) {
   std::string by = blocker.break_glass ? "a break-glass run" : "the old applier";
   if (local_) by = "another run";
-  report(progress_,
-         {.kind = Progress::Kind::kBlocked, .text = "blocked by " + by + ": " + blocker.session, .blocker = blocker});
+  CodedMessage coded = blocker.break_glass ? CodedMessage{"BLOCKED_BY_BREAK_GLASS", {{"session", blocker.session}}}
+                                           : CodedMessage{"BLOCKED_BY_APPLIER", {{"session", blocker.session}}};
+  report(progress_, {.kind = Progress::Kind::kBlocked,
+                     .text = "blocked by " + by + ": " + blocker.session,
+                     .coded = std::move(coded),
+                     .blocker = blocker});
   // An operator started the break-glass run deliberately, so only an operator may end it.
   if (policy_ != BlockedPolicy::kTerminate || blocker.pid == 0 || blocker.break_glass) return;
   const auto ended = db_.sessions()->terminate(blocker.pid);
-  std::string text = ended ? (*ended ? "terminated: " : "already ended: ") + blocker.session
-                           : "could not terminate the session: " + ended.error().message;
-  if (text == last_reported_) return;
-  last_reported_ = text;
-  report(progress_, {.kind = Progress::Kind::kTerminated, .text = std::move(text), .blocker = blocker});
+  const Progress result = termination_of(blocker, ended);
+  if (std::exchange(last_reported_, result.text) != result.text) report(progress_, result);
 }
 
 }  // namespace syzygy::applier

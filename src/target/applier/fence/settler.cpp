@@ -48,12 +48,13 @@ SettleResult Settler::settle(const history::RunInfo& run, const Step& step, Dura
     } else {
       const auto& blocker = std::get<LockBusy>(*seen).blocker;
       const std::string by = blocker ? blocker->session : "an unidentified session";
-      report(
-          progress,
-          {.kind = Progress::Kind::kBlocked, .text = "waiting for the old session to end: " + by, .blocker = blocker});
+      report(progress, {.kind = Progress::Kind::kBlocked,
+                        .text = "waiting for the old session to end: " + by,
+                        .coded = CodedMessage{"OLD_SESSION_AWAITED", {{"session", by}}},
+                        .blocker = blocker});
       if (deadline.over()) return old_session_runs(db_.describe(), by);
     }
-    if (error) report(progress, Progress::Kind::kReconnecting, error->message);
+    if (error) report(progress, Progress::Kind::kReconnecting, error->message, CodedMessage{"RECONNECTING"});
     if (error && deadline.over()) return *error;
     const Duration delay = error ? backoff.pause(db::chance()) : options_.poll_interval;
     if (!db::pause(std::min(delay, deadline.left() + Duration{1}), stop)) return SettleCancelled{};

@@ -120,12 +120,20 @@ void BackfillRun::report_state(std::string line) const {
          {.kind = Progress::Kind::kBackfill, .text = std::move(line), .blocker = std::nullopt, .backfill = &record_});
 }
 
-void BackfillRun::warn(const std::string& text) const {
-  report(context_.progress, Progress::Kind::kNotice, shown("warning: the backfill of " + record_.table + " " + text));
+void BackfillRun::warn(const std::string& text, CodedMessage coded) const {
+  report(context_.progress, Progress::Kind::kNotice, shown("warning: the backfill of " + record_.table + " " + text),
+         std::move(coded));
 }
 
 void BackfillRun::warn_of_triggers(const std::string& triggers) const {
-  if (!triggers.empty()) warn("fires these triggers for every row: " + triggers);
+  if (triggers.empty()) return;
+  warn("fires these triggers for every row: " + triggers,
+       CodedMessage{"BACKFILL_FIRES_TRIGGERS", {{"table", record_.table}, {"triggers", triggers}}});
+}
+
+void BackfillRun::warn_of_hidden_rows() const {
+  warn("skips the rows that row-level security hides from this role",
+       CodedMessage{"BACKFILL_SKIPS_ROWS", {{"table", record_.table}}});
 }
 
 StepFailed BackfillRun::fail(const std::string& message) const {
@@ -134,6 +142,7 @@ StepFailed BackfillRun::fail(const std::string& message) const {
   failed.line = step_.statements[index_].place.line;
   failed.statement = record_.statement;
   failed.cause = message;
+  failed.coded = CodedMessage{"BACKFILL_REFUSED"};
   failed.nothing_left = !earlier_ && record_.position.empty();
   failed.message = step_.file + ":" + std::to_string(failed.line) + ": " + message;
   return failed;

@@ -40,11 +40,12 @@ class BackfillRun {
   // Runs reads outside a transaction, and repeats them after a lock timeout.
   EarlyResult read_with_retries(const Work& read);
   void report_state(std::string line) const;
-  void warn(const std::string& text) const;
   void warn_of_triggers(const std::string& triggers) const;
+  void warn_of_hidden_rows() const;
   [[nodiscard]] StepFailed fail(const std::string& message) const;
 
  private:
+  void warn(const std::string& text, CodedMessage coded) const;
   StepRunner& runner_;
   const std::size_t index_;
   const StepContext& context_ = runner_.context();

@@ -85,7 +85,8 @@ ApplyResult KeyedBackfillOperation::record_empty() {
   };
   auto ended = runner_.in_transaction({.kill_points = {"target_step_before_commit", "target_step_after_commit"}}, body);
   if (ended) return std::move(*ended);
-  report(context_.progress, Progress::Kind::kNotice, "the table is empty, so the backfill is complete");
+  report(context_.progress, Progress::Kind::kNotice, "the table is empty, so the backfill is complete",
+         CodedMessage{"BACKFILL_EMPTY"});
   return Applied{run_.elapsed(), context_.options.last};
 }
 

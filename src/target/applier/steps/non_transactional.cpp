@@ -35,7 +35,10 @@ EarlyResult NonTransactionalOperation::take_step_lock() {
     }
     if (!held) return runner_.result_of({held.error(), std::nullopt, "the step lock"}, Leftover::kNothing);
     if (*held) return std::nullopt;
-    const Rejection busy{{db::SqlError::Kind::kRefused, "another run holds it", "", 0}, std::nullopt, "the step lock"};
+    const Rejection busy{
+        {db::SqlError::Kind::kRefused, "another run holds it", "", 0, std::nullopt, CodedMessage{"STEP_LOCK_HELD"}},
+        std::nullopt,
+        "the step lock"};
     if (waiter.pause_before_retry(busy)) continue;
     if (context_.stop.stop_requested()) return Cancelled{true};
     return runner_.result_of(busy, Leftover::kNothing);
@@ -53,7 +56,9 @@ ApplyResult NonTransactionalOperation::run_outside(bool fenced) {
   if (from > 0) {
     report(context_.progress, Progress::Kind::kNotice,
            "resuming at statement " + std::to_string(from + 1) + " of " + std::to_string(step_.statements.size()) +
-               "; an earlier run applied the preceding ones");
+               "; an earlier run applied the preceding ones",
+           CodedMessage{"STEP_RESUMED",
+                        {{"position", std::to_string(from + 1)}, {"count", std::to_string(step_.statements.size())}}});
   }
 
   const StepGuard guard = fenced ? StepGuard::kStepLock : StepGuard::kClaim;

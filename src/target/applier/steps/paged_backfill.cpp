@@ -34,7 +34,7 @@ ApplyResult PagedBackfillOperation::apply() {
   };
   if (auto stopped = run_.begin(true, open, [&] { return cursor.write_start(); })) return std::move(*stopped);
   run_.warn_of_triggers(effects.triggers);
-  if (effects.rows_hidden) run_.warn("skips the rows that row-level security hides from this role");
+  if (effects.rows_hidden) run_.warn_of_hidden_rows();
 
   ApplyResult result = run_.run(cursor, "filling " + statement_excerpt(backfill_.table + ": " + backfill_.set));
   if (auto* failed = std::get_if<StepFailed>(&result); failed != nullptr && !effects.bridge_removal.empty()) {

@@ -45,7 +45,7 @@ EarlyResult TransactionalOperation::refuse_transaction_control() {
         {{db::SqlError::Kind::kRefused,
           "transaction control is not allowed in a transactional migration; remove the statement, or add "
           "-- syzygy:no-transaction to the file",
-          "", 0},
+          "", 0, std::nullopt, CodedMessage{"TRANSACTION_CONTROL"}},
          i,
          ""},
         Leftover::kNothing);

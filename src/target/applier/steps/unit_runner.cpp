@@ -47,6 +47,7 @@ std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t en
     if (keeps_waiting && refused.error.kind == db::SqlError::Kind::kYielded) {
       refused.error = db_.lock_timeout_error(
           "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock");
+      refused.error.coded = CodedMessage{"LOCK_WAIT_BLOCKED_OTHERS"};
     }
     if (keeps_waiting)
       waiter.set_limit(std::clamp(db::since(began), Duration{1}, std::max(waiter.limit(), Duration{1})));
@@ -88,7 +89,8 @@ std::expected<void, Rejection> UnitRunner::run_alone(std::size_t index, const db
     if (!rest) return refused(rest.error());
     if (*rest) {
       report(context_.progress, Progress::Kind::kNotice,
-             "completing a statement that an earlier run left unfinished: " + **rest);
+             "completing a statement that an earlier run left unfinished: " + **rest,
+             CodedMessage{"STATEMENT_RESUMED", {{"statement", **rest}}});
       if (auto done = db_.run(**rest, runner_.reporter().run_options(context_, **rest, YieldPolicy::kNever)); !done)
         return refused(done.error());
       return {};
@@ -133,17 +135,20 @@ db::Sql<void> UnitRunner::without_invalid_indexes(db::Recovery& recovery, const 
     auto builder = recovery.index_builder(analysis);
     if (!builder) return std::unexpected(builder.error());
     if (!*builder) break;
-    if (options_.lock_patience.count() > 0 && db::since(began) >= options_.lock_patience) {
-      return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused,
-                                          (*builder)->session + " is still building this index after " +
-                                              readable_duration(db::since(began)) + " (--lock-patience)",
-                                          "", 0});
+    const std::string& session = (*builder)->session;
+    const Duration waited = db::since(began);
+    if (options_.lock_patience.count() > 0 && waited >= options_.lock_patience) {
+      return std::unexpected(db::SqlError{
+          .message =
+              session + " is still building this index after " + readable_duration(waited) + " (--lock-patience)",
+          .state = "",
+          .coded = CodedMessage{"INDEX_WAIT_EXPIRED", {{"session", session}, {"waited", in_milliseconds(waited)}}}});
     }
-    report(context_.progress,
-           {.kind = Progress::Kind::kBlocked,
-            .text = "waiting for another session to finish building this index: " + (*builder)->session,
-            .blocker = *builder,
-            .waited = db::since(began)});
+    report(context_.progress, {.kind = Progress::Kind::kBlocked,
+                               .text = "waiting for another session to finish building this index: " + session,
+                               .coded = CodedMessage{"INDEX_BUILD_AWAITED", {{"session", session}}},
+                               .blocker = *builder,
+                               .waited = waited});
     if (!db::pause(options_.poll_interval, context_.stop)) {
       return std::unexpected(stopped_error());
     }
@@ -152,7 +157,8 @@ db::Sql<void> UnitRunner::without_invalid_indexes(db::Recovery& recovery, const 
   if (!dropped) return std::unexpected(dropped.error());
   for (const std::string& name : *dropped) {
     report(context_.progress, Progress::Kind::kIndexDropped,
-           "dropped the INVALID index " + name + " left by an earlier build; rebuilding it");
+           "dropped the INVALID index " + name + " left by an earlier build; rebuilding it",
+           CodedMessage{"INDEX_DROPPED", {{"index", name}}});
   }
   return {};
 }

@@ -23,17 +23,32 @@ from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
 from syzygy_client import __version__, chain, regions, rules
+from syzygy_client.coded import coded
 from syzygy_client.compare import Claim, Snapshot, compare
 from syzygy_client.daemon import Daemon, Message, Trouble, segment
 from syzygy_client.database_defaults import preserving_defaults
+from syzygy_client.databases import state_of
 from syzygy_client.deployment import instances_of, why_unfinished
 from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
-from syzygy_client.executor import WAITING, DjangoPlan, Lost, Planned, Run, files_of, idle, limited, plan_of, planning, uses_transaction
+from syzygy_client.executor import (
+    WAITING,
+    DjangoPlan,
+    Lost,
+    Planned,
+    Run,
+    coded_failure,
+    files_of,
+    idle,
+    limited,
+    plan_of,
+    planning,
+    uses_transaction,
+)
 from syzygy_client.fence import Busy, Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
-from syzygy_client.join_fields import JoinFields
 from syzygy_client.kept_defaults import drop_kept_defaults, keeping_defaults, kept_columns
 from syzygy_client.manifest import manifest_of
+from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from syzygy_client.progress import Progress
 from syzygy_client.release_check import record_release
@@ -471,7 +486,7 @@ class _Alone(_Migrate):
             body.update(release=self.release, manifest=manifest, preDeploy=self.pre_deploy)
         try:
             path, daemon = f"/v1/targets/{segment(self.target_name)}/join", Daemon(self.rounds.link)
-            JoinFields().send(body, lambda known: daemon.ask(path, known, patience=2.0))
+            OptionalFields(OF_JOIN).send(body, lambda known: daemon.ask(path, known, patience=2.0))
             target.bind()
         except Exception as error:  # waiting parties also poll the database
             self.warn(
@@ -648,7 +663,8 @@ class _Round(_Migrate):
             claimed = self.database.claim(claim, self.rounds.on_blocked == "terminate")
         except (DatabaseError, InterfaceError) as error:
             self.warn(f"this process cannot apply the migrations, so another region will be elected: {words_of(error)}")
-            session.confirm(claim="CLAIM_DECLINED", reason=words_of(error))
+            why = coded("DATABASE_ERROR", operation="claim the fence", error=words_of(error), sql_state=state_of(error))
+            session.confirm(claim="CLAIM_DECLINED", reason=words_of(error), codedReason=why)
             return
         if not isinstance(claimed, Claimed):
             session.confirm(claim="CLAIM_REFUSED", rowToken=str(claimed.token))
@@ -663,9 +679,8 @@ class _Round(_Migrate):
         if first is None:
             return
         if plan.steps != elected.plan.steps[first:]:
-            session.report(
-                "FAILED", message="the pending migrations differ from the round's remaining steps; nothing was run", sessionEnded=True
-            )
+            message = "the pending migrations differ from the round's remaining steps; nothing was run"
+            session.report("FAILED", message=message, codedMessage=coded("PLAN_DIFFERS"), sessionEnded=True)
             return
         self._run(session, elected, claim, first)
 
@@ -676,7 +691,11 @@ class _Round(_Migrate):
             self.django(idle(self.executor), verbosity=0)
         except Exception as error:
             self.failure = error
-            session.confirm(claim="CLAIM_DECLINED", reason=f"post_migrate failed with {words_of(error)}")
+            session.confirm(
+                claim="CLAIM_DECLINED",
+                reason=f"post_migrate failed with {words_of(error)}",
+                codedReason=coded_failure("post_migrate", error),
+            )
             raise
 
     def _run(self, session: Session, elected: Elected, claim: Claim, first: int) -> None:
@@ -699,7 +718,8 @@ class _Round(_Migrate):
         except FencedOut as out:
             self.warn("another process has taken over as the applier; this process stops applying, and no action is needed")
             with self.interrupts.hold():
-                session.report("FENCED_OUT", message=str(out), rowToken=str(out.token), sessionEnded=True)
+                why = coded("FENCED_OUT", token=out.token)
+                session.report("FENCED_OUT", message=str(out), codedMessage=why, rowToken=str(out.token), sessionEnded=True)
         except GateClosed as closed:
             self.say(f"{closed}; the remaining migrations stay pending")
         except _Unasked as unasked:
@@ -707,10 +727,11 @@ class _Round(_Migrate):
         except (Changed, RunRevoked) as changed:
             self.warn(f"{changed}; this process stops applying, and the daemon decides how the round continues")
             with self.interrupts.hold():
-                session.report("CHANGED", message=str(changed), sessionEnded=True)
+                session.report("CHANGED", message=str(changed), codedMessage=coded("HISTORY_CHANGED"), sessionEnded=True)
         except Lost as lost:
             with self.interrupts.hold():
-                session.report("INDETERMINATE", message=str(lost), failedStep=run.at, stepsDone=run.done)
+                why = coded("STEP_PARTLY_APPLIED", step=run.at)
+                session.report("INDETERMINATE", message=str(lost), codedMessage=why, failedStep=run.at, stepsDone=run.done)
         except BaseException as error:
             self.failure = error
             with self.interrupts.hold():
@@ -745,8 +766,9 @@ class _Round(_Migrate):
 
     def _failed(self, session: Session, run: Run, error: BaseException) -> None:
         """Reports the failure. The caller raises the original error, whatever the daemon answers."""
+        message, coded_message = run.why(error)
         try:
-            session.report("FAILED", message=run.why(error), failedStep=run.at, stepsDone=run.done, sessionEnded=True)
+            session.report("FAILED", message=message, codedMessage=coded_message, failedStep=run.at, stepsDone=run.done, sessionEnded=True)
             session.next()  # fetches the outcome that close() acknowledges
         except SyzygyError as told:
             if not isinstance(told, RoundEnded):
