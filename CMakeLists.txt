@@ -19,6 +19,7 @@ foreach(folder IN ITEMS
     src/coordinator/transport/listen src/coordinator/transport/wire src/coordinator/transport/grpc src/coordinator/transport/http
     src/migration
     src/target/db src/target/history src/target/applier src/target/workload src/target/scratch src/target/verify src/target/schema src/target/rows
+    src/target/capture
     daemon client/cpp client/cli client/python tests)
   if(folder MATCHES "^(tests|client/python)$" AND NOT BUILD_TESTING)
     continue()

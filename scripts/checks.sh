@@ -27,6 +27,7 @@ drift        | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 50
 rows         | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
 faults       | both       | every fault at every round trip between the applier and the database
 formats      | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
+capture      | both       | syzygy capture against Alembic, Rails, Knex and TypeORM themselves
 django       | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
 compare      | -          | the statements about other tools in docs/comparison.md
 fuzz         | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
@@ -154,6 +155,12 @@ check_formats() {
   install_packages java
   prepare_programs dev
   SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-10} in_venv -m unittest -v tests.e2e.test_format_oracle
+}
+
+check_capture() {
+  install_packages rails
+  prepare_programs dev
+  SYZYGY_CAPTURE_TOOLS=${SYZYGY_CAPTURE_TOOLS:-all} in_venv -m unittest -v tests.e2e.capture.test_oracle tests.e2e.capture.test_alembic
 }
 
 # Django 6 needs Python 3.12, which Debian 12 lacks. SYZYGY_TEST_PYTHON names one to use instead of conda-forge's.

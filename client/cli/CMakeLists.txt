@@ -18,6 +18,7 @@ syzygy_library(syzygy_cli
   run/activity_outbox.cpp run/activity_reporter.cpp run/client_options.cpp output/activity_report.cpp
   commands/workload.cpp output/usage_report.cpp run/usage_veto.cpp
   commands/backfill.cpp output/backfill_report.cpp run/backfill_wait.cpp
+  commands/capture.cpp run/tool_history.cpp
   commands/verify.cpp lint/report.cpp
   commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp
   output/row_report.cpp run/row_checks.cpp
@@ -30,6 +31,6 @@ syzygy_library(syzygy_cli
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)
-target_link_libraries(syzygy_cli PUBLIC syzygy_workload syzygy_verify syzygy_schema syzygy_rows PRIVATE syzygy_round)
+target_link_libraries(syzygy_cli PUBLIC syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_capture PRIVATE syzygy_round)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli)

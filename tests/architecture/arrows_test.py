@@ -2,7 +2,7 @@
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
 base <- migration <- db <- history <- applier <- client/cli;  db <- {workload, scratch} <- verify <- client/cli
-{applier, scratch} <- schema <- client/cli;  db <- rows <- client/cli
+{applier, scratch} <- schema <- capture <- client/cli;  db <- rows <- client/cli
 access <- {api, client/cli};  round <- client/cli.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 arrows_test.py REPOSITORY
@@ -32,6 +32,7 @@ MAY_INCLUDE = {
     "src/target/rows": {"rows", "db", "migration", "base"},
     "src/target/verify": {"verify", "scratch", "workload", "db", "migration", "base"},
     "src/target/schema": {"schema", "scratch", "applier", "history", "db", "migration", "address", "base"},
+    "src/target/capture": {"capture", "schema", "scratch", "history", "db", "migration", "address", "base"},
     "src/coordinator/engine": {"engine", "round", "store", "base"},
     "src/coordinator/api": {"api", "access", "engine", "round", "base"},
     "src/coordinator/notify": {"notify", "access", "address", "api", "engine", "round", "store", "base"},
@@ -46,6 +47,7 @@ MAY_INCLUDE = {
         "applier",
         "workload",
         "verify",
+        "capture",
         "scratch",
         "schema",
         "rows",
@@ -125,6 +127,7 @@ PROGRAMS = {
         "src/target/workload",
         "src/target/scratch",
         "src/target/verify",
+        "src/target/capture",
         "src/target/schema",
         "src/target/rows",
         "client",

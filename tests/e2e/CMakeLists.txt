@@ -53,6 +53,7 @@ syzygy_label(compare compare)
 
 syzygy_label(needs-migration-tools e2e_tools e2e_format_oracle e2e_verify_clients compare)
 syzygy_label(needs-drizzle e2e_format_oracle)
+syzygy_label(needs-alembic e2e_capture_oracle e2e_capture_alembic)
 syzygy_label(needs-helm e2e_charts)
 syzygy_label(needs-app-servers e2e_django_presence)
 
@@ -61,7 +62,7 @@ syzygy_label(no-sanitizer e2e_charts e2e_ci e2e_deploy e2e_dev e2e_docs e2e_docs
   e2e_install e2e_proxies
   e2e_tidy_changes e2e_tidy_tests e2e_tools)
 # These depend on leases and timeouts that a program twenty times slower does not meet.
-syzygy_label(no-tsan e2e_continuous_delivery e2e_fault_oracle e2e_gate e2e_hostile e2e_kill_loop e2e_replicas e2e_restart e2e_restore
+syzygy_label(no-tsan e2e_capture_oracle e2e_continuous_delivery e2e_fault_oracle e2e_gate e2e_hostile e2e_kill_loop e2e_replicas e2e_restart e2e_restore
   e2e_store_secrets e2e_store_trouble e2e_cli_guard e2e_cli_interrupted e2e_cli_recovery)
 # These spend their time in code that has one thread.
 syzygy_label(no-tsan e2e_backfill_oracle e2e_split_oracle e2e_row_data e2e_verify_clients e2e_verify_findings e2e_verify_scratch

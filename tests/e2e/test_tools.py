@@ -263,6 +263,7 @@ class Together(CliTest):
         tool.up()
         self.assertNotIn("t1", self.tables(site))
         self.refused(site, "has applied")
+        self.assertIn("past the release gate, which may", syzygy("doctor", "--database", site.database, "--dir", site.dir).out)
         self.assertIn("adopted 1 migration ", self.adopt(site).out)
         self.assertIn("nothing to do", self.migrated(site))
 
@@ -338,6 +339,26 @@ class Together(CliTest):
         self.migrated(site, "--post-deploy")
         self.assertEqual(tool.version(), 4)
         self.assertNotIn("stays at", syzygy("history", "--database", site.database).out)
+
+    def test_an_application_that_migrates_at_start_up_finds_nothing_pending(self) -> None:
+        for make in (Goose, GolangMigrate):
+            with self.subTest(make.__name__):
+                site, tool = self.gap(make)
+                doctor = ("doctor", "--database", site.database, "--dir", site.dir)
+                self.assertRegex(syzygy(*doctor).out, r"when it starts, that applies 0*3 past the release gate")
+                with open(site.path("syzygy.toml"), "w") as file:
+                    file.write("migrates_at_startup = true\n")
+                config = ("--config", site.path("syzygy.toml"))
+                self.migrated(site, "--pre-deploy", *config)
+                self.assertEqual(tool.pending(), [])
+                tool.up()
+                self.assertIn("t1", self.tables(site))
+                self.assertIn("which Syzygy has yet to apply", syzygy(*doctor, *config).out)
+                self.migrated(site, "--revert-to", tool.id(2), *config)
+                self.assertEqual(tool.pending(), [3, 4])
+                self.migrated(site, "--pre-deploy", *config)
+                self.migrated(site, "--post-deploy", *config)
+                self.assertEqual(("t1" in self.tables(site), tool.pending()), (False, []))
 
     def test_terns_row_stays_before_a_gap(self) -> None:
         site, tool = self.gap(Tern)

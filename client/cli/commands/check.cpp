@@ -140,6 +140,11 @@ bool make_plans(const Settings& settings, const std::vector<migration::Migration
     verdict.problems.push_back(problem_of(before.error()));
     return false;
   }
+  const auto check_tool_steps = [&](const migration::MigrationPlan& plan) {
+    const auto checked = migration::check_tool_steps(plan, migrations, tool_step_rules(settings));
+    if (!checked) verdict.problems.push_back(problem_of(checked.error()));
+  };
+  check_tool_steps(*before);
   for (const migration::PlannedStep& step : before->steps) {
     verdict.before.push_back(described(step));
     applied.push_back({step.step.id, "", step.step.stage});
@@ -151,6 +156,7 @@ bool make_plans(const Settings& settings, const std::vector<migration::Migration
     verdict.problems.push_back(problem_of(after.error()));
     return false;
   }
+  check_tool_steps(*after);
   for (const migration::PlannedStep& step : after->steps) {
     verdict.after.push_back(described(step));
     if (verdict.first_irreversible.empty() && step.step.stage != Stage::kPreDeploy)

@@ -14,6 +14,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/tool_history.h"
 #include "client/cpp/next_move.h"
 #include "client/cpp/probe.h"
 
@@ -388,6 +389,13 @@ class Doctor {
     if (!opened) return;  // already reported
     const auto current = opened->read_plan();
     if (!current && current.error().reason == "TARGET_NAME_DIFFERS") return;  // likewise
+    ToolFindings of_tool = diagnose_tool_history(s_, *opened, current);
+    std::ranges::move(of_tool.findings, std::back_inserter(findings_));
+    for (const db::Finding& caution : of_tool.cautions) skipped(caution.name, caution.cause, caution.next);
+    if (!current && current.error().reason == "HISTORY_NOT_ADOPTED") {
+      return bad("plan", current.error().message,
+                 migration::suggest(migration::suggested::kHistoryAdopt, command_flags(s_)));
+    }
     const bool disagrees =
         !current && (current.error().reason == "STEP_CHANGED" || current.error().reason == "OUT_OF_ORDER");
     if (!current && !disagrees) return bad("plan", current.error().message, "syzygy plan --dir " + for_shell(s_.dir));

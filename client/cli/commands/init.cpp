@@ -7,6 +7,7 @@
 
 #include "base/escaping.h"
 #include "base/shell.h"
+#include "capture/presets.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
@@ -18,16 +19,36 @@ namespace {
 
 constexpr const char* kConfigurationFile = "syzygy.toml";
 
+constexpr const char* kCapturedDirectory = "sql-migrations";
+
+// A JSON string without control characters, or a list of them, is also TOML.
+std::string toml_line(const std::string& key, const boost::json::value& value) {
+  return key + " = " + boost::json::serialize(value) + "\n";
+}
+
 // It names no database and does not set `local`, because pipelines read the same file.
 std::string configuration_text(const migration::DetectedProject& project, const Settings& settings) {
-  // A JSON string without control characters is also a TOML string.
-  const auto line = [](const std::string& key, const std::string& value) {
-    return key + " = " + boost::json::serialize(boost::json::value(value)) + "\n";
-  };
   return "# Each key is a flag of syzygy. On a development machine, set DATABASE_URL and run: syzygy migrate "
          "--local\n" +
-         line("dir", project.directory.string()) + line("format", project.format) +
-         (settings.dialect.empty() ? "" : line("dialect", settings.dialect));
+         toml_line("dir", project.directory.c_str()) + toml_line("format", project.format.c_str()) +
+         (settings.dialect.empty() ? "" : toml_line("dialect", settings.dialect.c_str()));
+}
+
+std::string capture_section(const capture::Preset& preset) {
+  const capture::Tool& tool = preset.tool;
+  return "\n# How syzygy runs " + preset.name + ", which must connect to DATABASE_URL.\n[capture]\n" +
+         toml_line("status", tool.status.c_str()) + toml_line("run", tool.run.c_str()) +
+         toml_line("run_to", tool.run_to.c_str()) +
+         toml_line("history", (to_string(tool.history) + "." + tool.history.id_column).c_str()) +
+         (tool.ignore.empty() ? "" : toml_line("ignore", boost::json::value_from(tool.ignore))) +
+         (tool.sources.empty() ? "" : toml_line("sources", tool.sources.c_str()));
+}
+
+// The project's tool runs code, unless a directory of SQL migrations or a flag says otherwise.
+std::optional<capture::Preset> preset_for(const Settings& settings, const Result<migration::DetectedProject>& found) {
+  if (!settings.format.empty() || dialect_of(settings) != migration::Dialect::kPostgres) return std::nullopt;
+  if (found ? !found->evidence.empty() : !settings.dir.empty()) return std::nullopt;
+  return capture::detect_preset(".");
 }
 
 // Returns 0, or the errno. Never replaces a file, and leaves none behind on failure.
@@ -48,7 +69,10 @@ int run_command(const Context& context, const InitArgs&) {
   if (std::filesystem::exists(kConfigurationFile, error)) {
     return fail(context, kExitUsage, "syzygy.toml already exists and was not changed; edit it, or remove it first");
   }
-  const auto project = migration::detect_project(".", s.dir, source_options(s));
+  auto project = migration::detect_project(".", s.dir, source_options(s));
+  const std::optional<capture::Preset> preset = preset_for(s, project);
+  if (preset)
+    project = migration::DetectedProject{s.dir.empty() ? kCapturedDirectory : s.dir, "plain", preset->evidence};
   if (!project && project.error().reason == "MIGRATIONS_WHICH") {
     return fail(context, kExitUsage,
                 project.error().message + "\nName the directory, for example: syzygy init --dir " +
@@ -65,16 +89,20 @@ int run_command(const Context& context, const InitArgs&) {
     return fail(context, kExitUsage,
                 "cannot create " + directory + ": " + error.message() + "; check --dir and its permissions");
   }
-  if (const int failed = create_configuration(configuration_text(*project, s))) {
+  if (const int failed =
+          create_configuration(configuration_text(*project, s) + (preset ? capture_section(*preset) : ""))) {
     return fail(context, kExitUsage,
                 std::string("cannot write syzygy.toml: ") + std::strerror(failed) +
                     "; run this command in a directory that this user can write to");
   }
   const std::string evidence = shown(project->evidence);
-  const std::string next = std::filesystem::is_empty(project->directory, error)
-                               ? "syzygy new NAME, then set DATABASE_URL and run syzygy migrate --local"
-                               : "for a database that has these migrations, syzygy history adopt --database URL; for "
-                                 "a new one, set DATABASE_URL and run syzygy migrate --local";
+  const std::string next =
+      preset ? "syzygy capture, which records " + preset->name +
+                   "'s migrations there as SQL; in an existing project, begin with syzygy capture --baseline DUMP"
+      : std::filesystem::is_empty(project->directory, error)
+          ? "syzygy new NAME, then set DATABASE_URL and run syzygy migrate --local"
+          : "for a database that has these migrations, syzygy history adopt --database URL; for "
+            "a new one, set DATABASE_URL and run syzygy migrate --local";
   print_result(s,
                {{"file", kConfigurationFile}, {"dir", directory}, {"format", project->format}, {"evidence", evidence}},
                "wrote syzygy.toml: dir " + directory + ", format " + project->format +

@@ -25,6 +25,7 @@ struct ListedMigration {
   std::string state = {};
   std::optional<Stage> stage = {};
   std::optional<Instant> applied_at = {};
+  bool recorded_ahead = false;  // it is not applied, but the migration tool's history says so
 };
 
 // The stage of every migration that a run would apply, by step_key(). Changed files and the order do not matter here.
@@ -60,6 +61,7 @@ std::vector<ListedMigration> list_migrations(const std::vector<migration::Migrat
   for (const history::BackfillRecord& backfill : snapshot.backfills) {
     incomplete.emplace(history::step_key(backfill.step.id), backfill.step.stage);
   }
+  const history::StepStates states(snapshot);
   for (const migration::Migration& one : directory) {
     const std::string key = history::step_key(one.id);
     ListedMigration line{one.id.value, one.name, one.up.path, "pending"};
@@ -77,6 +79,7 @@ std::vector<ListedMigration> list_migrations(const std::vector<migration::Migrat
     } else if (pending != nullptr) {
       line.state = "skipped";  // a baseline, or replaced by one
     }
+    line.recorded_ahead = !line.applied_at && states.is_recorded_ahead(one.id);
     if (begun.contains(key)) line.state = "unfinished";
     listed.push_back(std::move(line));
   }
@@ -106,7 +109,8 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
       text += fmt::format("{:<11}  {:%Y-%m-%d %H:%M:%S} UTC\n", stage, fmt::gmtime(seconds));
       ++applied;
     } else {
-      text += stage + "\n";
+      if (one.recorded_ahead) row["recorded_ahead"] = true;
+      text += stage + (one.recorded_ahead ? "  recorded ahead\n" : "\n");
       if (one.state != "skipped") ++pending;
     }
     rows.push_back(std::move(row));

@@ -14,6 +14,7 @@
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/regional.h"
 #include "client/cli/run/release_verdict.h"
+#include "client/cli/run/tool_history.h"
 #include "client/cli/run/usage_veto.h"
 
 namespace syzygy::cli {
@@ -94,6 +95,7 @@ Ended coordinate(const Context& context, const MigrateArgs& args, const std::sha
   do {
     ended = take_part_when_allowed(context, client, runner);
   } while (backfills.runs_again(ended));
+  update_tool_history(context, runner.migrations(), ended);
   runner.await_replicas(ended);
   check_deployable(context, args, *client, runner.migrations().directory(), ended);
   return ended;

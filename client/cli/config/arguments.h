@@ -230,11 +230,18 @@ struct CheckArgs {
   Duration rows_timeout{30'000};
 };
 
+struct CaptureArgs {
+  bool check = false;
+  std::string base;      // of --check; empty: the default branch
+  std::string baseline;  // the path of a dump
+  Duration time_limit{600'000};
+};
+
 // The alternative identifies the command.
 using Arguments =
     std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs,
                  SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs, SeverArgs, LeaveArgs,
                  ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs,
-                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs>;
+                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs, CaptureArgs>;
 
 }  // namespace syzygy::cli

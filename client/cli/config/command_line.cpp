@@ -96,6 +96,7 @@ std::string read_file(const std::string& config, Commands& commands, const std::
   for (const auto& [path, others] : commands.flags) others.keys(keys[path.substr(0, path.find(' '))]);
   if (const std::string wrong = unknown_key(file.table, keys); !wrong.empty()) return shown(wrong) + "\n";
   if (const std::string wrong = read_tables(file.table, s); !wrong.empty()) return shown(wrong) + "\n";
+  s.tool.root = "." / (config.empty() ? root : std::filesystem::path(config).parent_path());
   const auto from_file = [&](const std::string& key) {
     auto values = configured(file.table, s.command, key);
     if (values && values->size() == 1) values->front() = relative_to_cwd(root, key, values->front());

@@ -1,6 +1,7 @@
 #include "client/cli/config/configuration.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -164,6 +165,46 @@ std::string read_severities(const toml::table& file, std::vector<std::pair<std::
   return {};
 }
 
+// The keys of [capture] that describe the tool. They have no flags, because `migrate` reads them too.
+constexpr std::array<std::string_view, 6> kToolKeys = {"status", "run", "run_to", "history", "ignore", "sources"};
+
+std::string read_tool(const toml::table& file, capture::Tool& tool) {
+  std::string history;
+  for (const auto& [key, value] : {std::pair{"status", &tool.status},
+                                   {"run", &tool.run},
+                                   {"run_to", &tool.run_to},
+                                   {"history", &history},
+                                   {"sources", &tool.sources}}) {
+    const auto node = file["capture"][key];
+    if (node && !node.is_string()) return std::string("[capture] ") + key + " in syzygy.toml must be a string";
+    *value = node.value_or(std::string());
+  }
+  const auto table = migration::read_tool_table(history);
+  if (!history.empty() && !table) {
+    return "[capture] history in syzygy.toml must name a table and its ID column, such as "
+           "\"schema_migrations.version\"";
+  }
+  tool.history = table.value_or(migration::ToolTable{});
+  if (!tool.run_to.empty() && !tool.run_to.contains("{id}")) {
+    return "[capture] run_to in syzygy.toml must contain {id}, or it would apply later migrations too";
+  }
+  const toml::node* ignore = file["capture"]["ignore"].node();
+  if (ignore == nullptr) return {};
+  const toml::array* tables = ignore->as_array();
+  if (tables == nullptr || !std::ranges::all_of(*tables, [](const toml::node& one) { return one.is_string(); })) {
+    return "[capture] ignore in syzygy.toml must be a list of tables, such as [\"ar_internal_metadata\"]";
+  }
+  for (const toml::node& name : *tables) tool.ignore.push_back(name.as_string()->get());
+  return {};
+}
+
+std::string read_startup(const toml::table& file, std::optional<bool>& migrates) {
+  const toml::node* node = file.get("migrates_at_startup");
+  if (node == nullptr) return {};
+  migrates = node->value_exact<bool>();
+  return migrates ? "" : "migrates_at_startup in syzygy.toml must be true or false";
+}
+
 // Accepts lock-timeout, the spelling of flags and of the daemon's file, for lock_timeout. A section such as
 // [can-deploy] keeps the name of its command.
 void spell_keys(toml::table& table) {
@@ -250,10 +291,14 @@ std::string unknown_key(const toml::table& file, const std::map<std::string, std
   for (const auto& [command, known] : keys) all.insert(known.begin(), known.end());
   for (const auto& [node, value] : file) {
     const std::string key(node.str());
-    if (key == "stages") continue;
+    if (key == "stages" || key == "migrates_at_startup") continue;
     if (const auto section = keys.find(key); section != keys.end() && value.is_table()) {
       for (const auto& [inner, unused] : *value.as_table()) {
         if (key == "lint" && inner.str() == "severity") continue;
+        if (key == "capture" && std::ranges::count(kToolKeys, inner.str()) > 0) continue;
+        if (inner.str() == "migrates_at_startup") {
+          return "migrates_at_startup is under [" + key + "] in syzygy.toml; move it to the first line";
+        }
         if (!section->second.contains(std::string(inner.str()))) {
           return "the key " + std::string(inner.str()) + " under [" + key +
                  "] in syzygy.toml is not known; see syzygy " + key + " --help-all";
@@ -273,6 +318,8 @@ std::string unknown_key(const toml::table& file, const std::map<std::string, std
 std::string read_tables(const toml::table& file, Settings& settings) {
   if (std::string wrong = read_stages(file, settings.stages); !wrong.empty()) return wrong;
   if (std::string wrong = read_left_out(file, settings.left_out); !wrong.empty()) return wrong;
+  if (std::string wrong = read_tool(file, settings.tool); !wrong.empty()) return wrong;
+  if (std::string wrong = read_startup(file, settings.migrates_at_startup); !wrong.empty()) return wrong;
   return read_severities(file, settings.lint_severities);
 }
 

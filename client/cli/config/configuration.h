@@ -24,7 +24,8 @@ Configuration read_configuration(const std::string& path, bool must_exist);
 // `keys` holds each command's valid keys.
 std::string unknown_key(const toml::table& file, const std::map<std::string, std::set<std::string>>& keys);
 
-// Reads `exclude`, [stages] and [lint.severity]. Returns an error, or an empty string.
+// Reads `exclude`, `migrates_at_startup`, [stages], [capture] and [lint.severity]. Returns an error, or an empty
+// string.
 std::string read_tables(const toml::table& file, Settings& settings);
 
 // A key's values for this command, as command-line text. nullopt if the key is absent; empty if its type is

@@ -1,4 +1,4 @@
-// Commands that replay the migrations in a temporary database and read its schema: schema, drift.
+// Commands that replay the migrations in a temporary database and read its schema: schema, drift, capture.
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {
@@ -39,6 +39,31 @@ Exit codes: 0 no drift; 1 drift; 2 usage, or no scratch server of the database's
 replayed; 66 database error.)");
 }
 
+void declare_capture(CLI::App& app, Commands& commands, Settings& s) {
+  auto& args = commands.arguments_of<CaptureArgs>("capture");
+  auto [sub, flags] = add_command(commands, app, "capture",
+                                  "Record the new migrations of Alembic, Rails, Knex or TypeORM as SQL files");
+  CLI::Option* check = sub->add_flag(
+      "--check", args.check, "Write nothing, and fail unless the files match the tool. Only on the command line");
+  flags->text("--base", args.base,
+              "For --check, the git revision that the branch will be merged into [the default branch]");
+  sub->add_option("--baseline", args.baseline,
+                  "Write the first file from this output of pg_dump. Only on the command line")
+      ->type_name("FILE")
+      ->excludes(check);
+  flags->duration_argument("--timeout", args.time_limit, "How long each run of the tool may take [10m]");
+  add_scratch(*flags, s);
+  add_directory(*flags, s);
+  add_output(*flags, s);
+  sub->footer(R"(Examples:
+  syzygy capture
+  syzygy capture --check --scratch postgresql://postgres@localhost/postgres
+
+It runs the commands under [capture] in syzygy.toml, which syzygy init writes: status, run, run_to, history, ignore and sources.
+Exit codes: 0 success; 1 --check found a difference; 2 usage, or no scratch server; 65 the tool failed, or cannot be captured;
+66 --scratch is unreachable.)");
+}
+
 }  // namespace
 
 void add_scratch(Flags& flags, Settings& s) {
@@ -61,6 +86,7 @@ void add_schema_file(Flags& flags, Settings& s) {
 void declare_schemas(CLI::App& app, Commands& commands, Settings& s) {
   declare_schema(app, commands, s);
   declare_drift(app, commands, s);
+  declare_capture(app, commands, s);
 }
 
 }  // namespace syzygy::cli

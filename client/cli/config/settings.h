@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "capture/tool.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy::cli {
@@ -85,6 +86,10 @@ struct Settings {
   std::string scratch;  // a URL; empty: start a temporary server
   std::string setup_file;
   std::string schema_file;
+
+  // The application's own migration tool. Only in syzygy.toml.
+  capture::Tool tool;                       // [capture]
+  std::optional<bool> migrates_at_startup;  // nullopt: the project does not say
 
   // For the audit log.
   std::string reason;

@@ -16,8 +16,8 @@
 #include "client/cli/run/local_database.h"
 #include "client/cli/run/release_verdict.h"
 #include "client/cli/run/schema_file.h"
+#include "client/cli/run/tool_history.h"
 #include "migration/plan/single_step.h"
-#include "migration/plan/stage_order.h"
 
 namespace syzygy::cli {
 namespace {
@@ -260,6 +260,7 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
   do {
     ended = DirectRun(context, migrations, args, planner).run();
   } while (backfills.runs_again(ended));
+  update_tool_history(context, migrations, ended);
   const int code = finish(ended, context.reporter, context.settings);
   if (code == kExitOk && context.settings.local) refresh_schema_file(context);
   return code;
@@ -276,8 +277,8 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
                                                 migration::suggest(migration::suggested::kRedo, flags);
                       }
                       if (!plan) return plan;
-                      if (auto ordered = migration::check_stage_order(*plan, flags); !ordered)
-                        return std::unexpected(ordered.error());
+                      if (auto applicable = migrations.check_applicable(*plan); !applicable)
+                        return std::unexpected(applicable.error());
                       if (!std::exchange(is_first_plan, false)) return plan;
                       if (auto admitted = admit_release(context, migrations.directory(), *plan); !admitted) {
                         return std::unexpected(admitted.error());

@@ -11,10 +11,12 @@
 #include "address/postgres.h"
 #include "applier/emptied_schema.h"
 #include "base/name.h"
+#include "capture/tool_step.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/accepted.h"
 #include "client/cli/run/local_database.h"
+#include "history/captured_table.h"
 #include "history/new_table.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
@@ -48,6 +50,7 @@ db::TargetOptions target_options(const Context& context, Reach reach) {
   options.replicas = settings.replicas;
   options.password_command = settings.password_command;
   options.quit = context.quit;
+  options.records_ahead = settings.migrates_at_startup.value_or(false);
   if (reach == Reach::kWithRetries) {
     options.reach_within = settings.connect_timeout;
     options.on_unreachable = [&context](const std::string& why) {
@@ -88,7 +91,25 @@ migration::PlanRequest plan_request(const Settings& settings) {
   return request;
 }
 
+migration::ToolStepRules tool_step_rules(const Settings& settings) {
+  // No old release runs against a development database.
+  return {!settings.tool.status.empty() && !settings.tool.run_to.empty(),
+          settings.migrates_at_startup.value_or(true) && !settings.local};
+}
+
 namespace {
+
+Result<void> add_captured_tool(const Settings& settings, const std::vector<migration::Migration>& directory,
+                               db::TargetOptions& options) {
+  auto table = history::captured_table_of(directory);
+  if (!table) return std::unexpected(table.error());
+  options.captured_table = std::move(*table);
+  if (!options.captured_table) return {};
+  options.run_tool = [tool = settings.tool, url = settings.database, options](const db::ToolRun& run) {
+    return capture::run_tool_step(tool, url, options, run);
+  };
+  return {};
+}
 
 // Files that match `exclude` are ignored by every command. They are listed, because they will never be applied.
 void leave_out(const Settings& settings, migration::SourceOptions& options) {
@@ -184,6 +205,10 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   migrations.options_.schemas = schemas_for(context, project);
   migrations.options_.new_table = history::new_table_for(project, migrations.directory_, dialect_of(settings.database),
                                                          schema_in_address(settings).has_value());
+  migrations.tool_rules_ = tool_step_rules(settings);
+  if (auto added = add_captured_tool(settings, migrations.directory_, migrations.options_); !added) {
+    return std::unexpected(added.error());
+  }
   const bool may_create = settings.local && reach == Reach::kWithRetries && settings.revert_to.empty();
   auto target = may_create ? open_or_create(context, migrations.options_)
                            : applier::open_target(settings.database, migrations.options_);
@@ -265,9 +290,13 @@ Result<CurrentPlan> Migrations::read_plan_to_apply() {
   if (!snapshot) return std::unexpected(snapshot.error());
   auto current = plan_for(std::move(*snapshot));
   if (!current) return current;
-  if (auto ordered = migration::check_stage_order(current->plan, options_.command_flags); !ordered)
-    return std::unexpected(ordered.error());
+  if (auto applicable = check_applicable(current->plan); !applicable) return std::unexpected(applicable.error());
   return current;
+}
+
+Result<void> Migrations::check_applicable(const migration::MigrationPlan& plan) const {
+  if (auto ordered = migration::check_stage_order(plan, options_.command_flags); !ordered) return ordered;
+  return migration::check_tool_steps(plan, directory_, tool_rules_);
 }
 
 Result<void> Migrations::await_replicas(const Context& context) {

@@ -15,6 +15,7 @@
 #include "client/cli/config/settings.h"
 #include "client/cli/run/default_schema.h"
 #include "migration/plan/plan.h"
+#include "migration/plan/tool_steps.h"
 #include "migration/source/source.h"
 
 namespace syzygy::cli {
@@ -62,6 +63,10 @@ class Migrations {
   [[nodiscard]] std::vector<history::KnownStep> known() const { return history::known_steps(directory_); }
   [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
   [[nodiscard]] const DefaultSchemaCheck& default_schema() const { return default_schema_; }
+  // Whether deferred steps are listed in the history of the directory's own tool.
+  [[nodiscard]] bool records_ahead() const { return options_.captured_table || options_.records_ahead; }
+  // The checks of a plan that is about to be applied.
+  [[nodiscard]] Result<void> check_applicable(const migration::MigrationPlan& plan) const;
   // Rewrites a message's advice in the terms of the tool that owns the directory.
   [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
   // The failure's message for this process's user, with the command that records a migration that was run by hand.
@@ -75,6 +80,7 @@ class Migrations {
   std::vector<migration::Migration> directory_;
   migration::PlanRequest request_;
   db::TargetOptions options_;
+  migration::ToolStepRules tool_rules_;
   std::string format_;
   DefaultSchemaCheck default_schema_;
   SeenBackfills seen_;
@@ -85,6 +91,7 @@ migration::Dialect dialect_of(const std::string& database_url);
 // From --dialect, else from --database, else PostgreSQL.
 migration::Dialect dialect_of(const Settings& settings);
 migration::PlanRequest plan_request(const Settings& settings);
+migration::ToolStepRules tool_step_rules(const Settings& settings);
 // Options for reading the directory. `notes` receives a line for each skipped file.
 migration::SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes = nullptr);
 db::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);

@@ -56,6 +56,9 @@ constexpr Sentence kSentences[] = {
     {"COMMAND_NOT_EXECUTABLE", "the command {command} cannot be executed; nothing was run"},
     {"COMMAND_NOT_STARTED", "the command was not started ({reason}); see the applier's output"},
     {"SESSIONS_UNVERIFIED", "{cause}: the command was stopped, but the end of its database sessions cannot be verified[ without {option}]"},
+    // A tool step
+    {"TOOL_STEP_RUNNING", "the migration tool is running this step"},
+    {"TOOL_STEP_NOT_RECORDED", "the migration tool exited with code {exit_code}, and has not recorded the migration"},
     // An election is declined
     {"DATABASE_ERROR", "[{database}: ][could not {operation}: ]{error}"},
     {"DATABASE_UNREACHABLE", "{database} cannot be reached"},

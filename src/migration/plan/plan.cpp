@@ -57,6 +57,8 @@ std::string named(const StepId& id, const StageDecision& decision) {
 
 bool is_background(const Migration& migration) { return migration.up.backfill && migration.up.backfill->background; }
 
+bool is_tool_step(const Migration& migration) { return migration.up.captured.tool_reason.has_value(); }
+
 bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.value.contains('@'); }
 
 // One direction of a migration, split into statements and analysed.
@@ -74,7 +76,8 @@ Result<Read> read_script(const PlanRequest& request, const Script& script) {
   Read read{
       read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};
   if (request.quit.stop_requested()) return stopped();
-  auto mode = transaction_mode(dialect, script, read.statements, read.analyses);
+  auto mode = script.captured.tool_reason ? TransactionMode{.atomic = false}
+                                          : transaction_mode(dialect, script, read.statements, read.analyses);
   if (!mode) return std::unexpected(mode.error());
   read.mode = *mode;
   return read;
@@ -104,6 +107,7 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   planned.no_transaction = !mode.atomic;
   planned.decision = std::move(decision);
   planned.backfill = script.backfill;
+  if (script.captured.tool_reason) planned.tool_id = script.captured.records.front().id;
   return planned;
 }
 
@@ -226,7 +230,10 @@ class Planner {
       incomplete_.emplace(id, &backfill);
       if (!backfill.background) continue;
       const Migration* file = order_.find(id);
-      if (file != nullptr || !backfill.cancelled) dependents_.add(id, backfill.statement, backfill.key, definitions_);
+      if (file != nullptr || !backfill.cancelled) {
+        dependents_.add(id, backfill.statement, backfill.key, definitions_);
+        last_queued_ = id;
+      }
       // An edited file is queued again.
       if (file != nullptr && !file->up.cannot_run && !same_file(backfill.step.content, file->up.content)) {
         applied_.erase(id);
@@ -612,6 +619,29 @@ class Planner {
     return std::nullopt;
   }
 
+  // A tool runs its migrations in order, so nothing overtakes a tool step, and it overtakes nothing. Returns the
+  // blocked migration that this one must follow for that reason.
+  static const Pending* barrier_of(const Migration& migration, const Blocked& blocked) {
+    const auto found = std::ranges::find_if(
+        blocked.in_order, [&](const Pending* one) { return is_tool_step(migration) || is_tool_step(*one->migration); });
+    return found == blocked.in_order.end() ? nullptr : *found;
+  }
+
+  [[nodiscard]] Result<void> crosses_barrier(const Pending& pending, const Pending& by) const {
+    const Migration& migration = *pending.migration;
+    const Migration& tool_step = is_tool_step(migration) ? migration : *by.migration;
+    return refuse("PLAN_AMBIGUOUS",
+                  "migration " + named(migration.id, pending.decision) + " must follow " +
+                      named(by.migration->id, by.decision) + ", which " + flag_of(stage_) +
+                      " does not apply, because " + tool_step.id.value + " is a tool step. Replace " +
+                      tool_step.up.path + " with SQL; or correct either stage with -- syzygy:stage; or " +
+                      first_the_other(by),
+                  {{"id", migration.id.value},
+                   {"file", migration.up.path},
+                   {"depends_on", by.migration->id.value},
+                   {"depends_on_file", by.migration->up.path}});
+  }
+
   struct AccessChange {
     const Pending* by = nullptr;
     std::string what;      // "table users"
@@ -680,6 +710,9 @@ class Planner {
       const WaitingStep& by = *std::ranges::find(result_.waiting, obstacle->pending->migration->id, &WaitingStep::id);
       dependency = BackfillDependents::Dependency{by.backfill, "it follows " + by.id.value + ", " + obstacle->why};
     }
+    if (!dependency && last_queued_ && (is_tool_step(migration) || barrier_of(migration, waiting_) != nullptr)) {
+      dependency = BackfillDependents::Dependency{*last_queued_, "it is or follows a tool step"};
+    }
     if (!dependency) return false;
     waiting_.reasons.emplace(migration.id, &pending);
     waiting_.touched_widely.add(waiting_.in_order.size(), footprint);
@@ -699,10 +732,12 @@ class Planner {
       Definitions by_then = definitions_;
       return std::ranges::none_of(later, [&](const Pending& one) {
         define(one.read.statements, by_then);
-        return of_this.find(*one.migration, one.read.statements, one.read.analyses, by_then).has_value();
+        return is_tool_step(*one.migration) ||
+               of_this.find(*one.migration, one.read.statements, one.read.analyses, by_then).has_value();
       });
     }
     dependents_.add(step.step.id, statement, step.backfill->by, definitions_);
+    last_queued_ = step.step.id;
     return true;
   }
 
@@ -722,6 +757,12 @@ class Planner {
       blocked.in_order.push_back(&pending);
       result_.held_back.push_back({migration.id, migration.up.path, pending.decision, std::move(why)});
     };
+    const Pending* barrier = barrier_of(migration, blocked);
+    if (barrier != nullptr && takes_any(pending.decision)) {
+      hold_back(*barrier, "must follow " + barrier->migration->id.value + ", because one of them is a tool step");
+      return {};
+    }
+    if (barrier != nullptr && wanted(stage_, pending.decision)) return crosses_barrier(pending, *barrier);
     if (is_empty) {
       if (obstacle) {
         hold_back(*obstacle->pending, "has no statements, and depends on " + obstacle->pending->migration->id.value);
@@ -863,7 +904,7 @@ class Planner {
       down = *migration.down;
     } else {
       const auto up = statements_of(request_.dialect, migration.up);
-      if (!up || !up->empty()) {
+      if (!up || !up->empty() || is_tool_step(migration)) {
         return refuse("DOWN_MISSING",
                       migration.up.path + ": migration " + migration.id.value +
                           " has no down migration; add one in the directory's format (-- syzygy:down, -- +goose Down, "
@@ -928,9 +969,10 @@ class Planner {
   std::vector<const AppliedStep*> in_order_;  // in the directory's order, without repeatable migrations
   std::optional<std::size_t> start_;          // see begins_with()
   std::map<StepId, const IncompleteBackfill*, IdOrder> incomplete_;
-  Definitions definitions_;        // of the database and the migrations placed so far, if may_wait_
-  BackfillDependents dependents_;  // of the background backfills that are queued, or that this plan queues
-  Blocked waiting_;                // for those
+  Definitions definitions_;            // of the database and the migrations placed so far, if may_wait_
+  BackfillDependents dependents_;      // of the background backfills that are queued, or that this plan queues
+  Blocked waiting_;                    // for those
+  std::optional<StepId> last_queued_;  // of those
   bool may_wait_ = false;
   std::vector<const AppliedStep*> backgrounds_;  // the background backfills that are complete or queued
   MigrationPlan result_;

@@ -68,6 +68,7 @@ struct PlannedStep {
   StageDecision decision;
   bool overtakes = false;                       // an earlier migration of the directory is deferred
   std::optional<BackfillMarker> backfill = {};  // its statement runs in batches; `background`: this plan only queues it
+  std::string tool_id = {};  // of a tool step, whose statements must not be run: its tool runs the migration of that ID
 };
 
 // A migration of the requested stage that cannot run before a background backfill is complete.

@@ -373,6 +373,11 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
     result.why_not = "a repeatable migration always runs as a whole";
     return result;
   }
+  if (migration.up.captured.tool_reason) {
+    SplitResult result;
+    result.why_not = "a tool step always runs as a whole; split the migration in the tool's own code";
+    return result;
+  }
   if (has_copy_rows(migration.up) || (migration.down && has_copy_rows(*migration.down))) {
     SplitResult result;
     result.why_not = "a dump with COPY ... FROM stdin always runs as a whole";

@@ -88,6 +88,7 @@ class MarkerReader {
         return std::unexpected(done.error());
       }
     }
+    if (auto checked = check_tool_step(); !checked) return std::unexpected(checked.error());
     finish(marked_.up, 0, up_end, options_.first_line);
     if (marked_.down) finish(*marked_.down, down_start, text_.size(), marked_.down_line + 1);
     return std::move(marked_);
@@ -232,12 +233,40 @@ class MarkerReader {
       }
       return {};
     }
+    if (key == "captured" || key == "record" || key == "tool") return apply_captured(key, value);
     // The linter reads these itself. A mistake in one is a finding, and does not block the migration.
     if (key == "ignore" || key == "ignore-file") return {};
     const auto almost = almost_ours("syzygy:" + std::string(key) + " " + std::string(value));
     return bad("unknown marker \"syzygy:" + printable(key) + "\"; " +
                (almost && !almost->meant.empty() ? "write -- " + legible(almost->meant) + "; " : "") +
                std::string(kKnown));
+  }
+
+  Result<void> apply_captured(std::string_view key, std::string_view value) {
+    if (script_ != &marked_.up) {
+      return bad("-- syzygy:" + std::string(key) + " belongs to the up migration; write it above -- syzygy:down");
+    }
+    Captured& captured = script_->captured;
+    if (key == "captured") {
+      captured.digest = value;
+    } else if (key == "tool") {
+      captured.tool_reason = value;
+      tool_line_ = line_;
+    } else {
+      auto record = read_record_marker(value);
+      if (!record) return bad(std::move(record.error()));
+      captured.records.push_back(std::move(*record));
+    }
+    return {};
+  }
+
+  Result<void> check_tool_step() {
+    const Script& up = marked_.up;
+    if (!up.captured.tool_reason) return {};
+    line_ = tool_line_;
+    if (up.backfill) return bad("a backfill is SQL that Syzygy runs; remove -- syzygy:tool or -- syzygy:backfill");
+    if (up.captured.records.size() == 1) return {};
+    return bad("-- syzygy:tool needs exactly one -- syzygy:record, which names the migration; capture it again");
   }
 
   [[nodiscard]] std::size_t line_start(std::size_t offset) const {
@@ -257,6 +286,7 @@ class MarkerReader {
   std::string_view path_;
   MarkerOptions options_;
   std::size_t line_ = 1;
+  std::size_t tool_line_ = 0;
   Marked marked_;
   Script* script_ = &marked_.up;
   bool in_statements_ = false;    // a statement has begun

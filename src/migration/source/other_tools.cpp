@@ -45,6 +45,8 @@ struct OtherTool {
   bool (*is_its)(const FileName& name);
 };
 
+constexpr std::string_view kCaptureAdvice = "record them as SQL in another directory with `syzygy capture`";
+
 // In detection order.
 constexpr std::array kTools = {
     OtherTool{"Liquibase", "changelogs", "write them as SQL with `liquibase update-sql`",
@@ -53,13 +55,13 @@ constexpr std::array kTools = {
                     name.ending == ".xml" || name.ending == ".yaml" || name.ending == ".yml" || name.ending == ".json";
                 return data && lower_case(name.whole).contains("changelog");
               }},
-    OtherTool{"Alembic", "programs in Python", "write them as SQL with `alembic upgrade head --sql`",
+    OtherTool{"Alembic", "programs in Python", kCaptureAdvice,
               [](const FileName& name) { return name.whole == "script.py.mako" || is_revision_of_alembic(name); }},
     OtherTool{"Django", "programs in Python", "use the `manage.py migrate` that syzygy has for Django",
               [](const FileName& name) {
                 return name.ending == ".py" && name.digits.size() == 4 && name.rest.starts_with('_');
               }},
-    OtherTool{"Rails", "programs in Ruby", "",
+    OtherTool{"Rails", "programs in Ruby", kCaptureAdvice,
               [](const FileName& name) {
                 return name.ending == ".rb" && !name.digits.empty() && name.rest.starts_with('_');
               }},
@@ -73,7 +75,7 @@ constexpr std::array kTools = {
               [](const FileName& name) { return name.ending == ".php" && name.digits.size() == 14; }},
     OtherTool{"Doctrine", "programs in PHP", "write them as SQL with `doctrine-migrations migrate --write-sql`",
               [](const FileName& name) { return name.ending == ".php" && name.whole.starts_with("Version"); }},
-    OtherTool{"TypeORM", "programs in JavaScript", "",
+    OtherTool{"TypeORM", "programs in JavaScript", kCaptureAdvice,
               [](const FileName& name) {
                 return is_javascript(name) && name.digits.size() == 13 && name.rest.starts_with('-');
               }},
@@ -87,7 +89,7 @@ constexpr std::array kTools = {
                 return is_javascript(name) && name.digits.size() == 14 && name.rest.starts_with('-');
               }},
     OtherTool{
-        "Knex", "programs in JavaScript", "",
+        "Knex", "programs in JavaScript", kCaptureAdvice,
         [](const FileName& name) { return is_javascript(name) && !name.digits.empty() && name.rest.starts_with('_'); }},
 };
 

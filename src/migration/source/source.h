@@ -21,6 +21,7 @@
 #include "base/result.h"
 #include "base/step_order.h"
 #include "migration/source/backfill_marker.h"
+#include "migration/source/captured.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
@@ -45,6 +46,7 @@ struct Script {
   std::size_t stage_line = 0;
   bool no_transaction = false;                            // -- syzygy:no-transaction
   std::optional<BackfillMarker> backfill = std::nullopt;  // -- syzygy:backfill
+  Captured captured = {};  // -- syzygy:captured, record and tool; only in an up migration
 
   friend bool operator==(const Script&, const Script&) = default;
 };

@@ -134,7 +134,10 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
   const auto unknown = [](std::string why, Error question) {
     return StageDecision{Stage::kUnknown, StageSource::kUnknown, std::move(why), std::move(question)};
   };
-  if (statements.empty()) return StageDecision{Stage::kPreDeploy, StageSource::kNoStatements, "no statements"};
+  const std::optional<std::string>& tool_reason = script.captured.tool_reason;
+  if (statements.empty() && !tool_reason) {
+    return StageDecision{Stage::kPreDeploy, StageSource::kNoStatements, "no statements"};
+  }
   if (script.stage) {
     return StageDecision{*script.stage, StageSource::kMarker,
                          "given in " + script.path + ":" + std::to_string(script.stage_line)};
@@ -153,6 +156,15 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
                          "given in the configuration" + (overridden->by.empty() ? "" : ", " + overridden->by)};
   }
 
+  if (tool_reason) {
+    return unknown("it is a tool step",
+                   failure(ErrorCode::kFailedPrecondition, "STAGE_AMBIGUOUS",
+                           script.path + ":1: migration " + id.value + " is a tool step " + *tool_reason +
+                               ", so its stage cannot be inferred. Add -- syzygy:stage pre_deploy if the old release "
+                               "keeps working after it, and otherwise -- syzygy:stage post_deploy",
+                           {{"id", id.value}, {"file", script.path}, {"line", "1"}})
+                       .error());
+  }
   if (script.backfill) {
     return StageDecision{Stage::kPostDeploy, StageSource::kMarker,
                          "the default for -- syzygy:backfill in " + script.path};

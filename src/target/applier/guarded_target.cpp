@@ -86,6 +86,10 @@ class GuardedTarget final : public Target {
   Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) override {
     return editor_.mark_applied(run, step, reason);
   }
+  Result<history::ListingChange> record_ahead(const std::vector<history::KnownStep>& directory,
+                                              const history::ListingGoal& goal, const std::string& who) override {
+    return editor_.record_ahead(directory, goal, who);
+  }
   Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override {
     return editor_.repair(step, who, reason);
   }
@@ -123,6 +127,10 @@ class GuardedTarget final : public Target {
     // A new session would not hold the lock of a break-glass run; its first transaction reports the loss.
     if (!tool_history_.is_cached() && (session_.db().connected() || !session_.in_break_glass())) {
       if (const auto read = reader_.snapshot(run.round); !read) return Lost{read.error()};
+    }
+    if (tool_history_.is_cached() && tool_history_.was_run_by_tool(run, step.step)) {
+      tool_history_.invalidate();
+      return Changed{"the migration tool has applied step " + step.step.id.value + " itself"};
     }
     StepRunner runner(services_, {run, step, options, progress, stop});
     ApplyResult result = make_operation(runner)->apply();

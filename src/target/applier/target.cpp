@@ -9,6 +9,7 @@
 #include "base/shell.h"
 #include "db/driver.h"
 #include "db/pacing.h"
+#include "history/captured_table.h"
 #include "history/foreign.h"
 
 namespace syzygy::applier {
@@ -69,25 +70,38 @@ std::string first_ids(const std::vector<StepId>& ids) {
 }
 
 // If the other tool has run since its table was adopted.
-std::optional<Error> refuses_changed_table(const history::ForeignHistory& kept, const history::Snapshot& snapshot,
+std::optional<Error> refuses_changed_table(const history::Snapshot& snapshot,
                                            const std::vector<history::KnownStep>& directory,
                                            const migration::CommandFlags& flags) {
-  if (kept.dirty)
-    return foreign_table_error(kept, "FOREIGN_DIRTY",
-                               history::dirty_history_message(kept) + ", then rerun this command.");
-  std::vector<StepId> applied;
-  for (const history::AppliedRow& row : snapshot.applied) applied.push_back(row.step.id);
-  const history::Drift drift = history::drift_of(kept, directory, applied);
-  if (drift.empty()) return std::nullopt;
+  const auto found = history::tool_drift(snapshot, directory);
+  if (!found) return std::nullopt;
+  const history::Drift& drift = found->drift;
   std::vector<StepId> added;
   for (const history::KnownStep& step : drift.applied) added.push_back(step.id);
   std::string what = added.empty() ? "" : "has applied " + first_ids(added);
   if (!drift.reverted.empty())
     what += (what.empty() ? "has reverted " : " and has reverted ") + first_ids(drift.reverted);
-  return foreign_table_error(kept, "HISTORY_NOT_ADOPTED",
-                             kept.tool + " " + what + " outside Syzygy (" + kept.table +
+  return foreign_table_error({found->tool, found->table}, "HISTORY_NOT_ADOPTED",
+                             found->tool + " " + what + " outside Syzygy (" + found->table +
                                  "). To record that in Syzygy's history, run: " +
                                  migration::suggest(migration::suggested::kHistoryAdopt, flags) + ".");
+}
+
+// Other tools' tables are ignored here: the records say which one belongs to the directory.
+std::optional<Error> refuses_captured_table(const history::Snapshot& snapshot,
+                                            const std::vector<history::KnownStep>& directory,
+                                            const migration::CommandFlags& flags) {
+  const history::CapturedTable& captured = *snapshot.captured;
+  if (snapshot.applied.empty() && snapshot.begun.empty() && !snapshot.adopted && captured.exists) {
+    const std::string table = to_string(captured.table);
+    return foreign_table_error({"The migration tool", table}, "HISTORY_NOT_ADOPTED",
+                               "This database has the history of its migration tool (" + table +
+                                   "), and Syzygy's history is empty, so every migration would be applied again. To "
+                                   "import it, run: " +
+                                   migration::suggest(migration::suggested::kHistoryAdopt, flags) + ".");
+  }
+  if (auto refusal = refuses_changed_table(snapshot, directory, flags)) return refusal;
+  return history::refuses_unknown_head(snapshot, directory);
 }
 
 std::string unadopted_message(const history::ForeignHistory& table, const migration::CommandFlags& flags) {
@@ -135,10 +149,13 @@ std::vector<db::Finding> diagnose_target(const std::string& url, const db::Targe
 std::optional<Error> refuses_unadopted(const history::Snapshot& snapshot,
                                        const std::vector<history::KnownStep>& directory,
                                        const migration::CommandFlags& flags) {
+  if (snapshot.captured) return refuses_captured_table(snapshot, directory, flags);
   for (const history::ForeignHistory& kept : snapshot.foreign) {
-    if (!kept.kept || !kept.readable || directory.empty()) continue;
-    if (auto refusal = refuses_changed_table(kept, snapshot, directory, flags)) return refusal;
+    if (!kept.kept || !kept.readable || !kept.dirty || directory.empty()) continue;
+    return foreign_table_error(kept, "FOREIGN_DIRTY",
+                               history::dirty_history_message(kept) + ", then rerun this command.");
   }
+  if (auto refusal = refuses_changed_table(snapshot, directory, flags)) return refusal;
   const bool created_here = std::ranges::any_of(snapshot.foreign, &history::ForeignHistory::kept);
   if (!snapshot.applied.empty() || snapshot.adopted || created_here) return std::nullopt;
   auto table = std::ranges::find_if(snapshot.foreign, [](const history::ForeignHistory& one) {

@@ -30,6 +30,7 @@
 #include "base/time.h"
 #include "db/options.h"
 #include "db/types.h"
+#include "history/record_ahead.h"
 #include "history/records.h"
 #include "migration/plan/plan.h"
 
@@ -314,6 +315,11 @@ class Target : public StepTarget {
   // Records a pending up step as applied without running it, audited. Waits for a running step's transaction.
   // REQUIRES: prepare(). Errors: STEP_APPLIED, STEP_RUNS.
   virtual Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) = 0;
+
+  // Brings the captured table, or with options.records_ahead the kept one, to that goal, and returns what it changed.
+  // It needs no claim, because a release may have nothing but a deferred step. Idempotent.
+  virtual Result<history::ListingChange> record_ahead(const std::vector<history::KnownStep>& directory,
+                                                      const history::ListingGoal& goal, const std::string& who) = 0;
 
   // The incomplete backfills and those that are in the history, in the order of their ids. Works like snapshot().
   virtual Result<std::vector<history::BackfillRecord>> backfills() = 0;

@@ -6,10 +6,13 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "base/time.h"
 #include "migration/plan/suggestion.h"
+#include "migration/source/captured.h"
 #include "migration/source/project.h"
 
 namespace syzygy::db {
@@ -29,6 +32,13 @@ struct BackfillOptions {
   Duration max_lag{0};               // of the slowest standby
   std::uint64_t max_wal_rate = 0;    // of the whole server, in bytes per second
   std::string pause_when = {};       // a query
+};
+
+// Asks the directory's own tool to run one migration.
+struct ToolRun {
+  std::string id;                                                // the tool's
+  std::vector<std::pair<std::string, std::string>> environment;  // names the round and token
+  std::function<bool()> may_continue;                            // to be polled; false: stop the tool
 };
 
 struct TargetOptions {
@@ -69,6 +79,10 @@ struct TargetOptions {
   BackfillOptions backfill = {};
   migration::CommandFlags command_flags = {};  // for the commands that messages suggest
   std::optional<NewTable> new_table = std::nullopt;
+  std::optional<migration::ToolTable> captured_table = std::nullopt;  // that the directory's records name
+  bool records_ahead = false;  // deferred steps are listed in a kept table too, as they always are in that one
+  // Returns the tool's exit code. An error means that it was not asked to migrate.
+  std::function<Result<int>(const ToolRun&)> run_tool = {};
 };
 
 }  // namespace syzygy::db

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "migration/rewrite/lineage.h"
+
 namespace syzygy::history {
 
 std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& directory) {
@@ -11,6 +13,13 @@ std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& dire
     steps.push_back({migration.id, migration.up.content, migration.name, migration.script, migration.checksum,
                      migration.statements, migration.repeatable, migration.text_order});
     if (migration.records_text && !migration.up.cannot_run) steps.back().text = migration.up.text;
+    steps.back().captured = migration.up.captured;
+    steps.back().backfill = migration.up.backfill.has_value();
+    const auto lineage =
+        migration.up.captured.records.empty() ? std::nullopt : migration::lineage_of(migration.up.text);
+    if (!lineage) continue;
+    steps.back().split_into = lineage->parts;
+    std::erase_if(steps.back().split_into, [&](const StepId& id) { return same_id(id, migration.id); });
   }
   return steps;
 }

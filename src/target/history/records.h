@@ -31,6 +31,9 @@ struct KnownStep {
   bool repeatable = false;
   bool text_order = false;                         // as in Migration
   std::optional<std::string> text = std::nullopt;  // of the up direction, if its tool records it
+  migration::Captured captured = {};
+  bool backfill = false;
+  std::vector<StepId> split_into = {};  // of a captured migration: the further files that `split` made of it
 };
 std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& directory);
 
@@ -134,6 +137,13 @@ struct OtherSchema {
 
 inline constexpr std::size_t kRecentMax = 256;
 
+// The table that the records of a captured directory name.
+struct CapturedTable {
+  migration::ToolTable table;
+  bool exists = false;
+  std::vector<std::string> ids = {};
+};
+
 // Everything here is read in one database snapshot.
 struct Snapshot {
   bool prepared = false;  // false: no fence here yet, and everything below but `foreign` is empty
@@ -153,6 +163,10 @@ struct Snapshot {
   std::vector<ForeignHistory> foreign;
   std::optional<OtherSchema> other_schema = std::nullopt;
   std::vector<BackfillRecord> backfills = {};  // the incomplete ones of -- syzygy:backfill; none is in `applied`
+  std::optional<CapturedTable> captured = std::nullopt;
+  // The steps that Syzygy has listed in another tool's table before applying them (record_ahead.h). They may have been
+  // applied since.
+  std::vector<StepId> recorded_ahead = {};
 };
 
 // The target shows the result of the step: an up is applied or queued as a background backfill, a down is neither.

@@ -79,6 +79,8 @@ class PostgresReplay final : public Replay {
     return std::move(*description);
   }
 
+  [[nodiscard]] db::PostgresAddress address() const override { return database_.address; }
+
  private:
   scratch::Scratch server_;
   ReplayOptions options_;

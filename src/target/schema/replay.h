@@ -44,6 +44,8 @@ class Replay {
   // statement that may change the schema cannot run there; SCRATCH_FAILED; STOPPED. `after` may call describe().
   virtual Result<void> apply(const migration::PlannedStep& step, const AfterStatement& after) = 0;
   virtual Result<Description> describe() = 0;
+  // For further sessions of the superuser, until the next reset(). REQUIRES: PostgreSQL.
+  [[nodiscard]] virtual db::PostgresAddress address() const { return {}; }
 
   // The same errors.
   Result<void> apply_all(std::span<const migration::PlannedStep> steps);

@@ -1,6 +1,6 @@
 """Third-party programs that the tests run, at pinned versions. A program of the same name on PATH is never used.
 
-    python -m tests.e2e.support.tools [migration-tools] [drizzle] [helm] [app-servers]
+    python -m tests.e2e.support.tools [migration-tools] [drizzle] [helm] [app-servers] [alembic]
 
 ./dev runs that command before it starts ctest, so that downloads and compilation neither count against a test's timeout nor compete
 with it for the CPU. Under plain ctest, the first test that needs a program installs it.
@@ -56,6 +56,8 @@ _MAVEN_COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-depen
 _FLYWAY = ("org.flywaydb:flyway-database-postgresql:11.14.1", "org.postgresql:postgresql:42.7.7")
 _HELM = GoProgram("helm.sh/helm/v4/cmd/helm@v4.2.4")
 _PGROLL = GoProgram("github.com/xataio/pgroll@v0.14.0", cgo=True, optimized=True)
+_ALEMBIC = ("alembic==1.20.1", "SQLAlchemy[asyncio]==2.1.10", "psycopg[binary]==3.3.11", "asyncpg==0.32.0")
+_NODE_ORMS = ("knex@3.3.0", "typeorm@1.1.4", "pg@8.16.3")
 _APP_SERVERS = ("gunicorn==27.0.1", "pyuwsgi==2.0.31", "celery==5.7.0", "uvicorn==0.58.0")
 
 
@@ -126,6 +128,20 @@ def app_servers() -> str:
         _pip_install(Path(sys.executable), "--target", str(directory), *_APP_SERVERS)
 
     return str(_cached("app-servers", (sysconfig.get_config_var("SOABI"), _APP_SERVERS), install))
+
+
+def alembic() -> str:
+    """A directory for PYTHONPATH that contains Alembic for the running Python, with its command in bin/."""
+
+    def install(directory: Path) -> None:
+        _pip_install(Path(sys.executable), "--target", str(directory), *_ALEMBIC)
+
+    return str(_cached("alembic", (sys.executable, _ALEMBIC), install))
+
+
+def node_orms() -> str:
+    """A node_modules directory that contains Knex and TypeORM."""
+    return str(_npm_packages("node-orms", _NODE_ORMS))
 
 
 def _cached(name: str, pins: object, install: Callable[[Path], None]) -> Path:
@@ -203,7 +219,7 @@ class InstallError(Exception):
 
 
 def main() -> int:
-    installers = {"migration-tools": tools, "drizzle": drizzle, "helm": helm, "app-servers": app_servers}
+    installers = {"migration-tools": tools, "drizzle": drizzle, "helm": helm, "app-servers": app_servers, "alembic": alembic}
     parser = argparse.ArgumentParser(description="Install the third-party programs that the tests run.")
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(installers))
     names = parser.parse_args().names

@@ -63,6 +63,7 @@ class StepRunner {
   [[nodiscard]] const StepContext& context() const { return context_; }
   TargetSession& session() { return services_.session; }
   ToolHistory& tool_history() { return services_.tool_history; }
+  HistoryReader& reader() { return services_.reader; }
   StepReporter& reporter() { return services_.reporter; }
   LockWaiter lock_waiter(db::LockRequest request = {}) { return {session(), reporter(), context_, std::move(request)}; }
   ApplyResult result_of(const Rejection& refused, Leftover left) { return failures_.result_of(refused, left); }

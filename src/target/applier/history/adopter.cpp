@@ -5,6 +5,7 @@
 
 #include "applier/history/errors.h"
 #include "base/kill_point.h"
+#include "history/captured_table.h"
 #include "history/foreign.h"
 
 namespace syzygy::applier {
@@ -62,6 +63,19 @@ db::Sql<std::vector<history::ForeignHistory>> fill_empty_table(db::Driver& db, c
   return history::read_foreign(db, candidates->front(), options.schemas);
 }
 
+// As fill_empty_table(), for a captured directory.
+db::Sql<void> fill_captured_table(db::Driver& db, const history::CapturedTable& table,
+                                  const std::vector<history::KnownStep>& directory,
+                                  const std::vector<history::KnownStep>& steps) {
+  if (!table.exists || !table.ids.empty()) return {};
+  std::vector<const history::KnownStep*> added;
+  for (const history::KnownStep& step : steps) added.push_back(&step);
+  for (const db::Query& query : history::queries_to_list(table, directory, added)) {
+    if (auto written = db.write(query); !written) return written;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& directory,
@@ -98,7 +112,10 @@ Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& di
 db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
                                                       const std::vector<history::KnownStep>& directory,
                                                       const std::optional<StepId>& at, std::string_view who) {
-  auto steps = history::plan_adoption(snap.foreign, directory, at, options_.command_flags);
+  // The records of a captured directory say how to keep its table, which is therefore none of the known ones.
+  if (snap.captured) snap.foreign.clear();
+  auto steps = snap.captured && !at ? history::plan_captured_adoption(*snap.captured, directory, options_.command_flags)
+                                    : history::plan_adoption(snap.foreign, directory, at, options_.command_flags);
   if (!steps) {
     db_.rollback();
     return Result<Adoption>{std::unexpected(steps.error())};
@@ -108,7 +125,10 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
     if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
     adoption.adopted.push_back(step.id);
   }
-  if (at && !steps->empty()) {
+  if (snap.captured) {
+    if (auto filled = fill_captured_table(db_, *snap.captured, directory, *steps); !filled)
+      return std::unexpected(filled.error());
+  } else if (at && !steps->empty()) {
     auto filled = fill_empty_table(db_, options_, snap.foreign, directory, *steps, std::string(who));
     if (!filled) return std::unexpected(filled.error());
     snap.foreign = std::move(*filled);
@@ -116,10 +136,12 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
   // A table that disagrees with --at is wrong or belongs to another directory, so it is not updated.
   const history::ForeignHistory* source =
       steps->empty() && at ? nullptr : history::matching_history(snap.foreign, directory, adoption.adopted);
-  adoption.from = at ? "--at " + at->value : source_name(source, snap.foreign);
-  adoption.kept = source != nullptr;
-  auto written =
-      ledger_.write_adoption(adoption.kept ? history::to_text(history::KeptTable{source->tool, source->table}) : "");
+  adoption.from = at              ? "--at " + at->value
+                  : snap.captured ? to_string(snap.captured->table)
+                                  : source_name(source, snap.foreign);
+  adoption.kept = source != nullptr || snap.captured;
+  auto written = ledger_.write_adoption(
+      source != nullptr ? history::to_text(history::KeptTable{source->tool, source->table}) : "");
   if (written) written = ledger_.write_schema(who);
   if (!written) return std::unexpected(written.error());
   auto logged = ledger_.write_audit({"adopt", steps->empty() ? StepId{} : steps->back().id,
@@ -159,36 +181,38 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_more(const history::Snapshot& sn
     return Result<Adoption>{std::unexpected(std::move(error))};
   };
   const auto kept = std::ranges::find_if(snap.foreign, [](const history::ForeignHistory& one) { return one.kept; });
-  std::vector<StepId> applied;
-  for (const history::AppliedRow& row : snap.applied) applied.push_back(row.step.id);
-  const history::Drift drift = kept != snap.foreign.end() && kept->readable && !at
-                                   ? history::drift_of(*kept, directory, applied)
-                                   : history::Drift{};
-  if (drift.empty()) {
+  const auto found = at ? std::nullopt : history::tool_drift(snap, directory);
+  if (!found) {
     return refuse(history_error(
         "HISTORY_NOT_EMPTY", db_.describe() + " already has a Syzygy history (" + std::to_string(snap.applied.size()) +
                                  " steps, the latest " + snap.applied.back().step.id.value +
                                  "): there is nothing to adopt. To list the applied migrations, run: " +
                                  migration::suggest(migration::suggested::kHistory, options_.command_flags)));
   }
-  if (kept->dirty)
+  if (kept != snap.foreign.end() && kept->dirty)
     return refuse(history_error("FOREIGN_DIRTY", history::dirty_history_message(*kept) + ", then rerun this command."));
   Adoption adoption;
-  adoption.from = kept->tool + "'s " + kept->table;
+  adoption.from = snap.captured ? found->table : found->tool + "'s " + found->table;
+  const history::Drift& drift = found->drift;
+  const history::StepStates states(snap);
   adoption.kept = true;
   for (const StepId& id : drift.reverted) {
     if (auto done = ledger_.write_adopted_revert(id, who); !done) return std::unexpected(done.error());
     adoption.reverted.push_back(id);
+    if (!states.is_recorded_ahead(id)) continue;
+    auto noted = ledger_.write_audit({std::string(history::kRecordRemoved), id, "reverted by the tool",
+                                      std::string(who), "", Instant{}, snap.claim.token});
+    if (!noted) return std::unexpected(noted.error());
   }
   for (const history::KnownStep& step : drift.applied) {
     if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
     adoption.adopted.push_back(step.id);
   }
-  auto logged =
-      ledger_.write_audit({"adopt", adoption.adopted.empty() ? adoption.reverted.back() : adoption.adopted.back(),
-                           std::to_string(adoption.adopted.size()) + " steps applied and " +
-                               std::to_string(adoption.reverted.size()) + " reverted by " + kept->tool,
-                           std::string(who), "", Instant{}, snap.claim.token});
+  auto logged = ledger_.write_audit(
+      {"adopt", adoption.adopted.empty() ? adoption.reverted.back() : adoption.adopted.back(),
+       std::to_string(adoption.adopted.size()) + " steps applied and " + std::to_string(adoption.reverted.size()) +
+           " reverted by " + (snap.captured ? "the tool" : found->tool),
+       std::string(who), "", Instant{}, snap.claim.token});
   if (!logged) return std::unexpected(logged.error());
   if (auto done = db_.commit(); !done) return std::unexpected(done.error());
   return Result<Adoption>{std::move(adoption)};

@@ -172,6 +172,42 @@ Result<void> HistoryEditor::record_begun(const history::RunInfo& run, const Step
   return std::move(*outcome);
 }
 
+Result<history::ListingChange> HistoryEditor::record_ahead(const std::vector<history::KnownStep>& directory,
+                                                           const history::ListingGoal& goal, const std::string& who) {
+  // Most callers find nothing to do, and some of them may only read.
+  const auto seen = reader_.snapshot({});
+  if (!seen) return std::unexpected(seen.error());
+  if (auto change = plan_listing(*seen, directory, goal, who); change.empty()) return change;
+  using Change = history::ListingChange;
+  return session_.with_retries<Change>("update the migration tool's history", [&]() -> db::Sql<Change> {
+    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
+    if (auto locked = ledger_.lock_fence(false); !locked) return std::unexpected(locked.error());
+    const auto snapshot = reader_.read_history({});
+    if (!snapshot) return std::unexpected(snapshot.error());
+    tool_history_.invalidate();
+    Change change = plan_listing(*snapshot, directory, goal, who);
+    const db::RunOptions waits{};  // must outlive the deferred writes
+    auto written = tool_history_.write_listing(change, who, snapshot->claim.token, waits);
+    if (written) written = db_.commit();
+    if (!written) return std::unexpected(written.error());
+    return change;
+  });
+}
+
+history::ListingChange HistoryEditor::plan_listing(const history::Snapshot& snapshot,
+                                                   const std::vector<history::KnownStep>& directory,
+                                                   const history::ListingGoal& goal, const std::string& who) {
+  // A step that the tool has run must not pass for one that is recorded ahead.
+  if (!snapshot.prepared || history::tool_drift(snapshot, directory)) return {};
+  if (snapshot.captured) {
+    if (!snapshot.captured->exists) return {};
+    return history::plan_listing(*snapshot.captured, history::StepStates(snapshot), directory, goal);
+  }
+  const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);
+  if (!options_.records_ahead || kept == snapshot.foreign.end()) return {};
+  return history::plan_listing(db_, {kept->tool, kept->table}, snapshot, directory, goal, who);
+}
+
 db::Sql<void> HistoryEditor::write_settled(const history::BegunStep& mark, std::string_view who,
                                            std::string_view reason, Token token) {
   const std::string message = "settled by " + std::string(who) + ": " + std::string(reason);

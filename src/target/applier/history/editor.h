@@ -26,8 +26,13 @@ class HistoryEditor {
   Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason);
   Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason);
   Result<void> record_begun(const history::RunInfo& run, const Step& step, bool last, std::string_view reason);
+  Result<history::ListingChange> record_ahead(const std::vector<history::KnownStep>& directory,
+                                              const history::ListingGoal& goal, const std::string& who);
 
  private:
+  history::ListingChange plan_listing(const history::Snapshot& snapshot,
+                                      const std::vector<history::KnownStep>& directory,
+                                      const history::ListingGoal& goal, const std::string& who);
   db::Sql<void> write_settled(const history::BegunStep& mark, std::string_view who, std::string_view reason,
                               Token token);
   db::Sql<Result<void>> record_by_hand(const history::RunInfo& run, const Step& step, bool last,

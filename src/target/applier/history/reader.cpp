@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "history/captured_table.h"
+
 namespace syzygy::applier {
 namespace {
 
@@ -53,6 +55,13 @@ Result<std::vector<history::AuditEntry>> HistoryReader::audit() {
                                                                  });
 }
 
+db::Sql<history::Snapshot> HistoryReader::reread(const RoundId& round) {
+  if (auto begun = db_.begin_read(); !begun) return std::unexpected(begun.error());
+  auto snap = read_history(round);
+  db_.rollback();
+  return snap;
+}
+
 db::Sql<history::Snapshot> HistoryReader::read_snapshot(const RoundId& round) {
   auto snap = read_history(round);
   if (!snap) return snap;
@@ -70,7 +79,12 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
   if (!foreign) return std::unexpected(foreign.error());
   history::Snapshot snap;
   snap.foreign = std::move(*foreign);
-  tool_history_.cache_no_table();
+  if (options_.captured_table) {
+    auto captured = history::read_captured_table(db_, *options_.captured_table);
+    if (!captured) return std::unexpected(captured.error());
+    snap.captured = std::move(*captured);
+  }
+  tool_history_.cache("", snap);
   if (read->has_tables && read->applied.empty() && !snap.foreign.empty()) {
     if (auto done = ignore_tables_of_others(snap.foreign); !done) return std::unexpected(done.error());
   }
@@ -93,6 +107,12 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
   snap.other_schema = std::move(read->other_schema);
   if (std::ranges::any_of(snap.begun, history::is_of_keyed_backfill)) {
     if (auto done = add_backfills(snap); !done) return std::unexpected(done.error());
+  }
+
+  if (snap.captured || options_.records_ahead) {
+    const auto audit = ledger_.audit();
+    if (!audit) return std::unexpected(audit.error());
+    snap.recorded_ahead = history::recorded_ahead_in(*audit);
   }
 
   const auto kept = history::kept_table(fence.kept_table);

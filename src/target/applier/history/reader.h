@@ -18,6 +18,9 @@ class HistoryReader {
   Result<std::vector<history::HistoryEntry>> history();
   Result<std::vector<history::AuditEntry>> audit();
 
+  // Never reconnects, so that the session keeps its step lock. REQUIRES: no transaction.
+  db::Sql<history::Snapshot> reread(const RoundId& round);
+
   // Both REQUIRE a transaction.
   db::Sql<history::Snapshot> read_snapshot(const RoundId& round);
   db::Sql<history::Snapshot> read_history(const RoundId& round);  // everything except `first_deployment`

@@ -3,8 +3,19 @@
 #include <algorithm>
 
 #include "applier/repeat.h"
+#include "history/captured_table.h"
 
 namespace syzygy::applier {
+namespace {
+
+// The directory's size if it lacks the step.
+std::size_t position_in(const std::vector<history::KnownStep>& directory, const StepId& id) {
+  const auto found =
+      std::ranges::find_if(directory, [&](const history::KnownStep& one) { return same_id(one.id, id); });
+  return static_cast<std::size_t>(found - directory.begin());
+}
+
+}  // namespace
 
 void ToolHistory::cache(const std::string& table, const history::Snapshot& snapshot) {
   Cache& cache = cache_.emplace(Cache{});
@@ -12,6 +23,10 @@ void ToolHistory::cache(const std::string& table, const history::Snapshot& snaps
   if (!table.empty()) {
     for (const history::AppliedRow& row : snapshot.applied) cache.applied.push_back(row.step.id);
   }
+  cache.recorded_ahead = snapshot.recorded_ahead;
+  cache.captured = snapshot.captured;
+  if (cache.captured) cache.states.emplace(snapshot);
+  if (!snapshot.prepared) return;
   cache.adopted = snapshot.adopted;
   const auto takes_its_place = [&](const history::ForeignHistory& one) {
     return one.kept || (one.refuses && one.tool == options_.new_table->tool);
@@ -22,6 +37,7 @@ void ToolHistory::cache(const std::string& table, const history::Snapshot& snaps
 
 void ToolHistory::note_applied(const Step& step, bool warned) {
   if (!cache_) return;
+  if (cache_->captured) return invalidate();
   if (!cache_->table.empty() && (history::is_repeatable(step.id) || warned)) return invalidate();
   cache_->wants_table = false;
   cache_->applied = applied_after(step);
@@ -31,16 +47,74 @@ db::Sql<void> ToolHistory::require_current() {
   return db_.require(ledger_.keeps(cache_->table, cache_->applied.size()));
 }
 
+bool ToolHistory::was_run_by_tool(const history::RunInfo& run, const Step& step) const {
+  const std::size_t position = position_in(run.directory, step.id);
+  if (!cache_->captured || step.direction != Direction::kUp || position == run.directory.size()) return false;
+  const history::StepStates& states = *cache_->states;
+  return !states.is_applied(step.id) && !states.is_recorded_ahead(step.id) && !states.is_running(step.id) &&
+         history::Listed(*cache_->captured, run.directory).has(run.directory[position]);
+}
+
 db::Sql<void> ToolHistory::write_row(const history::RunInfo& run, const Step& step, Duration took,
                                      const db::RunOptions& waits) {
+  if (!cache_->captured) return write_kept_row(run, step, took, waits);
+  history::StepStates states = *cache_->states;
+  states.note(step);
+  const bool reverts = step.direction == Direction::kDown;
+  return write_captured(run, states, {reverts ? position_in(run.directory, step.id) : 0, reverts}, waits);
+}
+
+db::Sql<void> ToolHistory::write_begun(const history::RunInfo& run, const Step& step, const db::RunOptions& waits) {
+  const std::size_t position = position_in(run.directory, step.id);
+  if (!cache_->captured || !cache_->captured->exists || step.direction != Direction::kUp ||
+      position == run.directory.size())
+    return {};
+  return write_captured(run, *cache_->states, {position + 1}, waits);
+}
+
+db::Sql<void> ToolHistory::write_captured(const history::RunInfo& run, const history::StepStates& states,
+                                          const history::ListingGoal& goal, const db::RunOptions& waits) {
+  const history::CapturedTable& table = *cache_->captured;
+  const history::ListingChange change = history::plan_listing(table, states, run.directory, goal);
+  if (table.exists && !change.empty()) {
+    if (auto same = db_.require(history::is_unchanged(table)); !same) return same;
+  }
+  return write_listing(change, run.who, run.token, waits);
+}
+
+db::Sql<void> ToolHistory::write_listing(const history::ListingChange& change, const std::string& who, Token token,
+                                         const db::RunOptions& waits) {
+  db::Sql<void> done;
+  if (!change.queries.empty()) {
+    db::ForeignWrite rows;
+    rows.queries = change.queries;
+    done = db_.write_foreign(rows, waits);
+  }
+  const auto note = [&](std::string_view what, const StepId& id, const std::string& detail) {
+    if (done) done = ledger_.write_audit({std::string(what), id, detail, who, "", Instant{}, token});
+  };
+  for (const StepId& id : change.recorded)
+    note(history::kRecordedAhead, id, "listed in " + change.table + ", not applied");
+  for (const StepId& id : change.removed) note(history::kRecordRemoved, id, "removed from " + change.table);
+  return done;
+}
+
+db::Sql<void> ToolHistory::write_kept_row(const history::RunInfo& run, const Step& step, Duration took,
+                                          const db::RunOptions& waits) {
   // The other tool never learned of a cancelled backfill, so there is nothing to revert in its table.
   const bool changes = step.direction == Direction::kUp ||
                        std::ranges::any_of(cache_->applied, [&](const StepId& id) { return same_id(id, step.id); });
   const auto kept = table();
   if (!kept || !changes) return {};
+  std::vector<StepId> listed = applied_after(step);
+  for (const StepId& id : cache_->recorded_ahead) {
+    // Its row is there, and after a revert it stays until Target::record_ahead() removes it.
+    if (same_id(id, step.id)) return {};
+    if (std::ranges::none_of(listed, [&](const StepId& one) { return same_id(one, id); })) listed.push_back(id);
+  }
   db::ForeignWrite row;
   row.if_exists = kept->table;
-  row.queries = history::queries_to_keep(db_, *kept, step, run.directory, applied_after(step), took, run.who);
+  row.queries = history::queries_to_keep(db_, *kept, step, run.directory, listed, took, run.who);
   if (!cache_->adopted) {
     // A kept table that lacks a row would say that the other tool has reverted the step.
     row.instead = ledger_.set_kept_table("");

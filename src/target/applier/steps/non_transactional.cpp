@@ -50,9 +50,20 @@ ApplyResult NonTransactionalOperation::run_outside(bool fenced) {
   // Waiting for the first locks before the mark is written leaves nothing in doubt if the run ends meanwhile.
   LockWaiter waiter = runner_.lock_waiter(locks_of_unit(step_, 0));
   if (auto free = waiter.wait_until_free(); !free) return runner_.result_of(free.error(), Leftover::kNothing);
-  const auto started = db::Steady::now();
   std::size_t from = 0;
   if (auto ended = write_mark(fenced, from)) return std::move(*ended);
+  if (runner_.tool_history().is_captured()) {
+    if (const auto read = runner_.reader().reread(context_.run.round); !read) {
+      return runner_.result_of({read.error(), std::nullopt, "the history update"}, Leftover::kSome);
+    }
+  }
+  ApplyResult result = run_marked(fenced ? StepGuard::kStepLock : StepGuard::kClaim, from);
+  if (auto* fenced_out = std::get_if<FencedOut>(&result)) fenced_out->after_effect = true;
+  return result;
+}
+
+ApplyResult NonTransactionalOperation::run_marked(StepGuard guard, std::size_t from) {
+  const auto started = db::Steady::now();
   if (from > 0) {
     report(context_.progress, Progress::Kind::kNotice,
            "resuming at statement " + std::to_string(from + 1) + " of " + std::to_string(step_.statements.size()) +
@@ -61,15 +72,12 @@ ApplyResult NonTransactionalOperation::run_outside(bool fenced) {
                         {{"position", std::to_string(from + 1)}, {"count", std::to_string(step_.statements.size())}}});
   }
 
-  const StepGuard guard = fenced ? StepGuard::kStepLock : StepGuard::kClaim;
   std::size_t finished = 0;
   if (auto done = run_remaining_statements(from, finished); !done) {
     return record_failed(guard, done.error(), finished);
   }
   SYZYGY_KILL_POINT("target_outside_statements_done");
-  ApplyResult result = runner_.record_applied(guard, Leftover::kSome, db::since(started));
-  if (auto* fenced_out = std::get_if<FencedOut>(&result)) fenced_out->after_effect = true;
-  return result;
+  return runner_.record_applied(guard, Leftover::kSome, db::since(started));
 }
 
 // Sets `from` to the statement at which an earlier run is resumed.
@@ -85,6 +93,7 @@ EarlyResult NonTransactionalOperation::write_mark(bool fenced, std::size_t& from
     from = same_way ? first_left(step_, (*before)->reached) : 0;
     done = ledger_.write_begun(run, step_.step);
     if (done && from > 0) done = ledger_.write_reached(run, step_.step.id, (*before)->reached);
+    if (done) done = runner_.tool_history().write_begun(run, step_.step, waits);
     if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
     return done;
   };

@@ -9,11 +9,15 @@
 
 namespace syzygy::applier {
 
-class NonTransactionalOperation final : public Operation {
+class NonTransactionalOperation : public Operation {
  public:
   explicit NonTransactionalOperation(StepRunner& runner) : runner_(runner) {}
 
   ApplyResult apply() override;
+
+ protected:
+  // Does the work from statement `from` on, and records its result. REQUIRES: the mark.
+  virtual ApplyResult run_marked(StepGuard guard, std::size_t from);
 
  private:
   EarlyResult take_step_lock();

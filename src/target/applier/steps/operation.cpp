@@ -8,6 +8,7 @@
 #include "applier/steps/legacy_swap.h"
 #include "applier/steps/non_transactional.h"
 #include "applier/steps/paged_backfill.h"
+#include "applier/steps/tool_step.h"
 #include "applier/steps/transactional.h"
 #include "applier/steps/validation.h"
 
@@ -47,6 +48,7 @@ std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
 std::unique_ptr<Operation> make_operation(StepRunner& runner) {
   const migration::PlannedStep& step = runner.context().step;
   db::Driver& db = runner.session().db();
+  if (!step.tool_id.empty()) return std::make_unique<ToolOperation>(runner);
   if (step.backfill) return std::make_unique<KeyedBackfillOperation>(runner);
   if (db.split_support() == nullptr) return as_written(runner);
   if (auto generated = step.step.atomic ? nullptr : generated_operation(runner)) return generated;

@@ -1,0 +1,345 @@
+#include "capture/capture.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/name.h"
+#include "base/shell.h"
+#include "capture/workbench.h"
+#include "db/pacing.h"
+#include "history/captured_table.h"
+#include "schema/compare.h"
+
+namespace syzygy::capture {
+namespace {
+
+constexpr Duration kClockTick{1'000};  // between the two runs, so that a time in seconds differs
+constexpr std::size_t kDifferencesShownMax = 5;
+
+std::unexpected<Error> capture_failure(std::string reason, std::string message) {
+  return failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message));
+}
+
+std::string with_output(const std::string& message, const ToolExit& exit) {
+  return exit.output.empty() ? message : message + "\nIts last output:\n" + exit.output;
+}
+
+Result<schema::Directory> read_with(const CaptureOptions& options, const std::vector<CapturedFile>& files) {
+  migration::Listing listing = options.listing;
+  for (const CapturedFile& file : files) listing.files.push_back({file.name, listing.path / file.name, file.text, {}});
+  if (listing.files.empty()) return schema::Directory{};
+  auto directory = migration::read_listing(listing, {.format = std::string(migration::kPlain.name)});
+  const auto table = directory ? history::captured_table_of(*directory) : std::unexpected(directory.error());
+  if (!table) return std::unexpected(table.error());
+  if (!*table || **table == options.tool.history) return directory;
+  return capture_failure("CAPTURE_REFUSED",
+                         "the files are recorded in " + to_string(**table) +
+                             ", but history under [capture] names another table or column; correct it");
+}
+
+// Empty if there are none.
+std::string differences_text(const schema::Description& of_tool, const schema::Description& of_files) {
+  const std::vector<schema::Difference> differences = schema::compare(of_tool, of_files);
+  std::string text;
+  for (std::size_t i = 0; i < std::min(differences.size(), kDifferencesShownMax); ++i) {
+    text += fmt::format("\n  {} in the files: {}", schema::change_of(differences[i]),
+                        shown(schema::subject_of(differences[i])));
+  }
+  if (differences.size() > kDifferencesShownMax)
+    text += fmt::format("\n  and {} more", differences.size() - kDifferencesShownMax);
+  return text;
+}
+
+std::vector<std::string> source_names(const Tool& tool) {
+  std::vector<std::string> names;
+  std::error_code error;
+  if (tool.sources.empty()) return names;
+  for (std::filesystem::directory_iterator at(tool.root / tool.sources, error), end; !error && at != end;
+       at.increment(error)) {
+    names.push_back(at->path().filename().string());
+  }
+  std::ranges::sort(names);
+  return names;
+}
+
+// Records what the tool does to the database that `start` builds.
+class Recorder {
+ public:
+  Recorder(const CaptureOptions& options, Workbench& bench, const schema::Directory& start)
+      : options_(options), tool_(options.tool), bench_(bench), start_(start) {}
+
+  Result<Recording> record() {
+    if (auto built = bench_.build(start_, options_.request); !built) return std::unexpected(built.error());
+    const auto status = reach_proxy();
+    if (!status) return std::unexpected(status.error());
+    options_.on_progress("running " + shown(tool_.run));
+    const auto first = migrate();
+    if (!first) return std::unexpected(first.error());
+    const db::Deadline clock_has_moved(kClockTick);
+    auto idle = migrate();
+    if (!idle) return std::unexpected(idle.error());
+    idle_ = std::move(*idle);
+    auto recording = cut_transcript(*first, idle_, true, tool_, bench_.catalog());
+    if (!recording) return recording;
+    add_setup(*status, recording->setup);
+    if (auto read = read_result(*recording); !read) return std::unexpected(read.error());
+
+    const std::chrono::year_month_day today(std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()));
+    mark_doubts(*recording, static_cast<int>(today.year()), static_cast<int>(static_cast<unsigned>(today.month())));
+    const auto is_program = [](const RecordedMigration& one) { return !one.program.empty(); };
+    if (std::ranges::all_of(recording->migrations, is_program)) return recording;
+    options_.on_progress("running it again with other row counts, to find migrations that are programs");
+    static_cast<void>(db::pause(clock_has_moved.left(), options_.replay.scratch.quit));
+    if (auto compared = run_again(*recording, first->statements.size()); !compared)
+      return std::unexpected(compared.error());
+    return recording;
+  }
+
+  // That the tool has built. REQUIRES: record() has succeeded.
+  [[nodiscard]] const schema::Description& schema() const { return schema_; }
+
+ private:
+  // Its exit code is ignored, because some tools fail if they have no history table yet.
+  Result<Transcript> reach_proxy() {
+    auto status = bench_.run(tool_.status);
+    if (!status) return std::unexpected(status.error());
+    const Transcript& transcript = status->transcript;
+    if (transcript.logins > 0 && transcript.refusal.empty()) return std::move(status->transcript);
+    const std::string what =
+        transcript.refusal.empty() ? "did not connect to the scratch database" : transcript.refusal;
+    return capture_failure("TOOL_OTHER_DATABASE",
+                           with_output(fmt::format("`{}` {} (exit code {}), so nothing was migrated. The tool must use "
+                                                   "DATABASE_URL, or the PG* variables, instead of its own settings",
+                                                   shown(tool_.status), what, status->exit.code),
+                                       status->exit));
+  }
+
+  Result<Transcript> migrate() {
+    auto ran = bench_.run(tool_.run);
+    if (!ran) return std::unexpected(ran.error());
+    if (auto failed = failure_of(*ran)) return std::unexpected(std::move(*failed));
+    return std::move(ran->transcript);
+  }
+
+  [[nodiscard]] std::optional<Error> failure_of(const ToolRunResult& ran) const {
+    const std::string command = "`" + shown(tool_.run) + "` ";
+    if (!ran.transcript.refusal.empty())
+      return capture_failure("CAPTURE_REFUSED", command + ran.transcript.refusal).error();
+    if (ran.transcript.logins == 0) {
+      const std::string message = command +
+                                  "did not connect to the scratch database, although the status command did. "
+                                  "Check whether it has migrated the database of its own settings";
+      return capture_failure("TOOL_OTHER_DATABASE", with_output(message, ran.exit)).error();
+    }
+    if (ran.exit.code == 0) return std::nullopt;
+    return capture_failure("TOOL_FAILED",
+                           with_output(fmt::format("{}exited with code {}", command, ran.exit.code), ran.exit))
+        .error();
+  }
+
+  void add_setup(const Transcript& status, std::vector<std::string>& setup) const {
+    std::vector<std::string> all = setup_in(status, tool_, bench_.catalog());
+    for (std::string& sql : setup) {
+      if (std::ranges::count(all, sql) == 0) all.push_back(std::move(sql));
+    }
+    setup = std::move(all);
+  }
+
+  // Completes the records from the history table, and checks that they explain all of it.
+  Result<void> read_result(Recording& recording) {
+    auto described = bench_.describe();
+    if (!described) return std::unexpected(described.error());
+    schema_ = std::move(*described);
+    const auto rows = bench_.history_rows();
+    if (!rows) return std::unexpected(rows.error());
+    std::set<std::string> expected;
+    const auto add = [&](const migration::ToolRecord& record) {
+      for (const std::string& id : record.replaces) expected.erase(id);
+      expected.insert(record.id);
+    };
+    for (const migration::Migration& migration : start_) std::ranges::for_each(migration.up.captured.records, add);
+    for (RecordedMigration& migration : recording.migrations) {
+      add(migration.record);
+      const auto row = std::ranges::find(*rows, migration.record.id, &migration::ToolRecord::id);
+      if (row != rows->end()) migration.record.columns = row->columns;
+    }
+    const auto is_expected = [&](const migration::ToolRecord& row) { return expected.contains(row.id); };
+    if (rows->size() == expected.size() && std::ranges::all_of(*rows, is_expected)) return {};
+    return capture_failure("CAPTURE_REFUSED", "the rows of " + to_string(tool_.history) +
+                                                  " are not those that the tool was seen to write. Check history under "
+                                                  "[capture] in syzygy.toml, including its schema");
+  }
+
+  // A wrong count may make a migration fail or loop. That one is a program, and is spared when the run is repeated.
+  Result<void> run_again(Recording& recording, std::size_t statements) {
+    std::set<std::size_t> spared;
+    for (std::size_t i = 0; i < recording.migrations.size(); ++i) {
+      if (!recording.migrations[i].program.empty()) spared.insert(i);
+    }
+    for (;;) {
+      if (auto built = bench_.build(start_, options_.request); !built) return built;
+      auto ran = bench_.run(tool_.run, misreport_row_counts(tool_, bench_.catalog(), spared),
+                            std::min(10 * statements + 1'000, kTranscriptStatementsMax));
+      if (!ran) return std::unexpected(ran.error());
+      const std::optional<Error> failed = failure_of(*ran);
+      const std::size_t position = records_in(ran->transcript);
+      if (!failed && position == recording.migrations.size()) {
+        const auto second = cut_transcript(ran->transcript, idle_, false, tool_, bench_.catalog());
+        if (!second) return std::unexpected(second.error());
+        mark_differences(recording, *second);
+        return {};
+      }
+      if (ran->transcript.logins == 0 || !spared.insert(position).second) {
+        return std::unexpected(failed.value_or(
+            capture_failure("CAPTURE_REFUSED", "the tool applied other migrations in its second run").error()));
+      }
+      if (position < recording.migrations.size()) recording.migrations[position].program = "it depends on a row count";
+    }
+  }
+
+  // Committed or not.
+  [[nodiscard]] std::size_t records_in(const Transcript& transcript) const {
+    return static_cast<std::size_t>(std::ranges::count_if(transcript.statements, [&](const Sent& sent) {
+      return sent.outcome != Sent::Outcome::kFailed && !meaning_of(sent, tool_, bench_.catalog()).adds.empty();
+    }));
+  }
+
+  const CaptureOptions& options_;
+  const Tool& tool_;
+  Workbench& bench_;
+  const schema::Directory& start_;
+  Transcript idle_;
+  schema::Description schema_;
+};
+
+Result<schema::Description> schema_with(const CaptureOptions& options, Workbench& bench,
+                                        const std::vector<CapturedFile>& files) {
+  const auto directory = read_with(options, files);
+  if (!directory) return std::unexpected(directory.error());
+  if (auto built = bench.build(*directory, options.request); !built) return std::unexpected(built.error());
+  return bench.describe();
+}
+
+// Some tools send CREATE ... IF NOT EXISTS at every start.
+Result<bool> changes_schema(const CaptureOptions& options, Workbench& bench, const CapturedFile& setup) {
+  const auto before = schema_with(options, bench, {});
+  const auto after = before ? schema_with(options, bench, {setup}) : before;
+  if (!after) return std::unexpected(after.error());
+  return !schema::compare(*before, *after).empty();
+}
+
+void check_migrations(const schema::Directory& directory, std::size_t start, const Recording& recording,
+                      std::vector<Mismatch>& mismatches) {
+  std::map<std::string, const migration::Script*> files;
+  for (const migration::Migration& migration : std::span(directory).subspan(start)) {
+    for (const migration::ToolRecord& record : migration.up.captured.records) files.emplace(record.id, &migration.up);
+  }
+  for (const RecordedMigration& migration : recording.migrations) {
+    const std::string id = legible(migration.record.id);
+    const auto file = files.extract(migration.record.id);
+    if (file.empty()) {
+      mismatches.push_back({"NOT_CAPTURED", "", "migration " + id + " has no file; run syzygy capture"});
+      continue;
+    }
+    const migration::Script& script = *file.mapped();
+    if (matches_digest(migration, script.captured.digest)) continue;
+    mismatches.push_back({"CAPTURE_OUTDATED", script.path,
+                          script.path + ": migration " + id +
+                              " has changed since it was captured. Delete this file, the "
+                              "parts that split made of it and any later ones, then run syzygy capture"});
+  }
+  for (const auto& [id, script] : files) {
+    mismatches.push_back({"CAPTURE_OUTDATED", script->path,
+                          script->path + ": the tool no longer has migration " + legible(id) + "; delete this file"});
+  }
+}
+
+}  // namespace
+
+Result<std::vector<CapturedFile>> capture_new(const CaptureOptions& options) {
+  const auto directory = read_with(options, {});
+  if (!directory) return std::unexpected(directory.error());
+  auto bench = Workbench::open(options.tool, options.replay, options.time_limit);
+  if (!bench) return std::unexpected(bench.error());
+  Recorder recorder(options, *bench, *directory);
+  const auto recording = recorder.record();
+  if (!recording) return std::unexpected(recording.error());
+
+  std::vector<CapturedFile> files;
+  FileNumbers numbers(*directory);
+  if (!recording->setup.empty()) {
+    const auto needed = changes_schema(options, *bench, setup_file(recording->setup, FileNumbers(numbers).next()));
+    if (!needed) return std::unexpected(needed.error());
+    if (*needed) files.push_back(setup_file(recording->setup, numbers.next()));
+  }
+  const std::vector<std::string> sources = source_names(options.tool);
+  for (const RecordedMigration& migration : recording->migrations) {
+    files.push_back(migration_file(migration, numbers.next(), sources));
+  }
+  if (files.empty()) return files;
+  const auto built = schema_with(options, *bench, files);
+  if (!built) return std::unexpected(built.error());
+  const std::string differences = differences_text(recorder.schema(), *built);
+  if (differences.empty()) return files;
+  return capture_failure("CAPTURE_REFUSED",
+                         "the captured SQL does not build the schema that the tool builds:" + differences +
+                             "\nRun this tool with syzygy exec, and please report the migration");
+}
+
+Result<CapturedFile> capture_baseline(const CaptureOptions& options, const std::string& dump) {
+  if (!options.listing.files.empty()) {
+    return capture_failure("CAPTURE_REFUSED", "a baseline must be the first file, but " +
+                                                  shown(options.listing.path.string()) +
+                                                  " has migrations already; run syzygy capture without --baseline");
+  }
+  const std::string number = FileNumbers(schema::Directory{}).next();
+  const auto directory = read_with(options, {baseline_file(dump, {}, number)});
+  const auto steps =
+      directory ? schema::pending_steps(*directory, {}, options.request) : std::unexpected(directory.error());
+  if (!steps) return std::unexpected(steps.error());
+  auto bench = Workbench::open(options.tool, options.replay, options.time_limit);
+  if (!bench) return std::unexpected(bench.error());
+  if (auto loaded = bench->load(steps->front()); !loaded) return std::unexpected(loaded.error());
+  auto rows = bench->history_rows();
+  if (!rows) return std::unexpected(rows.error());
+  if (!rows->empty()) return baseline_file(dump, std::move(*rows), number);
+  const std::string table = to_string(options.tool.history);
+  return capture_failure("CAPTURE_REFUSED",
+                         "the dump has no rows of " + table +
+                             ", so the tool would apply every migration again. Append the output of: "
+                             "pg_dump --data-only --table=" +
+                             for_shell(table) + " URL");
+}
+
+Result<std::vector<Mismatch>> check_capture(const CaptureOptions& options, const std::set<std::string>& unmerged) {
+  const auto directory = read_with(options, {});
+  if (!directory) return std::unexpected(directory.error());
+  const auto first = std::ranges::find_if(*directory, [&](const migration::Migration& one) {
+    return !one.up.captured.digest.empty() && unmerged.contains(one.script);
+  });
+  const schema::Directory start(directory->begin(), first);
+  auto bench = Workbench::open(options.tool, options.replay, options.time_limit);
+  if (!bench) return std::unexpected(bench.error());
+  Recorder recorder(options, *bench, start);
+  const auto recording = recorder.record();
+  if (!recording) return std::unexpected(recording.error());
+
+  std::vector<Mismatch> mismatches;
+  check_migrations(*directory, start.size(), *recording, mismatches);
+  if (!mismatches.empty()) return mismatches;
+  const auto built = schema_with(options, *bench, {});
+  if (!built) return std::unexpected(built.error());
+  if (const std::string differences = differences_text(recorder.schema(), *built); !differences.empty()) {
+    mismatches.push_back({"SCHEMA_DIFFERS", "",
+                          "the tool and the files build different schemas:" + differences +
+                              "\nMake the same change in both, or run syzygy capture"});
+  }
+  return mismatches;
+}
+
+}  // namespace syzygy::capture

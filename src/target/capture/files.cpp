@@ -1,0 +1,131 @@
+#include "capture/files.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <utility>
+
+#include "base/escaping.h"
+#include "migration/source/writing.h"
+#include "migration/sql/analysis.h"
+
+namespace syzygy::capture {
+namespace {
+
+constexpr std::size_t kTitleBytesMax = 100;
+
+constexpr std::string_view kAboutToolStep =
+    "-- The tool runs this migration. The SQL below is what it sent to a database without rows, and serves only the\n"
+    "-- checks. Remove the tool marker only together with that SQL, or if it is right for every database.\n";
+
+std::string title_of(const std::string& id, const std::vector<std::string>& sources) {
+  const auto names_it = [&](const std::string& name) {
+    const std::size_t at = name.find(id);
+    const auto is_boundary = [&](std::size_t i) {
+      return i >= name.size() || std::isalnum(static_cast<unsigned char>(name[i])) == 0;
+    };
+    return at != std::string::npos && is_boundary(at - 1) && is_boundary(at + id.size());
+  };
+  const auto source = std::ranges::find_if(sources, names_it);
+  std::string title = source == sources.end() ? id : *source;
+  const std::size_t dot = title.rfind('.');
+  if (dot != std::string::npos && std::isalpha(static_cast<unsigned char>(title[dot + 1])) != 0) title.resize(dot);
+  std::ranges::replace_if(title, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+  return title.substr(0, kTitleBytesMax);
+}
+
+bool refuses_transaction(const std::string& sql) {
+  return migration::analyze_statement(migration::Dialect::kPostgres, sql).in_transaction ==
+         migration::InTransaction::kRefused;
+}
+
+std::string statement_lines(const std::vector<std::string>& statements) {
+  std::string text;
+  for (const std::string& sql : statements) text += sql + ";\n";
+  return text;
+}
+
+// Returns 0, or the errno. A file that was cut short would be a valid migration, so it gets its name last.
+int create_whole_file(const std::filesystem::path& path, const std::string& text) {
+  const std::filesystem::path partial = path.parent_path() / ("." + path.stem().string() + ".partial");
+  std::FILE* file = std::fopen(partial.c_str(), "w");
+  if (file == nullptr) return errno;
+  int error = std::fwrite(text.data(), 1, text.size(), file) == text.size() ? 0 : errno;
+  if (std::fclose(file) != 0 && error == 0) error = errno;
+  if (error == 0 && ::renameat2(AT_FDCWD, partial.c_str(), AT_FDCWD, path.c_str(), RENAME_NOREPLACE) != 0) {
+    error =
+        errno == EINVAL && ::link(partial.c_str(), path.c_str()) == 0 ? 0 : errno;  // a file system without that flag
+  }
+  std::remove(partial.c_str());
+  return error;
+}
+
+}  // namespace
+
+FileNumbers::FileNumbers(const std::vector<migration::Migration>& directory)
+    : last_(directory.empty() ? "0000" : directory.back().id.value) {}
+
+std::string FileNumbers::next() {
+  do {
+    last_ = migration::next_version(last_);
+  } while (!last_.ends_with('0'));
+  return last_;
+}
+
+CapturedFile migration_file(const RecordedMigration& migration, const std::string& number,
+                            const std::vector<std::string>& sources) {
+  const bool is_program = !migration.program.empty();
+  const auto& transactions = migration.transactions;
+  const bool outside = transactions.size() > 1 ||
+                       (transactions.size() == 1 && std::ranges::any_of(transactions.front(), refuses_transaction));
+  migration::Captured captured{digest_of(migration), {migration.record}};
+  if (is_program) captured.tool_reason = "because " + shown(migration.program);
+  std::string header = markers_of(captured);
+  if (outside) header += "-- syzygy:no-transaction\n";
+  if (is_program && !transactions.empty()) header += kAboutToolStep;
+  if (is_program && transactions.empty())
+    header += "-- Remove the tool marker if the migration does nothing on any database.\n";
+
+  std::string sql = statement_lines(migration.settings);
+  for (const std::vector<std::string>& transaction : transactions) {
+    const bool bracketed = (outside || is_program) && transaction.size() > 1;
+    sql += bracketed ? "BEGIN;\n" + statement_lines(transaction) + "COMMIT;\n" : statement_lines(transaction);
+  }
+  if (is_program) sql = shown_lines(sql);
+  // `split` keeps the comments above a blank line in the first file.
+  return {number + "_" + title_of(migration.record.id, sources) + ".sql", header + (sql.empty() ? "" : "\n" + sql),
+          migration.record.id, migration.program};
+}
+
+CapturedFile setup_file(const std::vector<std::string>& statements, const std::string& number) {
+  return {number + "_tool_setup.sql", "-- What the migration tool creates for itself.\n-- syzygy:stage pre_deploy\n\n" +
+                                          statement_lines(statements)};
+}
+
+CapturedFile baseline_file(const std::string& dump, std::vector<migration::ToolRecord> records,
+                           const std::string& number) {
+  return {number + "_baseline.sql",
+          "-- syzygy:stage pre_deploy\n" + migration::markers_of({.records = std::move(records)}) + "\n" + dump};
+}
+
+Result<void> write_new_files(const std::filesystem::path& directory, const std::vector<CapturedFile>& files) {
+  std::error_code ignored;
+  std::filesystem::create_directories(directory, ignored);
+  for (auto file = files.begin(); file != files.end(); ++file) {
+    const int error = create_whole_file(directory / file->name, file->text);
+    if (error == 0) continue;
+    std::for_each(files.begin(), file,
+                  [&](const CapturedFile& one) { std::filesystem::remove(directory / one.name, ignored); });
+    return failure(ErrorCode::kPermissionDenied, "CAPTURE_UNWRITABLE",
+                   "cannot create " + shown((directory / file->name).string()) + ": " + std::strerror(error) +
+                       ". No file was written");
+  }
+  return {};
+}
+
+}  // namespace syzygy::capture

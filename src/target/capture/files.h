@@ -1,0 +1,41 @@
+// files.h - the SQL files for a recording. Only write_new_files() changes the directory.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "capture/recording.h"
+#include "migration/source/source.h"
+
+namespace syzygy::capture {
+
+struct CapturedFile {
+  std::string name;  // "0020_ae1027a6acf_add_email.sql"
+  std::string text;
+  std::string tool_id = {};  // empty for the setup and for a baseline
+  std::string program = {};  // as in RecordedMigration
+};
+
+// Numbers the files in tens, which leaves room for the parts that `split` adds.
+class FileNumbers {
+ public:
+  explicit FileNumbers(const std::vector<migration::Migration>& directory);
+  std::string next();
+
+ private:
+  std::string last_;
+};
+
+// `sources` are the names of the tool's files; the one that contains the ID gives the new file its name.
+CapturedFile migration_file(const RecordedMigration& migration, const std::string& number,
+                            const std::vector<std::string>& sources);
+CapturedFile setup_file(const std::vector<std::string>& statements, const std::string& number);
+CapturedFile baseline_file(const std::string& dump, std::vector<migration::ToolRecord> records,
+                           const std::string& number);
+
+// Creates all of them, or none. Never replaces a file. Error: CAPTURE_UNWRITABLE.
+Result<void> write_new_files(const std::filesystem::path& directory, const std::vector<CapturedFile>& files);
+
+}  // namespace syzygy::capture

@@ -1,0 +1,107 @@
+#include "capture/presets.h"
+
+#include <initializer_list>
+#include <string_view>
+
+#include "migration/source/formats.h"
+#include "migration/source/text.h"
+
+namespace syzygy::capture {
+namespace {
+
+// Empty if none of them exists.
+std::string first_existing(const std::filesystem::path& root, std::initializer_list<std::string_view> names) {
+  for (const std::string_view name : names) {
+    if (std::error_code error; std::filesystem::exists(root / name, error)) return std::string(name);
+  }
+  return {};
+}
+
+std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
+  const std::string settings = first_existing(root, {"alembic.ini"});
+  if (settings.empty()) return std::nullopt;
+  return Preset{"Alembic",
+                settings,
+                {.status = "alembic current",
+                 .run = "alembic upgrade heads",
+                 .run_to = "alembic upgrade {id}",
+                 .history = {"", "alembic_version", "version_num"},
+                 .sources = first_existing(root, {"alembic/versions", "migrations/versions"})}};
+}
+
+// DATABASE_URL replaces only the primary database, and the plain tasks would migrate the others too.
+bool has_several_databases(const std::filesystem::path& settings, std::string_view environment) {
+  const std::string text = migration::read_bytes(settings).value_or("");
+  bool inside = false;
+  for (const migration::Line& line : migration::lines_of(text)) {
+    if (line.text.find_first_not_of(" \t#\r") == 0) inside = line.text.starts_with(environment);
+    if (inside && migration::trimmed(line.text).starts_with("primary:")) return true;
+  }
+  return false;
+}
+
+std::optional<Preset> rails_preset(const std::filesystem::path& root) {
+  if (first_existing(root, {"bin/rails"}).empty()) return std::nullopt;
+  const auto task = [&](const std::string& name, std::string_view environment) {
+    // With its own schema file, Rails would load that instead of migrating, and overwrite it afterwards.
+    return "SCHEMA={tmp}/schema bin/rails " + name +
+           (has_several_databases(root / "config/database.yml", environment) ? ":primary" : "");
+  };
+  return Preset{"Rails",
+                "bin/rails",
+                {.status = task("db:migrate:status", "development:"),
+                 .run = task("db:migrate", "development:"),
+                 .run_to = task("db:migrate:up", "production:") + " VERSION={id}",
+                 .history = {"", "schema_migrations", "version"},
+                 .ignore = {"ar_internal_metadata"},
+                 .sources = first_existing(root, {"db/migrate"})}};
+}
+
+std::optional<Preset> knex_preset(const std::filesystem::path& root) {
+  const std::string settings = first_existing(root, {"knexfile.js", "knexfile.cjs", "knexfile.mjs", "knexfile.ts"});
+  if (settings.empty()) return std::nullopt;
+  const std::string knex = "node_modules/.bin/knex --knexfile " + settings;
+  return Preset{"Knex",
+                settings,
+                {.status = knex + " migrate:list",
+                 .run = knex + " migrate:latest",
+                 .run_to = knex + " migrate:up {id}",
+                 .history = {"", "knex_migrations", "name"},
+                 .ignore = {"knex_migrations_lock"}}};
+}
+
+// TypeORM's command line cannot stop at a migration. The arguments are the data source's file and the migration's name.
+constexpr std::string_view kTypeOrmRunOne =
+    "const [file, name] = process.argv.slice(1), exported = require(file); "
+    "const source = [exported, ...Object.values(exported)].find((one) => one?.runMigrations); "
+    "source.setOptions({ migrationsRun: false, synchronize: false, dropSchema: false }).initialize().then(async () => "
+    "{ "
+    "source.migrations = source.migrations.filter((one) => (one.name ?? one.constructor.name) === name); "
+    "await source.runMigrations({ transaction: `each` }); await source.destroy(); })";
+
+std::optional<Preset> typeorm_preset(const std::filesystem::path& root) {
+  const std::string source =
+      first_existing(root, {"data-source.js", "src/data-source.js", "data-source.ts", "src/data-source.ts",
+                            "src/database/data-source.ts", "src/db/data-source.ts", "ormconfig.js", "ormconfig.ts"});
+  if (source.empty() || !migration::read_bytes(root / source).value_or("").contains("typeorm")) return std::nullopt;
+  const bool typescript = source.ends_with(".ts");
+  const std::string typeorm = typescript ? "node_modules/.bin/typeorm-ts-node-commonjs" : "node_modules/.bin/typeorm";
+  return Preset{"TypeORM",
+                source,
+                {.status = typeorm + " migration:show -d " + source,
+                 .run = typeorm + " migration:run -d " + source,
+                 .run_to = std::string(typescript ? "node -r ts-node/register" : "node") + " -e '" +
+                           std::string(kTypeOrmRunOne) + "' ./" + source + " {id}",
+                 .history = {"", "migrations", "name"}}};
+}
+
+}  // namespace
+
+std::optional<Preset> detect_preset(const std::filesystem::path& root) {
+  for (const auto detect : {alembic_preset, rails_preset, knex_preset, typeorm_preset}) {
+    if (auto preset = detect(root)) return preset;
+  }
+  return std::nullopt;
+}
+
+}  // namespace syzygy::capture

@@ -1,0 +1,20 @@
+// presets.h - recognises a project of Alembic, Rails, Knex or TypeORM, and describes its tool. Only reads.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+
+#include "capture/tool.h"
+
+namespace syzygy::capture {
+
+struct Preset {
+  std::string name;      // "Alembic"
+  std::string evidence;  // the file that decided, relative to the root
+  Tool tool;
+};
+
+std::optional<Preset> detect_preset(const std::filesystem::path& root);
+
+}  // namespace syzygy::capture

@@ -1,0 +1,280 @@
+#include "capture/recording.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <map>
+#include <span>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/name.h"
+#include "base/sha256.h"
+#include "migration/sql/statements.h"
+
+namespace syzygy::capture {
+namespace {
+
+constexpr std::uint64_t kManyRows = 100'000;
+constexpr std::size_t kDigestDigits = 12;
+
+// They affect only what the client sees, or are for the applier to choose.
+constexpr std::array<std::string_view, 10> kClientSettings = {"application_name",
+                                                              "bytea_output",
+                                                              "client_encoding",
+                                                              "client_min_messages",
+                                                              "extra_float_digits",
+                                                              "intervalstyle",
+                                                              "jit",
+                                                              "session characteristics",
+                                                              "transaction",
+                                                              "standard_conforming_strings"};
+
+struct Entry {
+  const Sent* sent = nullptr;
+  Meaning meaning;
+  bool routine = false;  // the tool also sends it when nothing is pending
+
+  [[nodiscard]] bool is(Meaning::Role role) const { return meaning.role == role; }
+  [[nodiscard]] bool is_done() const { return sent->outcome == Sent::Outcome::kDone; }
+  [[nodiscard]] bool is_ddl() const { return is(Meaning::Role::kSchema) || is(Meaning::Role::kOwnSchema); }
+  [[nodiscard]] bool is_change() const { return is_ddl() || is(Meaning::Role::kRows); }
+  [[nodiscard]] bool ends_migration() const { return is_done() && !meaning.adds.empty(); }
+};
+
+std::unexpected<Error> cannot_capture(const std::string& why) {
+  return failure(ErrorCode::kFailedPrecondition, "CAPTURE_REFUSED", why);
+}
+
+std::string excerpt_of(const Entry& entry) {
+  return shown(migration::excerpt(migration::Dialect::kPostgres, entry.sent->sql));
+}
+
+void mark_program(RecordedMigration& migration, std::string_view why) {
+  if (migration.program.empty()) migration.program = why;
+}
+
+// Each statement of the idle run explains one, and only outside the migrations or at the start of the first.
+void mark_routine(std::vector<Entry>& entries, const Transcript& idle) {
+  std::map<std::string_view, std::size_t> unexplained;
+  for (const Sent& sent : idle.statements) ++unexplained[sent.sql];
+  const auto explain = [&](Entry& entry) {
+    const auto found = unexplained.find(entry.sent->sql);
+    entry.routine = found != unexplained.end() && found->second > 0;
+    if (entry.routine) --found->second;
+  };
+  auto last = entries.rbegin();
+  for (; last != entries.rend() && !last->ends_migration(); ++last) explain(*last);
+  if (last == entries.rend()) return;
+  for (auto first = entries.begin(); !first->ends_migration(); ++first) explain(*first);
+}
+
+class TranscriptCutter {
+ public:
+  explicit TranscriptCutter(const Tool& tool) : tool_(tool) {}
+
+  Result<void> add(const Entry& entry) {
+    if (entry.is(Meaning::Role::kRecord)) return entry.is_done() ? add_record(entry) : Result<void>{};
+    if (entry.is(Meaning::Role::kBookkeeping)) return {};
+    const bool opens_run = recording_.migrations.empty() && current_.transactions.empty();
+    if (entry.is_ddl() && opens_run && (entry.routine || entry.is(Meaning::Role::kOwnSchema))) {
+      if (entry.is_done()) recording_.setup.push_back(entry.sent->sql);
+      return {};
+    }
+    if (entry.is(Meaning::Role::kSetting) && entry.is_done()) add_setting(entry);
+    if (entry.routine) return {};
+    mark_program(current_, entry.meaning.program);
+    if (entry.sent->outcome == Sent::Outcome::kFailed) mark_program(current_, "it continues after an error");
+    if (entry.is_change()) add_change(entry);
+    return {};
+  }
+
+  Result<Recording> finish(bool complete) {
+    if (!complete || (first_change_ == nullptr && current_.record.replaces.empty())) return std::move(recording_);
+    if (first_change_ == nullptr) {
+      return cannot_capture("the tool removed " + legible(current_.record.replaces.front()) + " from " +
+                            to_string(tool_.history) + "; check that run under [capture] only migrates forwards");
+    }
+    return cannot_capture(
+        "the tool changed the database without then recording a migration in " + to_string(tool_.history) + ": " +
+        excerpt_of(*first_change_) +
+        "\nCheck history and ignore under [capture] in syzygy.toml, and that run does nothing but migrate");
+  }
+
+ private:
+  Result<void> add_record(const Entry& entry) {
+    const Meaning& meaning = entry.meaning;
+    if (meaning.adds.size() > 1) {
+      return cannot_capture(
+          "the tool recorded several migrations at once, as if it had loaded a schema instead of "
+          "migrating. Start from a dump: syzygy capture --baseline DUMP");
+    }
+    const auto is_invalid = [](const std::string& id) { return id.empty() || shown(id) != id; };
+    if (std::ranges::any_of(meaning.adds, is_invalid) || std::ranges::any_of(meaning.removes, is_invalid)) {
+      return cannot_capture("cannot find the migration's ID in this statement: " + excerpt_of(entry) +
+                            "\nCheck the column that history names under [capture] in syzygy.toml");
+    }
+    migration::ToolRecord& record = current_.record;
+    record.replaces.insert(record.replaces.end(), meaning.removes.begin(), meaning.removes.end());
+    if (meaning.adds.empty()) return {};
+    record.table = tool_.history;
+    record.id = meaning.adds.front();
+    if (!ids_.insert(record.id).second) {
+      return cannot_capture("the tool recorded migration " + legible(record.id) +
+                            " twice, as for several schemas. Make run under [capture] migrate only one");
+    }
+    recording_.migrations.push_back(std::exchange(current_, {}));
+    first_change_ = nullptr;
+    transactions_.clear();
+    // Alone, the next migration would not be in the same transaction.
+    std::erase_if(settings_, [](const Entry* setting) { return setting->meaning.local && !setting->routine; });
+    return {};
+  }
+
+  void add_setting(const Entry& entry) {
+    const std::string& name = entry.meaning.setting;
+    if (std::ranges::count(kClientSettings, name) > 0 || (entry.routine && name.ends_with("_timeout"))) return;
+    if (first_change_ != nullptr && first_change_->sent->connection == entry.sent->connection && !entry.routine) {
+      append(entry);
+    }
+    std::erase_if(settings_, [&](const Entry* earlier) {
+      const bool overridden = earlier->meaning.setting == name && earlier->meaning.local == entry.meaning.local;
+      return earlier->sent->connection == entry.sent->connection && (name.empty() || overridden);
+    });
+    if (!name.empty()) settings_.push_back(&entry);
+  }
+
+  void add_change(const Entry& entry) {
+    const Sent& sent = *entry.sent;
+    if (sent.outcome == Sent::Outcome::kRolledBack) mark_program(current_, "it rolls back a change");
+    if (!entry.is_done()) return;
+    if (sent.unrenderable || sent.sql.contains('\r') || !is_utf8(sent.sql)) {
+      mark_program(current_, "it sends a value that a SQL file cannot hold");
+    }
+    if (first_change_ == nullptr) {
+      first_change_ = &entry;
+      for (const Entry* setting : settings_) {
+        const bool ended = setting->meaning.local && setting->sent->transaction != sent.transaction;
+        if (setting->sent->connection == sent.connection && !ended) current_.settings.push_back(setting->sent->sql);
+      }
+    }
+    append(entry);
+  }
+
+  void append(const Entry& entry) {
+    const std::size_t transaction = entry.sent->transaction;
+    if (transactions_.empty() || transactions_.back() != transaction) {
+      if (std::ranges::count(transactions_, transaction) > 0)
+        mark_program(current_, "it writes on two connections at once");
+      transactions_.push_back(transaction);
+      current_.transactions.emplace_back();
+    }
+    current_.transactions.back().push_back(entry.sent->sql);
+  }
+
+  const Tool& tool_;
+  Recording recording_;
+  std::set<std::string> ids_;
+  std::vector<const Entry*> settings_;  // in force, of all connections
+  RecordedMigration current_;
+  const Entry* first_change_ = nullptr;    // of current_
+  std::vector<std::size_t> transactions_;  // likewise
+};
+
+std::multiset<std::string> changes_of(const RecordedMigration& migration) {
+  std::multiset<std::string> changes;
+  for (const auto& transaction : migration.transactions) changes.insert(transaction.begin(), transaction.end());
+  return changes;
+}
+
+// As in 2026-03-09, events_2026_03 or 20260309, but not inside a hash.
+bool names_month(std::string_view sql, int year, int month) {
+  for (const std::string_view separator : {"", "-", "_", "/", "m"}) {
+    const std::string text = fmt::format("{}{}{:02}", year, separator, month);
+    for (auto at = sql.find(text); at != std::string_view::npos; at = sql.find(text, at + 1)) {
+      if (at == 0 || std::isxdigit(static_cast<unsigned char>(sql[at - 1])) == 0) return true;
+    }
+  }
+  return false;
+}
+
+template <class Texts>
+std::string short_digest(const Texts& texts) {
+  std::string all;
+  for (const std::string& text : texts) all += std::to_string(text.size()) + ":" + text;
+  return sha256_hex(all).substr(0, kDigestDigits);
+}
+
+}  // namespace
+
+Result<Recording> cut_transcript(const Transcript& run, const Transcript& idle, bool complete, const Tool& tool,
+                                 const SystemCatalog& catalog) {
+  std::vector<Entry> entries;
+  for (const Sent& sent : run.statements) entries.push_back({&sent, meaning_of(sent, tool, catalog)});
+  mark_routine(entries, idle);
+  TranscriptCutter cutter(tool);
+  for (const Entry& entry : entries) {
+    if (auto added = cutter.add(entry); !added) return std::unexpected(added.error());
+  }
+  return cutter.finish(complete);
+}
+
+std::vector<std::string> setup_in(const Transcript& run, const Tool& tool, const SystemCatalog& catalog) {
+  std::vector<std::string> setup;
+  for (const Sent& sent : run.statements) {
+    const Entry entry{&sent, meaning_of(sent, tool, catalog)};
+    if (entry.is_ddl() && entry.is_done()) setup.push_back(sent.sql);
+  }
+  return setup;
+}
+
+RowCountFilter misreport_row_counts(const Tool& tool, const SystemCatalog& catalog,
+                                    const std::set<std::size_t>& spared) {
+  return
+      [&, position = std::size_t{0}, shapes = std::set<std::string>()](const Sent& sent, std::uint64_t count) mutable {
+        const Meaning meaning = meaning_of(sent, tool, catalog);
+        if (!meaning.adds.empty()) {
+          ++position;
+          shapes.clear();
+        }
+        if (!meaning.count_varies || spared.contains(position) || !shapes.insert(shape_of(sent.sql)).second)
+          return count;
+        return count == 0 ? kManyRows : 0;
+      };
+}
+
+void mark_differences(Recording& first, const Recording& second) {
+  std::map<std::string_view, const RecordedMigration*> others;
+  for (const RecordedMigration& other : second.migrations) others.emplace(other.record.id, &other);
+  for (RecordedMigration& migration : first.migrations) {
+    const auto other = others.find(migration.record.id);
+    if (other == others.end()) continue;
+    if (changes_of(migration) != changes_of(*other->second) || !other->second->program.empty()) {
+      mark_program(migration, "it generates values or depends on a row count");
+    }
+  }
+}
+
+void mark_doubts(Recording& recording, int year, int month) {
+  for (RecordedMigration& migration : recording.migrations) {
+    if (migration.transactions.empty()) mark_program(migration, "it sent no SQL");
+    for (const std::string& sql : changes_of(migration)) {
+      if (names_month(sql, year, month)) mark_program(migration, "it may use the current date");
+    }
+  }
+}
+
+std::string digest_of(const RecordedMigration& migration) {
+  const std::multiset<std::string> changes = changes_of(migration);
+  std::set<std::string> shapes;
+  for (const std::string& sql : changes) shapes.insert(shape_of(sql));
+  return short_digest(shapes) + (migration.program.empty() ? short_digest(changes) : "");
+}
+
+bool matches_digest(const RecordedMigration& migration, const std::string& digest) {
+  return digest.size() >= kDigestDigits && digest_of(migration).starts_with(digest);
+}
+
+}  // namespace syzygy::capture

@@ -1,0 +1,20 @@
+// tool_step.h - runs one migration through its tool on a target database, for TargetOptions::run_tool.
+//
+// A tool may prefer its own settings to the address that it is given. So the history table is locked while the status
+// command starts, and the tool is asked to migrate only if a new session has waited for that lock. Runs on the calling
+// thread. The tool's output goes to standard error, and is in no message.
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+#include "capture/tool.h"
+#include "db/options.h"
+
+namespace syzygy::capture {
+
+// Errors: those of connecting; TOOL_OTHER_DATABASE, TOOL_NOT_STARTED, STOPPED.
+Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::TargetOptions& options,
+                          const db::ToolRun& run);
+
+}  // namespace syzygy::capture

@@ -1,0 +1,205 @@
+#include "capture/workbench.h"
+
+#include <fmt/format.h>
+#include <libpq-fe.h>
+
+#include <algorithm>
+#include <cctype>
+#include <utility>
+
+#include "base/escaping.h"
+#include "capture/proxy.h"
+#include "db/pacing.h"
+#include "db/quote.h"
+#include "history/captured_table.h"
+
+namespace syzygy::capture {
+namespace {
+
+constexpr Duration kProxyWait{10};
+constexpr int kPasswordDigits = 32;
+
+Parameter text_parameter(std::string value) { return {std::move(value)}; }
+
+std::string url_component(std::string_view text) {
+  std::string encoded;
+  for (const unsigned char c : text) {
+    encoded += std::isalnum(c) != 0 || c == '_' ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
+  }
+  return encoded;
+}
+
+NamedValues proxy_environment(const std::string& user, const Login& login, std::uint16_t port) {
+  return {{"DATABASE_URL", "postgresql://" + url_component(user) + ":" + login.password +
+                               "@127.0.0.1:" + std::to_string(port) + "/" + login.database},
+          {"PGHOST", "127.0.0.1"},
+          {"PGPORT", std::to_string(port)},
+          {"PGDATABASE", login.database},
+          {"PGUSER", user},
+          {"PGPASSWORD", login.password},
+          {"PGSSLMODE", "disable"}};
+}
+
+}  // namespace
+
+Result<Workbench> Workbench::open(const Tool& tool, const schema::ReplayOptions& options, Duration time_limit) {
+  auto replay = schema::Replay::open(options);
+  if (!replay) return std::unexpected(replay.error());
+  Workbench bench(tool, options.scratch.quit, time_limit);
+  bench.replay_ = std::move(*replay);
+  auto done = bench.connect();
+  if (done) done = bench.read_catalog();
+  if (!done) return std::unexpected(done.error());
+  return bench;
+}
+
+Result<void> Workbench::connect() {
+  db::PostgresAddress address = replay_->address();
+  address.options += " -c client_min_messages=error " + address::as_options(address.settings);
+  auto connected = db::connect_postgres(address, quit_);
+  if (!connected) return std::unexpected(db::to_error(address, connected.error()));
+  connection_ = std::move(connected->connection);
+  return {};
+}
+
+Result<void> Workbench::read_catalog() {
+  const auto relations = query("select relname from pg_class where relnamespace = 'pg_catalog'::regnamespace");
+  if (!relations) return std::unexpected(relations.error());
+  for (const db::Row& row : *relations) catalog_.relations.insert(row[0]);
+  const auto functions = query(
+      "select proname, bool_or(provolatile = 'v') from pg_proc where pronamespace = 'pg_catalog'::regnamespace group "
+      "by 1");
+  if (!functions) return std::unexpected(functions.error());
+  for (const db::Row& row : *functions) catalog_.functions.emplace(row[0], row[1] == "t");
+  return {};
+}
+
+Result<db::Rows> Workbench::query(const std::string& sql, const std::vector<Parameter>& parameters) {
+  std::vector<Oid> types;
+  std::vector<const char*> values;
+  std::vector<int> lengths;
+  std::vector<int> formats;
+  for (const Parameter& parameter : parameters) {
+    types.push_back(parameter.type);
+    values.push_back(parameter.value ? parameter.value->c_str() : nullptr);
+    lengths.push_back(parameter.value ? static_cast<int>(parameter.value->size()) : 0);
+    formats.push_back(parameter.binary ? 1 : 0);
+  }
+  const std::unique_ptr<PGresult, decltype(&PQclear)> result(
+      PQexecParams(connection_.get(), sql.c_str(), static_cast<int>(parameters.size()), types.data(), values.data(),
+                   lengths.data(), formats.data(), 0),
+      PQclear);
+  if (const ExecStatusType status = PQresultStatus(result.get());
+      status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK) {
+    return failure(
+        ErrorCode::kFailedPrecondition, "SCRATCH_FAILED",
+        "a statement failed in the temporary database: " + db::read_verbose(PQerrorMessage(connection_.get())).message);
+  }
+  db::Rows rows(static_cast<std::size_t>(PQntuples(result.get())));
+  for (int number = 0; db::Row & row : rows) {
+    for (int column = 0; column < PQnfields(result.get()); ++column)
+      row.emplace_back(PQgetvalue(result.get(), number, column));
+    ++number;
+  }
+  return rows;
+}
+
+Result<void> Workbench::build(const schema::Directory& directory, const migration::PlanRequest& request) {
+  const auto steps = directory.empty() ? schema::Steps{} : schema::pending_steps(directory, {}, request);
+  if (!steps) return std::unexpected(steps.error());
+  connection_.reset();
+  auto done = replay_->reset();
+  if (done) done = replay_->apply_all(*steps);
+  if (done) done = connect();
+  if (!done) return done;
+
+  const std::vector<history::KnownStep> known = history::known_steps(directory);
+  std::vector<const history::KnownStep*> all;
+  for (const history::KnownStep& step : known) all.push_back(&step);
+  for (const db::Query& insert : history::queries_to_list({tool_.history}, known, all)) {
+    if (const auto inserted = query(insert.sql); !inserted) return std::unexpected(inserted.error());
+  }
+  return {};
+}
+
+Result<void> Workbench::load(const migration::PlannedStep& dump) {
+  connection_.reset();
+  auto done = replay_->reset();
+  if (done) done = replay_->apply(dump, {});
+  if (done) done = connect();
+  if (!done) return done;
+  // A replay skips COPY.
+  for (const migration::Statement& statement : dump.statements) {
+    if (statement.runs_as.empty() || !statement.text.contains(tool_.history.name)) continue;
+    if (const auto copied = query(statement.runs_as); !copied) return std::unexpected(copied.error());
+  }
+  return {};
+}
+
+Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter filter, std::size_t statements_max) {
+  ToolRunResult result;
+  result.transcript.statements_max = statements_max;
+  const Login login{PQdb(connection_.get()), db::random_hex(kPasswordDigits)};
+  auto proxy = Proxy::open(replay_->address(), login, result.transcript, std::move(filter));
+  if (!proxy) return std::unexpected(proxy.error());
+  const db::Deadline deadline(time_limit_);
+  auto ended = call_tool(tool_, {command, proxy_environment(PQuser(connection_.get()), login, (*proxy)->port())}, [&] {
+    (*proxy)->serve(kProxyWait, quit_);
+    return !quit_.stop_requested() && !deadline.over() && result.transcript.refusal.empty();
+  });
+  proxy->reset();
+  if (quit_.stop_requested()) return scratch::stopped();
+  if (!ended) return std::unexpected(ended.error());
+  if (ended->code != 0 && deadline.over()) {
+    return failure(ErrorCode::kDeadlineExceeded, "TOOL_TIMED_OUT",
+                   "`" + shown(command) + "` did not end within --timeout. Its last output:\n" + ended->output);
+  }
+  result.exit = std::move(*ended);
+  for (Sent& statement : result.transcript.statements) render_parameters(statement);
+  return result;
+}
+
+// The server prints binary values, and the names of types. It cannot if the migration has dropped the type since.
+void Workbench::render_parameters(Sent& statement) {
+  std::vector<std::string> literals;
+  for (const Parameter& parameter : std::exchange(statement.parameters, {})) {
+    std::string value = parameter.value.value_or("");
+    std::string cast;
+    if (parameter.binary || parameter.declared) {
+      const auto printed = query("select pg_catalog.format('%s', $1), pg_catalog.format_type($2, -1)",
+                                 {parameter, text_parameter(std::to_string(parameter.type))});
+      statement.unrenderable = statement.unrenderable || !printed;
+      if (printed && parameter.binary) value = printed->front()[0];
+      if (printed && parameter.declared) cast = "::" + printed->front()[1];
+    }
+    literals.push_back((parameter.value ? db::quoted_literal(value) : "NULL") + cast);
+  }
+  if (!literals.empty()) statement.sql = with_literals(statement.sql, literals);
+}
+
+Result<std::vector<migration::ToolRecord>> Workbench::history_rows() {
+  const migration::ToolTable& table = tool_.history;
+  const auto columns = query(
+      "select attname from pg_attribute a left join pg_attrdef d on (adrelid, adnum) = (attrelid, attnum) "
+      "where attrelid = to_regclass($1) and attnum > 0 and not attisdropped and (attname = $2 or attidentity = '' and "
+      "attgenerated = '' and coalesce(pg_get_expr(adbin, adrelid), '') not like 'nextval(%') order by attname <> $2, "
+      "attnum",
+      {text_parameter(to_string(table)), text_parameter(table.id_column)});
+  if (!columns) return std::unexpected(columns.error());
+  if (columns->empty()) return std::vector<migration::ToolRecord>{};
+  std::string select = "select " + db::quoted_identifier(table.id_column);
+  for (std::size_t i = 1; i < columns->size(); ++i)
+    select += ", '=' || " + db::quoted_identifier((*columns)[i][0]) + "::text";
+  const auto rows = query(select + " from " + to_string(table));
+  if (!rows) return std::unexpected(rows.error());
+  std::vector<migration::ToolRecord> records;
+  for (const db::Row& row : *rows) {
+    migration::ToolRecord& record = records.emplace_back(migration::ToolRecord{table, shown(row[0])});
+    for (std::size_t i = 1; i < row.size(); ++i) {
+      if (!row[i].empty()) record.columns.emplace_back((*columns)[i][0], shown(row[i].substr(1)));  // otherwise NULL
+    }
+  }
+  return records;
+}
+
+}  // namespace syzygy::capture

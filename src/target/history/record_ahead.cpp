@@ -1,0 +1,133 @@
+#include "history/record_ahead.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "history/captured_table.h"
+
+namespace syzygy::history {
+namespace {
+
+// The steps before `add_until` are to be listed, and those from `remove_from` on are not.
+struct ListingBounds {
+  std::size_t add_until = 0;
+  std::size_t remove_from = 0;
+};
+
+ListingBounds bounds_of(const StepStates& states, const std::vector<KnownStep>& directory, const ListingGoal& goal) {
+  std::size_t applied = directory.size();
+  while (applied > 0 && !states.is_applied(directory[applied - 1].id)) --applied;
+  const std::size_t count = std::min(std::max(applied, goal.count), directory.size());
+  ListingBounds bounds{goal.reverts ? applied : count, goal.reverts ? count : directory.size()};
+  for (std::size_t i = 0; i < bounds.add_until; ++i) {
+    if (directory[i].captured.tool_reason && !states.is_applied(directory[i].id)) bounds.add_until = i;
+  }
+  return bounds;
+}
+
+}  // namespace
+
+std::vector<StepId> recorded_ahead_in(const std::vector<AuditEntry>& audit) {
+  std::set<StepId, migration::IdOrder> steps;
+  for (const AuditEntry& entry : audit) {
+    if (entry.what == kRecordedAhead) steps.insert(entry.step);
+    if (entry.what == kRecordRemoved) steps.erase(entry.step);
+  }
+  return {steps.begin(), steps.end()};
+}
+
+StepStates::StepStates(const Snapshot& snapshot)
+    : ahead_(snapshot.recorded_ahead.begin(), snapshot.recorded_ahead.end()) {
+  for (const AppliedRow& row : snapshot.applied) applied_.insert(row.step.id);
+  for (const BegunStep& mark : snapshot.begun) {
+    if (mark.ended.empty()) running_.insert(mark.id);
+  }
+}
+
+void StepStates::note(const Step& step) {
+  if (step.direction == Direction::kUp) {
+    applied_.insert(step.id);
+  } else {
+    applied_.erase(step.id);
+  }
+}
+
+ListingChange plan_listing(const CapturedTable& table, const StepStates& states,
+                           const std::vector<KnownStep>& directory, const ListingGoal& goal) {
+  const Listed listed(table, directory);
+  const ListingBounds bounds = bounds_of(states, directory, goal);
+  ListingChange change{to_string(table.table)};
+  std::vector<const KnownStep*> added;
+  std::vector<const KnownStep*> removed;
+  for (std::size_t i = 0; i < directory.size(); ++i) {
+    const KnownStep& step = directory[i];
+    if (step.captured.records.empty()) continue;
+    const bool is_ahead = states.is_recorded_ahead(step.id);
+    if (i >= bounds.remove_from) {
+      if (!listed.has(step)) continue;
+      removed.push_back(&step);
+      if (is_ahead) change.removed.push_back(step.id);
+    } else if (i < bounds.add_until) {
+      const bool is_applied = states.is_applied(step.id);
+      if (!listed.has(step) && !listed.may_be_newer()) added.push_back(&step);
+      if (!is_applied && !is_ahead) change.recorded.push_back(step.id);
+    }
+  }
+  change.queries = queries_to_list(table, directory, added, removed);
+  return change;
+}
+
+ListingChange plan_listing(const db::SqlSyntax& db, const KeptTable& kept, const Snapshot& snapshot,
+                           const std::vector<KnownStep>& directory, const ListingGoal& goal, const std::string& who) {
+  const StepStates states(snapshot);
+  const ListingBounds bounds = bounds_of(states, directory, goal);
+  std::vector<StepId> listed = listed_steps(snapshot);
+  ListingChange change{kept.table};
+  const auto write = [&](const KnownStep& step, Direction direction) {
+    const Step listing{step.id, direction, Stage::kPostDeploy, step.content, true};
+    for (db::Query& query : queries_to_keep(db, kept, listing, directory, listed, Duration{0}, who)) {
+      change.queries.push_back(std::move(query));
+    }
+  };
+  for (const StepId& id : goal.deferred) {
+    const auto step = std::ranges::find_if(directory, [&](const KnownStep& one) { return same_id(one.id, id); });
+    if (step == directory.end() || states.is_applied(id) || states.is_recorded_ahead(id)) continue;
+    listed.push_back(id);
+    write(*step, Direction::kUp);
+    change.recorded.push_back(id);
+  }
+  for (std::size_t i = directory.size(); i-- > bounds.remove_from;) {
+    const KnownStep& step = directory[i];
+    if (!states.is_recorded_ahead(step.id)) continue;
+    std::erase_if(listed, [&](const StepId& id) { return same_id(id, step.id); });
+    write(step, Direction::kDown);
+    change.removed.push_back(step.id);
+  }
+  return change;
+}
+
+std::vector<StepId> listed_steps(const Snapshot& snapshot) {
+  const StepStates states(snapshot);
+  std::vector<StepId> listed;
+  for (const AppliedRow& row : snapshot.applied) listed.push_back(row.step.id);
+  for (const StepId& id : snapshot.recorded_ahead) {
+    if (!states.is_applied(id)) listed.push_back(id);
+  }
+  return listed;
+}
+
+std::optional<ToolDrift> tool_drift(const Snapshot& snapshot, const std::vector<KnownStep>& directory) {
+  ToolDrift found;
+  const auto kept = std::ranges::find_if(snapshot.foreign, &ForeignHistory::kept);
+  if (snapshot.captured) {
+    found = {"The migration tool", to_string(snapshot.captured->table), captured_drift(snapshot, directory)};
+  } else if (kept != snapshot.foreign.end() && kept->readable && !directory.empty()) {
+    found = {kept->tool, kept->table, drift_of(*kept, directory, listed_steps(snapshot))};
+    const StepStates states(snapshot);
+    std::erase_if(found.drift.reverted, [&](const StepId& id) { return !states.is_applied(id); });
+  }
+  if (found.drift.empty()) return std::nullopt;
+  return found;
+}
+
+}  // namespace syzygy::history

@@ -1,0 +1,157 @@
+#include "capture/recording.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "capture/files.h"
+
+namespace syzygy::capture {
+namespace {
+
+const Tool kTool{.history = {"", "versions", "id"}, .ignore = {"version_lock"}};
+const SystemCatalog kCatalog{
+    {"pg_class", "pg_stat_user_tables"},
+    {{"count", false}, {"nextval", true}, {"pg_advisory_lock", true}, {"query_to_xml", false}, {"set_config", true}}};
+
+std::string records(const std::string& id) {
+  return "INSERT INTO versions (at, id) VALUES (now(), '" + id + "'::text)";
+}
+
+Transcript transcript_of(const std::vector<std::string>& statements) {
+  Transcript transcript;
+  for (const std::string& sql : statements) {
+    transcript.statements.push_back(
+        {.sql = sql, .returns_rows = sql.contains("RETURNING") || sql.starts_with("SELECT")});
+  }
+  return transcript;
+}
+
+Result<Recording> cut(const std::vector<std::string>& run, const std::vector<std::string>& idle = {}) {
+  return cut_transcript(transcript_of(run), transcript_of(idle), true, kTool, kCatalog);
+}
+
+std::string program_in(const std::string& sql) { return cut({sql, records("1")}).value().migrations.front().program; }
+
+TEST(Recording, WhatCanShowRowsToTheToolMakesAProgram) {
+  for (const std::string sql : {
+           "SELECT count(*) FROM users",
+           "SELECT 1 FROM pg_search_documents",
+           "SELECT 1 FROM pg_class WHERE EXISTS (SELECT FROM app.users)",
+           "SELECT * FROM versions, users",
+           "WITH users AS (SELECT * FROM users) SELECT * FROM users",
+           "WITH gone AS (DELETE FROM users RETURNING 1) SELECT 1",
+           "INSERT INTO users VALUES (1) RETURNING id",
+           "SELECT count_users()",
+           "SELECT app.count(1)",
+           "SELECT nextval('s')",
+           "SELECT query_to_xml('table users', true, true, '')",
+           "SELECT reltuples FROM pg_class",
+           "SELECT n_live_tup FROM pg_stat_user_tables",
+           "SELECT current_user",
+           "DECLARE c CURSOR FOR SELECT * FROM users",
+           "EXPLAIN SELECT * FROM users",
+           "PREPARE p AS SELECT * FROM users",
+           "COPY users TO STDOUT",
+           "SAVEPOINT s",
+           "UPDATE users SET a = 1 WHERE id IN (SELECT id FROM users WHERE a IS NULL LIMIT 500)",
+           "SELECT a syntax of a later version",
+           "INSERT INTO users VALUES ('a\r\nb')",
+       }) {
+    EXPECT_NE(program_in(sql), "") << sql;
+  }
+}
+
+TEST(Recording, PlainSqlAndReadsOfTheCatalogDoNot) {
+  for (const std::string sql : {
+           "SELECT count(*) FROM pg_class JOIN information_schema.tables ON true",
+           "WITH RECURSIVE t AS (SELECT 1 FROM pg_class UNION SELECT * FROM t) SELECT * FROM t",
+           "SELECT pg_advisory_lock(1)",
+           "SELECT * FROM version_lock FOR UPDATE",
+           "INSERT INTO a SELECT * FROM b",
+           "UPDATE a SET x = (SELECT y FROM b LIMIT 1)",
+           "CREATE VIEW v AS SELECT * FROM users LIMIT 10",
+           "DO $$ BEGIN DELETE FROM users; END $$",
+       }) {
+    EXPECT_EQ(program_in(sql), "") << sql;
+  }
+}
+
+TEST(Recording, TheIdleRunExplainsEachOfItsStatementsOnce) {
+  const std::vector<std::string> boot{"SELECT * FROM settings"};
+  EXPECT_EQ(cut({boot[0], "DROP TABLE a", records("1")}, boot)->migrations[0].program, "");
+  EXPECT_NE(cut({boot[0], boot[0], "DROP TABLE a", records("1")}, boot)->migrations[0].program, "");
+  EXPECT_NE(cut({boot[0], "DROP TABLE a", records("1"), boot[0]}, boot)->migrations[0].program, "");
+  EXPECT_NE(cut({records("1"), boot[0], "DROP TABLE a", records("2")}, boot)->migrations[1].program, "");
+}
+
+TEST(Recording, EachFileGetsTheSettingsThatWereInForce) {
+  const std::vector<std::string> boot{"SET client_min_messages TO warning", "SET search_path TO app"};
+  const auto recording =
+      cut({boot[0], boot[1], "CREATE TABLE versions (id text)", "SET LOCAL lock_timeout = 1", "DROP TABLE a",
+           records("1"), "DROP TABLE b", "UPDATE versions SET id = '2' WHERE id = '1'"},
+          boot);
+  EXPECT_THAT(recording->setup, testing::ElementsAre("CREATE TABLE versions (id text)"));
+  EXPECT_THAT(recording->migrations[0].settings, testing::ElementsAre(boot[1], "SET LOCAL lock_timeout = 1"));
+  EXPECT_THAT(
+      migration_file(recording->migrations[1], "0020", {}).text,
+      testing::EndsWith("-- syzygy:record versions id='2' replaces '1'\n\nSET search_path TO app;\nDROP TABLE b;\n"));
+}
+
+TEST(Recording, WhatCannotBeAttributedIsRefused) {
+  EXPECT_FALSE(cut({records("1"), "DROP TABLE a"}));
+  EXPECT_FALSE(cut({"INSERT INTO versions (id) VALUES ('1'), ('2')"}));
+  EXPECT_FALSE(cut({"INSERT INTO versions (id) SELECT 'x'"}));
+  EXPECT_FALSE(cut({records("1"), records("1")}));
+  EXPECT_FALSE(cut({"DELETE FROM versions WHERE id = '1'"}));
+}
+
+TEST(Recording, AnErrorARollbackOrASecondWriterMakesAProgram) {
+  const auto program_if = [](const auto& change) {
+    Transcript run = transcript_of({"DROP TABLE a", "DROP TABLE b", "DROP TABLE c", records("1")});
+    change(run.statements[1]);
+    return cut_transcript(run, {}, true, kTool, kCatalog)->migrations[0].program;
+  };
+  EXPECT_EQ(program_if([](Sent& sent) { sent.outcome = Sent::Outcome::kFailed; }), "it continues after an error");
+  EXPECT_EQ(program_if([](Sent& sent) { sent.outcome = Sent::Outcome::kRolledBack; }), "it rolls back a change");
+  EXPECT_EQ(program_if([](Sent& sent) { sent.transaction = 9; }), "it writes on two connections at once");
+}
+
+TEST(Recording, TheSecondRunMayChangeOnlyTheOrder) {
+  Recording first = *cut({"DROP TABLE a", "DROP TABLE b", records("1"), "DELETE FROM c", records("2")});
+  mark_differences(
+      first, *cut({"DROP TABLE b", "DROP TABLE a", records("1"), "DELETE FROM c", "DELETE FROM c", records("2")}));
+  EXPECT_EQ(first.migrations[0].program, "");
+  EXPECT_NE(first.migrations[1].program, "");
+}
+
+TEST(Recording, ACountIsAlteredOnceForEachShapeInAMigration) {
+  const std::set<std::size_t> spared{2};
+  const RowCountFilter filter = misreport_row_counts(kTool, kCatalog, spared);
+  EXPECT_GT(filter({"DELETE FROM a WHERE id < 10"}, 0), 0U);
+  EXPECT_EQ(filter({"DELETE FROM a WHERE id < 20"}, 0), 0U);
+  EXPECT_EQ(filter({"INSERT INTO a VALUES (1)"}, 1), 1U);
+  EXPECT_EQ(filter({"INSERT INTO a VALUES (1) ON CONFLICT DO NOTHING"}, 1), 0U);
+  EXPECT_EQ(filter({records("1")}, 1), 1U);
+  EXPECT_GT(filter({"DELETE FROM a WHERE id < 30"}, 0), 0U);
+  EXPECT_EQ(filter({records("2")}, 1), 1U);
+  EXPECT_EQ(filter({"DELETE FROM a WHERE id < 30"}, 0), 0U);
+}
+
+TEST(Recording, ThisMonthInAStatementIsADoubt) {
+  Recording recording =
+      *cut({"CREATE TABLE events_2031_03 ()", records("1"), "CREATE TABLE fk_a203103 ()", records("2")});
+  mark_doubts(recording, 2031, 3);
+  EXPECT_EQ(recording.migrations[0].program, "it may use the current date");
+  EXPECT_EQ(recording.migrations[1].program, "");
+}
+
+TEST(Recording, AFileIsOutdatedOnceItsMigrationHasBecomeAProgram) {
+  const RecordedMigration plain = cut({"DELETE FROM a WHERE b = 1", records("1")})->migrations[0];
+  const RecordedMigration program = cut({"SELECT * FROM a", "DELETE FROM a WHERE b = 1", records("1")})->migrations[0];
+  EXPECT_TRUE(matches_digest(plain, digest_of(plain)));
+  EXPECT_FALSE(matches_digest(program, digest_of(plain)));
+  EXPECT_FALSE(matches_digest(cut({"DELETE FROM a WHERE b = 2", records("1")})->migrations[0], digest_of(plain)));
+}
+
+}  // namespace
+}  // namespace syzygy::capture

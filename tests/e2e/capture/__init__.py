@@ -1,0 +1,1 @@
+"""syzygy capture, with the real tools."""
