@@ -8,8 +8,11 @@ const std::string_view kCatalogSettings = R"sql(
 select pg_catalog.set_config(name, value, true) from (values
   ('search_path', 'pg_catalog, pg_temp'), ('quote_all_identifiers', 'off'), ('standard_conforming_strings', 'on'),
   ('DateStyle', 'ISO'), ('IntervalStyle', 'postgres'), ('TimeZone', 'UTC'), ('extra_float_digits', '3'),
-  ('bytea_output', 'hex'), ('lc_monetary', 'C'), ('jit', 'off')) settings (name, value))sql";
+  ('bytea_output', 'hex'), ('lc_monetary', 'C'), ('jit', 'off'), ('work_mem', '32MB')) settings (name, value))sql";
 
+// The catalogs of a new database have no statistics, so no query may depend on them to take linear time. Each lookup is
+// a NOT IN, which is hashed, or has conditions on only one index.
+//
 // `dependents` are the members of extensions, and the functions that the server creates for a range type.
 const std::string_view kCatalogScope = R"sql(
 with dependents as (select classid, objid from pg_depend
@@ -34,7 +37,7 @@ sequences as not materialized (
     ) as definition
   from relations c join pg_sequence on seqrelid = c.oid
   left join lateral (select * from pg_depend where classid = 'pg_class'::regclass and objid = c.oid
-    and refclassid = classid and deptype in ('a', 'i') limit 1) d on true)
+    and deptype in ('a', 'i') limit 1) d on true)
 )sql";
 
 const std::string_view kViewQueries = R"sql(
@@ -178,8 +181,7 @@ from (select x.*, i.relname, pg_get_indexdef(indexrelid, 0, true) as definition,
       from pg_index x join relations i on i.oid = indexrelid
       where (indisvalid or relkind = 'I')
         and indrelid not in (select objid from dependents where classid = 'pg_class'::regclass)
-        and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = indexrelid
-                        and refclassid = 'pg_constraint'::regclass and deptype = 'i' offset 0) offset 0) indexes
+        and indexrelid not in (select conindid from pg_constraint where contype in ('p', 'u', 'x')) offset 0) indexes
 union all
 select 'r' || stxrelid, 'statistics', quote_ident(stxname),
   regexp_replace(pg_get_statisticsobjdef(s.oid), '^CREATE STATISTICS ([^ "]|"[^"]*")+ ', '')
