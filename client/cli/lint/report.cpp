@@ -13,7 +13,7 @@
 namespace syzygy::cli {
 namespace {
 
-void name_by_repository(std::vector<migration::Finding>& findings, const std::string& directory) {
+void name_by_repository(std::deque<migration::Finding>& findings, const std::string& directory) {
   std::map<std::string, std::string> names;
   for (migration::Finding& finding : findings) {
     const auto [name, added] = names.try_emplace(finding.file);

@@ -8,6 +8,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/sha256.h"
+#include "migration/rules/enabled_rules.h"
 #include "migration/rules/fingerprint.h"
 #include "migration/rules/ignore.h"
 #include "migration/rules/messages.h"
@@ -89,23 +90,17 @@ struct Knowledge {
   }
 };
 
-// A block that split wrote guards its own steps, which the rules would misjudge one by one.
-bool applies_to_split_blocks(const Rule& rule) {
-  return rule.severity == Severity::kNote || rule.group == HazardGroup::kCannotWork || &rule == &kLateSwap;
-}
-
 // The state for linting one migration.
 class File {
  public:
   File(const Migration& migration, const LintOptions& options, Knowledge& known, LintReport& report,
-       const std::vector<const Rule*>& rules, const std::map<const Rule*, Severity>& severities)
+       EnabledRules& rules)
       : migration_(migration),
         options_(options),
         known_(known),
         schema_(known.of_rules()),
         report_(report),
-        rules_(rules),
-        severities_(severities) {}
+        rules_(rules) {}
 
   // `position` is the migration's index in the directory.
   void lint(std::size_t position, std::size_t plan, bool others_have_down) {
@@ -313,7 +308,7 @@ class File {
     const auto tell_of = [&](const std::vector<Ignore>& ignores) {
       for (const Ignore& ignore : ignores) {
         for (std::size_t i = 0; i < ignore.rules.size(); ++i) {
-          if (ignore.used[i] || !severities_.contains(ignore.rules[i])) continue;
+          if (ignore.used[i] || rules_.severity_of(*ignore.rules[i]) == Severity::kOff) continue;
           tell(kUnusedIgnore, ignore,
                "ignores " + std::string(ignore.rules[i]->id) + ", which finds nothing " +
                    (ignore.file ? "in this file" : "in the statement below it"));
@@ -405,13 +400,7 @@ class File {
         pending_findings_.push_back({&rule, std::move(entry), &of, subject.index});
       }
     };
-    for (const Rule* rule : rules_) {
-      if (in_split_block_ && !applies_to_split_blocks(*rule)) continue;
-      if (rule->group == HazardGroup::kBreaksOldCode && survives && !rule->despite_stage) continue;
-      if (rule->group == HazardGroup::kBreaksNewCode && said.restored) continue;
-      if (rule->tables != Tables::kAny && is_new) continue;
-      if (rule->tables == Tables::kFilled && small) continue;
-
+    for (const Rule* rule : rules_.checking({in_split_block_, survives, said.restored, is_new, small})) {
       rule->check(action, subject, found_);
       take(*rule, outer);
       if (!rule->parts) continue;
@@ -523,8 +512,7 @@ class File {
   [[nodiscard]] Finding make(const Rule& rule, std::string_view message, std::string_view safe) const {
     Finding finding;
     finding.rule = &rule;
-    const auto severity = severities_.find(&rule);
-    finding.severity = severity != severities_.end() ? severity->second : Severity::kOff;
+    finding.severity = rules_.severity_of(rule);
     finding.id = migration_.id;
     finding.file = migration_.up.path;
     finding.place = {migration_.up.first_line, 1};
@@ -575,8 +563,7 @@ class File {
   Knowledge& known_;
   const Schema& schema_;  // the one that the rules see
   LintReport& report_;
-  const std::vector<const Rule*>& rules_;
-  const std::map<const Rule*, Severity>& severities_;
+  EnabledRules& rules_;
   std::vector<Statement> statements_;
   std::vector<Analysis> analyses_;
   std::vector<ClassifiedStatement> classified_;
@@ -645,18 +632,7 @@ std::optional<Finding> refused_file(const Error& error, const LintOptions& optio
 LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool>& selected,
                 const LintOptions& options) {
   LintReport report;
-  std::map<const Rule*, Severity> severities;
-  std::vector<const Rule*> rules;  // enabled rules that check actions
-  for (const Rule* rule : all_rules()) {
-    if (options.dialect == Dialect::kSqlite && !rule->sqlite) continue;
-    Severity severity = rule->group == HazardGroup::kQuality && !options.quality ? Severity::kOff : rule->severity;
-    if (const auto given = options.severities.find(std::string(rule->id)); given != options.severities.end()) {
-      severity = given->second;
-    }
-    if (severity == Severity::kOff) continue;
-    severities.emplace(rule, severity);
-    if (rule->check != nullptr) rules.push_back(rule);
-  }
+  EnabledRules rules(options);
   std::optional<SqliteReplay> sqlite;
   if (options.dialect == Dialect::kSqlite) sqlite.emplace();
   const auto knowledge = std::make_shared<Knowledge>();
@@ -678,7 +654,7 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
       continue;
     }
     ++report.migrations;
-    File(migrations[i], options, known, report, rules, severities).lint(i, options.one_plan ? 1 : 0, others_have_down);
+    File(migrations[i], options, known, report, rules).lint(i, options.one_plan ? 1 : 0, others_have_down);
   }
   if (options.one_plan) {
     std::erase_if(report.findings,

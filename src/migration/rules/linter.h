@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -56,7 +57,7 @@ struct Finding {
 };
 
 struct LintReport {
-  std::vector<Finding> findings;             // in the order of the directory, then of the file; ignored ones included
+  std::deque<Finding> findings;              // in the order of the directory, then of the file; ignored ones included
   std::vector<std::string> assumptions;      // made without a connection; one sentence each
   std::size_t migrations = 0;                // that were linted
   std::vector<std::optional<Stage>> stages;  // of those, as in `plan`; nullopt if ambiguous
