@@ -7,6 +7,7 @@
 #include <memory>
 #include <string_view>
 
+#include "db/connection.h"
 #include "db/postgres/connect.h"
 #include "migration/sql/analysis.h"
 
@@ -15,10 +16,31 @@ namespace {
 
 constexpr Duration kConnectMax{10'000};
 
-struct Close {
-  void operator()(PGresult* result) const { PQclear(result); }
+// Runs queries until one fails. The later ones then return no rows.
+class CatalogueQueries {
+ public:
+  explicit CatalogueQueries(PGconn* connection) : connection_(connection) {}
+
+  // NULL reads as "".
+  db::Rows run(const char* sql) {
+    if (!error_.empty()) return {};
+    const std::unique_ptr<PGresult, decltype(&PQclear)> result(PQexec(connection_, sql), PQclear);
+    const auto status = PQresultStatus(result.get());
+    if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK) error_ = PQerrorMessage(connection_);
+    db::Rows rows;
+    for (int index = 0; index < PQntuples(result.get()); ++index) {
+      db::Row& row = rows.emplace_back();
+      for (int column = 0; column < PQnfields(result.get()); ++column)
+        row.emplace_back(PQgetvalue(result.get(), index, column));
+    }
+    return rows;
+  }
+  [[nodiscard]] const std::string& error() const { return error_; }
+
+ private:
+  PGconn* connection_;
+  std::string error_;
 };
-using Rows = std::unique_ptr<PGresult, Close>;
 
 migration::Action default_of(const migration::ObjectName& domain, const std::string& expression) {
   migration::Action set =
@@ -144,6 +166,75 @@ migration::ConstraintKind kind_of(char type) {
   }
 }
 
+// Each function below takes a row of the query that it names.
+
+void add_column_row(const db::Row& row, migration::KnownTable& table) {  // kColumns
+  table.name = {migration::ObjectKind::kTable, row[1], row[2]};
+  table.partitioned = row[3] == "t";
+  // A partitioned table is as large as its partitions, which are not added up here.
+  if (!table.partitioned) table.bytes = std::strtoll(row[4].c_str(), nullptr, 10);
+  table.row_security = row[12] == "t";
+  table.forces_row_security = row[13] == "t";
+  if (row[5].empty()) return;  // the table has no columns
+  if (row[9] == "t") table.placed_by.push_back(row[5]);
+  table.add(migration::KnownColumn{.name = row[5],
+                                   .type = row[6],
+                                   .not_null = row[7] == "t",
+                                   .has_default = row[8] == "t",
+                                   .generated = row[10] == "t",
+                                   .owns_sequence = row[11] == "t"});
+}
+
+migration::KnownConstraint constraint_of_row(const db::Row& row) {  // kConstraints
+  migration::KnownConstraint constraint{.name = row[1],
+                                        .kind = kind_of(row[2].front()),
+                                        .columns = split(row[4]),
+                                        .only_not_null = {},
+                                        .other = {},
+                                        .valid = row[3] == "t"};
+  if (constraint.kind == migration::ConstraintKind::kCheck && constraint.columns.size() == 1 &&
+      row[5].starts_with("CHECK ((" + constraint.columns.front() + " IS NOT NULL))")) {
+    constraint.only_not_null = constraint.columns.front();
+  }
+  if (constraint.kind == migration::ConstraintKind::kForeignKey)
+    constraint.other = {migration::ObjectKind::kTable, row[6], row[7]};
+  return constraint;
+}
+
+migration::KnownIndex index_of_row(const db::Row& row) {  // kIndexes
+  return {.name = {migration::ObjectKind::kIndex, row[0], row[1]},
+          .table = {migration::ObjectKind::kTable, row[2], row[3]},
+          .columns = split(row[5]),
+          .unique = row[4] == "t",
+          .computed_from = split(row[6])};
+}
+
+migration::Action grant_of_row(const db::Row& row) {  // kViewGrants
+  migration::op::Rights rights;
+  rights.roles = {row[2]};
+  rights.privileges = {row[3]};
+  migration::Action grant(migration::op::Grant{{}, rights});
+  grant.on = {migration::ObjectKind::kTable, row[0], row[1]};
+  if (grant.on.name.empty()) grant.operation = migration::op::DefaultPrivileges{{}, rights};
+  return grant;
+}
+
+// By OID.
+std::map<std::string, migration::KnownTable> query_tables(CatalogueQueries& queries) {
+  std::map<std::string, migration::KnownTable> tables;
+  for (const db::Row& row : queries.run(kColumns)) add_column_row(row, tables[row[0]]);
+  for (const db::Row& row : queries.run(kUpdateTriggers)) {
+    if (tables.contains(row[0])) tables[row[0]].update_triggers[row[1]] = split(row[2]);
+  }
+  for (const db::Row& row : queries.run(kChildren)) {
+    if (tables.contains(row[0])) tables[row[0]].children.push_back({migration::ObjectKind::kTable, row[1], row[2]});
+  }
+  for (const db::Row& row : queries.run(kConstraints)) {
+    if (tables.contains(row[0])) tables[row[0]].add(constraint_of_row(row));
+  }
+  return tables;
+}
+
 }  // namespace
 
 Result<Catalogue> read_catalogue(const std::string& database_url, const std::string& password_command) {
@@ -152,104 +243,21 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
   address->password_command = password_command;
   const auto connected = db::connect_postgres(*address, {});
   if (!connected) return unreachable(connected.error().message);
-  const db::PostgresConnection& connection = connected->connection;
-  Catalogue catalogue;
-  catalogue.server = PQserverVersion(connection.get()) / 10'000;
-  std::string wrong;
-  const auto query = [&](const char* sql) {
-    Rows rows(PQexec(connection.get(), sql));
-    const auto status = PQresultStatus(rows.get());
-    if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK && wrong.empty()) {
-      wrong = PQerrorMessage(connection.get());
-    }
-    return rows;
-  };
-  const auto text = [](const Rows& rows, int row, int column) {
-    return std::string(PQgetvalue(rows.get(), row, column));
-  };
-  const auto yes = [&](const Rows& rows, int row, int column) { return text(rows, row, column) == "t"; };
-  query("SET statement_timeout = '20s'");
-  query("BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
-  const Rows columns = query(kColumns);
-  const Rows constraints = query(kConstraints);
-  const Rows indexes = query(kIndexes);
-  const Rows domains = query(kDomains);
-  const Rows triggers = query(kUpdateTriggers);
-  const Rows children = query(kChildren);
-  const Rows grants = query(kViewGrants);
-  if (!wrong.empty()) return unreachable(wrong);
 
-  std::map<std::string, migration::KnownTable> tables;  // by oid
-  for (int row = 0; row < PQntuples(columns.get()); ++row) {
-    migration::KnownTable& table = tables[text(columns, row, 0)];
-    table.name = {migration::ObjectKind::kTable, text(columns, row, 1), text(columns, row, 2)};
-    table.partitioned = yes(columns, row, 3);
-    // A partitioned table is as large as its partitions, which are not added up here.
-    if (!table.partitioned) table.bytes = std::strtoll(text(columns, row, 4).c_str(), nullptr, 10);
-    table.row_security = yes(columns, row, 12);
-    table.forces_row_security = yes(columns, row, 13);
-    if (yes(columns, row, 9)) table.placed_by.push_back(text(columns, row, 5));
-    if (PQgetisnull(columns.get(), row, 5) == 0) {
-      table.add(migration::KnownColumn{.name = text(columns, row, 5),
-                                       .type = text(columns, row, 6),
-                                       .not_null = yes(columns, row, 7),
-                                       .has_default = yes(columns, row, 8),
-                                       .generated = yes(columns, row, 10),
-                                       .owns_sequence = yes(columns, row, 11)});
-    }
+  Catalogue catalogue;
+  catalogue.server = PQserverVersion(connected->connection.get()) / 10'000;
+  CatalogueQueries queries(connected->connection.get());
+  queries.run("SET statement_timeout = '20s'");
+  queries.run("BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
+  for (auto& [oid, table] : query_tables(queries)) catalogue.schema.add(std::move(table));
+  for (const db::Row& row : queries.run(kIndexes)) catalogue.schema.add(index_of_row(row));
+  for (const db::Row& row : queries.run(kDomains)) {
+    const migration::ObjectName domain{migration::ObjectKind::kDomain, row[0], row[1]};
+    catalogue.schema.add_domain(domain, row[2], row[3] == "t");
+    if (!row[4].empty()) catalogue.schema.apply(default_of(domain, row[4]));
   }
-  for (int row = 0; row < PQntuples(triggers.get()); ++row) {
-    const auto table = tables.find(text(triggers, row, 0));
-    if (table != tables.end()) table->second.update_triggers[text(triggers, row, 1)] = split(text(triggers, row, 2));
-  }
-  for (int row = 0; row < PQntuples(children.get()); ++row) {
-    const auto table = tables.find(text(children, row, 0));
-    if (table == tables.end()) continue;
-    table->second.children.push_back({migration::ObjectKind::kTable, text(children, row, 1), text(children, row, 2)});
-  }
-  for (int row = 0; row < PQntuples(constraints.get()); ++row) {
-    const auto table = tables.find(text(constraints, row, 0));
-    if (table == tables.end()) continue;
-    migration::KnownConstraint constraint{.name = text(constraints, row, 1),
-                                          .kind = kind_of(text(constraints, row, 2).front()),
-                                          .columns = split(text(constraints, row, 4)),
-                                          .only_not_null = {},
-                                          .other = {},
-                                          .valid = yes(constraints, row, 3)};
-    const std::string definition = text(constraints, row, 5);
-    if (constraint.kind == migration::ConstraintKind::kCheck && constraint.columns.size() == 1 &&
-        definition.starts_with("CHECK ((" + constraint.columns.front() + " IS NOT NULL))")) {
-      constraint.only_not_null = constraint.columns.front();
-    }
-    if (constraint.kind == migration::ConstraintKind::kForeignKey) {
-      constraint.other = {migration::ObjectKind::kTable, text(constraints, row, 6), text(constraints, row, 7)};
-    }
-    table->second.add(std::move(constraint));
-  }
-  for (auto& [oid, table] : tables) catalogue.schema.add(std::move(table));
-  for (int row = 0; row < PQntuples(indexes.get()); ++row) {
-    catalogue.schema.add(
-        migration::KnownIndex{.name = {migration::ObjectKind::kIndex, text(indexes, row, 0), text(indexes, row, 1)},
-                              .table = {migration::ObjectKind::kTable, text(indexes, row, 2), text(indexes, row, 3)},
-                              .columns = split(text(indexes, row, 5)),
-                              .unique = yes(indexes, row, 4),
-                              .computed_from = split(text(indexes, row, 6))});
-  }
-  for (int row = 0; row < PQntuples(domains.get()); ++row) {
-    const migration::ObjectName domain{migration::ObjectKind::kDomain, text(domains, row, 0), text(domains, row, 1)};
-    catalogue.schema.add_domain(domain, text(domains, row, 2), yes(domains, row, 3));
-    if (const std::string value = text(domains, row, 4); !value.empty())
-      catalogue.schema.apply(default_of(domain, value));
-  }
-  for (int row = 0; row < PQntuples(grants.get()); ++row) {
-    migration::op::Rights rights;
-    rights.roles = {text(grants, row, 2)};
-    rights.privileges = {text(grants, row, 3)};
-    migration::Action grant(migration::op::Grant{{}, rights});
-    grant.on = {migration::ObjectKind::kTable, text(grants, row, 0), text(grants, row, 1)};
-    if (grant.on.name.empty()) grant.operation = migration::op::DefaultPrivileges{{}, rights};
-    catalogue.schema.apply(grant);
-  }
+  for (const db::Row& row : queries.run(kViewGrants)) catalogue.schema.apply(grant_of_row(row));
+  if (!queries.error().empty()) return unreachable(queries.error());
   return catalogue;
 }
 

@@ -20,6 +20,7 @@ namespace {
 
 constexpr const char* kReachesOutside = "it would affect the scratch server outside the temporary database";
 constexpr const char* kCommitsItself = "it commits its own transactions, so it runs only without --scratch";
+constexpr std::string_view kNeedsOwnTransaction = "25001";  // a SQLSTATE
 
 bool is_one_of(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
@@ -133,6 +134,17 @@ bool lacks_an_object(const db::Sql<bool>& result) {
   return !result && (result.error().state == "42704" || result.error().state == "22023");
 }
 
+// VACUUM, SET TRANSACTION, a setting of another version or a role that the server already has do not affect queries.
+bool is_harmless_failure(const db::Sql<bool>& failed, const migration::Analysis& analysis) {
+  if (analysis.actions.size() != 1) return false;
+  const migration::Action& action = analysis.actions.front();
+  const std::string& state = failed.error().state;
+  if (state == kNeedsOwnTransaction)
+    return action.is<migration::op::Maintenance, migration::op::Reindex, migration::op::Session>();
+  if (lacks_an_object(failed) && action.is<migration::op::Session>()) return true;
+  return state == "42710" && creates_new(action) && action.object.kind == migration::ObjectKind::kRole;
+}
+
 }  // namespace
 
 std::unexpected<Error> migration_failure(const migration::PlannedStep& step, std::optional<std::size_t> index,
@@ -200,15 +212,9 @@ db::Sql<std::string> Migrator::run_statement(const std::string& text, const migr
   }
 
   const std::string& state = confined.error().state;
-  const bool needs_own_transaction = state == "25001";
-  if (needs_own_transaction && !session.in_transaction() && is_concurrent(text, analysis)) return run_directly();
-  const bool alone = analysis.actions.size() == 1;
-  // VACUUM, SET TRANSACTION, a setting of another version or a role that the server already has do not affect queries.
-  if (needs_own_transaction && alone &&
-      first.is<migration::op::Maintenance, migration::op::Reindex, migration::op::Session>())
-    return "";
-  if (lacks_an_object(confined) && alone && first.is<migration::op::Session>()) return "";
-  if (state == "42710" && alone && creates_new(first) && first.object.kind == migration::ObjectKind::kRole) return "";
+  if (state == kNeedsOwnTransaction && !session.in_transaction() && is_concurrent(text, analysis))
+    return run_directly();
+  if (is_harmless_failure(confined, analysis)) return "";
   if (state == "3D000") return kReachesOutside;  // it names another database
   if (state == "2D000" && !session.in_transaction()) return database_.has_own_server ? run_directly() : kCommitsItself;
   return std::unexpected(confined.error());
