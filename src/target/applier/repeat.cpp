@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/sha256.h"
+#include "base/text.h"
 
 namespace syzygy::applier {
 namespace {
@@ -15,18 +16,12 @@ namespace {
 constexpr std::string_view kStatements = "statements ";
 constexpr std::size_t kFingerprint = 32;  // digits
 
-std::string lower_case(std::string_view text) {
-  std::string small(text);
-  std::ranges::transform(small, small.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return small;
-}
-
 std::vector<std::string> first_words(std::string_view text, std::size_t count) {
   std::vector<std::string> words;
   std::string word;
   for (const char c : text) {
     if (std::isalpha(static_cast<unsigned char>(c)) != 0) {
-      word += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+      word += to_lower(c);
       continue;
     }
     if (!word.empty()) words.push_back(std::exchange(word, ""));
@@ -83,8 +78,8 @@ Commits commits_itself(const migration::PlannedStep& step, std::size_t index) {
         any_action(step, index, [](const migration::Action& one) { return one.is<migration::op::Unknown>(); });
     return unread ? Commits::kPerhaps : Commits::kNever;
   }
-  const std::string small = lower_case(text);
-  const bool mentioned = small.contains("commit") || small.contains("rollback") || small.contains("call");
+  const std::string lower = to_lower(text);
+  const bool mentioned = lower.contains("commit") || lower.contains("rollback") || lower.contains("call");
   return mentioned ? Commits::kLikely : Commits::kPerhaps;
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/tokens.h"
@@ -13,7 +14,7 @@ namespace syzygy::workload {
 namespace {
 
 bool has_rename_keyword(std::string_view text) {
-  const auto same_letter = [](char one, char lower) { return (one | ('a' - 'A')) == lower; };
+  const auto same_letter = [](char one, char lower) { return to_lower(one) == lower; };
   return !std::ranges::search(text, std::string_view("rename"), same_letter).empty();
 }
 

@@ -14,6 +14,7 @@
 
 #include "address/secret_files.h"
 #include "base/name.h"
+#include "base/text.h"
 #include "db/pacing.h"
 #include "db/postgres/password_command.h"
 
@@ -146,9 +147,8 @@ std::string one_line(std::string_view message) {
   while (!message.empty()) {
     const std::string_view part = message.substr(0, message.find('\n'));
     message.remove_prefix(std::min(message.size(), part.size() + 1));
-    const std::size_t from = part.find_first_not_of(" \t\r");
-    if (from == std::string_view::npos) continue;
-    const std::string_view text = part.substr(from, part.find_last_not_of(" \t\r") + 1 - from);
+    const std::string_view text = trim(part, " \t\r");
+    if (text.empty()) continue;
     const bool continues = text.front() >= 'a' && text.front() <= 'z';
     if (!line.empty()) line += continues || std::string_view(".?!:;,").contains(line.back()) ? " " : ". ";
     line += text;

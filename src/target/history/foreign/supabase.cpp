@@ -1,4 +1,5 @@
 // Supabase: a row for each version, with the name and the statements, from which its CLI can write the file again.
+#include "base/text.h"
 #include "history/foreign/tool.h"
 #include "migration/sql/statements.h"
 
@@ -13,10 +14,10 @@ db::Sql<void> read_supabase(db::Driver& db, ForeignHistory& history) {
 std::string statements_array(std::string_view text) {
   std::string array;
   const auto add = [&](std::string_view piece) {
-    const auto begin = piece.find_first_not_of("; \t\n");
-    if (begin == std::string_view::npos) return;
+    const std::string_view statement = trim(piece, "; \t\n");
+    if (statement.empty()) return;
     array += array.empty() ? "\"" : ",\"";
-    for (const char c : piece.substr(begin, piece.find_last_not_of("; \t\n") + 1 - begin)) {
+    for (const char c : statement) {
       if (c == '"' || c == '\\') array += '\\';
       array += c;
     }

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "base/text.h"
 #include "history/foreign/tool.h"
 #include "history/ledger.h"
 #include "migration/source/formats.h"
@@ -144,9 +145,7 @@ std::string version_in(std::string_view name) {
 
 RowKey key_of_name(const KnownStep& step) { return {step.script, step_key(StepId{version_in(step.id.value)})}; }
 
-bool has_history_name(const db::Driver::ForeignTable& table) {
-  return migration::lower_case(table.name).contains("migrat");
-}
+bool has_history_name(const db::Driver::ForeignTable& table) { return to_lower(table.name).contains("migrat"); }
 
 std::string with_table(std::string_view sql, std::string_view table) {
   constexpr std::string_view kPlace = "{table}";
