@@ -88,7 +88,7 @@ bool empties_roster(const Record& record, const SetTarget& set) {
 std::optional<Reply> check_set_target(Draft& draft, const SetTarget& set) {
   const Record& record = draft.record;
   if ((set.excuse && set.known_only) || set.archive) {
-    if (auto refusal = unknown_target(record)) return *refusal;
+    if (auto refusal = unknown_target(record)) return refusal;
   }
   if (set.archive.value_or(false) && is_in_use(record)) {
     return refused(ErrorCode::kFailedPrecondition, "TARGET_IN_USE",
@@ -104,7 +104,7 @@ std::optional<Reply> check_set_target(Draft& draft, const SetTarget& set) {
   }
   if (grants_excuse(set) && !record.excuses.contains(*set.excuse)) {
     if (set.known_only) {
-      if (auto refusal = unknown_party(record, *set.excuse, true)) return *refusal;
+      if (auto refusal = unknown_party(record, *set.excuse, true)) return refusal;
     }
     if (record.excuses.size() >= draft.settings.parties_max) {
       return refused(ErrorCode::kResourceExhausted, "EXCUSES_LIMIT",
