@@ -219,6 +219,7 @@ class DirectRun {
   void warn_if_unwritten(const migration::PlannedStep& step) const {
     const std::vector<migration::Migration>& all = migrations_.directory();
     if (step.step.direction != Direction::kUp || !step.statements.empty() || step.step.id != all.back().id) return;
+    if (!all.back().up.captured.records.empty()) return;
     context_.reporter.warn(step.file + " has no statements, and is now recorded as applied. Before you edit it, run: " +
                            migration::suggest(migration::suggested::kMigrate, command_flags(s_),
                                               {"--revert-to", all.size() > 1 ? all[all.size() - 2].id.value : "zero"}));

@@ -159,7 +159,8 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
   if (tool_reason) {
     return unknown("it is a tool step",
                    failure(ErrorCode::kFailedPrecondition, "STAGE_AMBIGUOUS",
-                           script.path + ":1: migration " + id.value + " is a tool step " + *tool_reason +
+                           script.path + ":1: migration " + id.value + " is a tool step" +
+                               (tool_reason->empty() ? "" : " " + *tool_reason) +
                                ", so its stage cannot be inferred. Add -- syzygy:stage pre_deploy if the old release "
                                "keeps working after it, and otherwise -- syzygy:stage post_deploy",
                            {{"id", id.value}, {"file", script.path}, {"line", "1"}})

@@ -12,6 +12,7 @@
 #include "db/pacing.h"
 #include "db/quote.h"
 #include "history/captured_table.h"
+#include "scratch/server_guard.h"
 
 namespace syzygy::capture {
 namespace {
@@ -142,12 +143,16 @@ Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter 
   const Login login{PQdb(connection_.get()), db::random_hex(kPasswordDigits)};
   auto proxy = Proxy::open(replay_->address(), login, result.transcript, std::move(filter));
   if (!proxy) return std::unexpected(proxy.error());
+  const auto roles = query("select array_agg(oid) from pg_roles");
+  if (!roles) return std::unexpected(roles.error());
   const db::Deadline deadline(time_limit_);
   auto ended = call_tool(tool_, {command, proxy_environment(PQuser(connection_.get()), login, (*proxy)->port())}, [&] {
     (*proxy)->serve(kProxyWait, quit_);
     return !quit_.stop_requested() && !deadline.over() && result.transcript.refusal.empty();
   });
   proxy->reset();
+  if (auto marked = mark_new_roles(roles->front().front(), result.transcript); !marked)
+    return std::unexpected(marked.error());
   if (quit_.stop_requested()) return scratch::stopped();
   if (!ended) return std::unexpected(ended.error());
   if (ended->code != 0 && deadline.over()) {
@@ -157,6 +162,21 @@ Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter 
   result.exit = std::move(*ended);
   for (Sent& statement : result.transcript.statements) render_parameters(statement);
   return result;
+}
+
+// Roles belong to the server, so the next run could not create them again. Those with the mark go with the database. A
+// role that no statement names may be another client's.
+Result<void> Workbench::mark_new_roles(const std::string& earlier_oids, const Transcript& transcript) {
+  const auto roles = query("select rolname from pg_roles where oid <> all ($1::oid[])", {text_parameter(earlier_oids)});
+  if (!roles) return std::unexpected(roles.error());
+  for (const db::Row& role : *roles) {
+    if (std::ranges::none_of(transcript.statements, [&](const Sent& sent) { return sent.sql.contains(role[0]); }))
+      continue;
+    const auto marked = query("comment on role " + db::quoted_identifier(role[0]) + " is " +
+                              db::quoted_literal(scratch::kOwnRoleComment));
+    if (!marked) return std::unexpected(marked.error());
+  }
+  return {};
 }
 
 // The server prints binary values, and the names of types. It cannot if the migration has dropped the type since.

@@ -47,6 +47,7 @@ class Workbench {
   Result<void> connect();
   Result<void> read_catalog();
   Result<db::Rows> query(const std::string& sql, const std::vector<Parameter>& parameters = {});
+  Result<void> mark_new_roles(const std::string& earlier_oids, const Transcript& transcript);
   void render_parameters(Sent& statement);
 
   const Tool& tool_;

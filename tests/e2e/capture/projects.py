@@ -217,7 +217,11 @@ class Knex(NodeProject):
 
     def create(self) -> None:
         super().create()
-        self.put("knexfile.js", 'module.exports = { client: "pg", connection: process.env.DATABASE_URL };\n')
+        self.configure_knex("")
+
+    def configure_knex(self, migrations: str) -> None:
+        settings = f'client: "pg", connection: process.env.DATABASE_URL, migrations: {{ {migrations} }}'
+        self.put("knexfile.js", f"module.exports = {{ {settings} }};\n")
 
     def write(self, number: int, name: str, code: str = "") -> None:
         text = f"exports.up = async (db) => {{\n{code or self.code[name]}\n}};\nexports.down = async () => {{}};\n"

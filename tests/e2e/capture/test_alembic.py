@@ -69,10 +69,17 @@ class Capturing(AlembicTest):
         self.ends(0, project.syzygy("migrate", "--local", "--to", "0040", database=database))
         self.assertCountEqual(sql(database, project.history), [("r2",), ("r3",)])
         merge.write_text(merge.read_text().replace("-- syzygy:tool", "-- confirmed"))
-        self.ends(0, project.syzygy("migrate", "--local", database=database))
+        self.assertNotIn("Before you edit it", self.ends(0, project.syzygy("migrate", "--local", database=database)).err)
         self.assertEqual(sql(database, project.history), [("r4",)])
         self.ends(0, project.syzygy("migrate", "--local", "--revert-to", "0040", database=database))
         self.assertCountEqual(sql(database, project.history), [("r2",), ("r3",)])
+
+    def test_a_role_is_captured_and_does_not_stay_on_the_scratch_server(self) -> None:
+        project = self.project(Alembic)
+        project.write(1, "role", 'op.execute("CREATE ROLE captured_reader")')
+        self.assertNotIn("tool step", self.capture(project).out)
+        self.assertIn("CREATE ROLE captured_reader;", project.files("*role*")[0].read_text())
+        self.assertEqual(sql(self.postgres.url, "SELECT 1 FROM pg_roles WHERE rolname = 'captured_reader'"), [])
 
     def test_check_finds_missing_changed_and_edited_files(self) -> None:
         project = self.project(Alembic, "accounts")

@@ -8,7 +8,7 @@ from ..support.processes import BOUND, wait_until
 from ..support.regions import REGIONS, Shop
 from ..support.site import LEASE
 from .case import ACCOUNTS, CaptureTest, columns, mark, pg_dump, sql
-from .projects import PROGRAMS, Project, chosen
+from .projects import PROGRAMS, Knex, Project, chosen
 
 
 class Oracle(CaptureTest):
@@ -83,6 +83,9 @@ class Oracle(CaptureTest):
             instances.append(shop.instance(region, "v2"))
         self.assertEqual(sql(database, "SELECT count(fax), min(balance), min(colour) FROM accounts"), [(100, 3, "red")])
         self.assertEqual(old.migrate(database).code == 0, project.starts_on_newer_history)
+        if isinstance(old, Knex):
+            old.configure_knex("disableMigrationsListValidation: true")
+            self.ends(0, old.migrate(database))
 
         for region in REGIONS:
             migrate(region, "v2", "--post-deploy")
