@@ -1,4 +1,5 @@
 #include "migration/plan/first_deployment.h"
+#include "base/text.h"
 
 #include <algorithm>
 #include <cctype>
@@ -7,12 +8,6 @@
 
 namespace syzygy::migration {
 namespace {
-
-std::string lower(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return out;
-}
 
 // False for reads, and for effects that end with the session.
 bool has_lasting_effect(const Action& action) {
@@ -40,16 +35,16 @@ bool stands_by_itself(ObjectKind kind) {
 
 ExistingObjects::ExistingObjects(const std::vector<ExistingObject>& things) {
   for (const ExistingObject& thing : things) {
-    by_name_[lower(thing.name)].push_back(thing);
-    schemas_.insert(lower(thing.schema));
+    by_name_[to_lower(thing.name)].push_back(thing);
+    schemas_.insert(to_lower(thing.schema));
   }
 }
 
 bool ExistingObjects::exists(const ObjectName& object, bool any_schema) const {
   if (object.name.empty() || !stands_by_itself(object.kind)) return false;
-  const auto found = by_name_.find(lower(object.name));
+  const auto found = by_name_.find(to_lower(object.name));
   return found != by_name_.end() && std::ranges::any_of(found->second, [&](const ExistingObject& thing) {
-           return object.schema.empty() ? thing.seen || any_schema : lower(object.schema) == lower(thing.schema);
+           return object.schema.empty() ? thing.seen || any_schema : to_lower(object.schema) == to_lower(thing.schema);
          });
 }
 
@@ -57,7 +52,7 @@ bool ExistingObjects::changed_by(const Action& action, std::string_view statemen
   if (action.temporary || !has_lasting_effect(action)) return false;
   if (action.is<op::Opaque, op::Unknown>()) return named_in(statement);
   if (action.object.kind == ObjectKind::kSchema) {
-    return !creates_new(action) && schemas_.contains(lower(action.object.name));
+    return !creates_new(action) && schemas_.contains(to_lower(action.object.name));
   }
   return exists(action.object, any_schema) || exists(action.on, any_schema);
 }
@@ -71,7 +66,7 @@ bool ExistingObjects::named_in(std::string_view text) const {
   while (!text.empty()) {
     const auto begin = std::ranges::find_if(text, in_word);
     const auto end = std::find_if_not(begin, text.end(), in_word);
-    if (begin != end && by_name_.contains(lower(std::string_view(begin, end)))) return true;
+    if (begin != end && by_name_.contains(to_lower(std::string_view(begin, end)))) return true;
     text.remove_prefix(static_cast<std::size_t>(end - text.begin()));
   }
   return false;
@@ -81,7 +76,7 @@ bool ExistingObjects::changed_by(const std::vector<Statement>& statements,
                                  const std::vector<Analysis>& analyses) const {
   if (by_name_.empty()) return false;
   const bool any_schema = std::ranges::any_of(
-      statements, [](const Statement& statement) { return lower(statement.text).contains("search_path"); });
+      statements, [](const Statement& statement) { return to_lower(statement.text).contains("search_path"); });
   for (std::size_t i = 0; i < analyses.size(); ++i) {
     for (const Action& action : analyses[i].actions) {
       if (changed_by(action, statements[i].text, any_schema)) return true;

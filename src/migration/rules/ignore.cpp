@@ -1,18 +1,9 @@
 #include "migration/rules/ignore.h"
+#include "base/text.h"
 
 #include <algorithm>
 
 namespace syzygy::migration {
-namespace {
-
-std::string_view trim(std::string_view text) {
-  const auto space = [](char c) { return c == ' ' || c == '\t' || c == '\r'; };
-  while (!text.empty() && space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && space(text.back())) text.remove_suffix(1);
-  return text;
-}
-
-}  // namespace
 
 std::optional<Ignore> read_ignore(const Comment& comment) {
   if (!comment.text.starts_with("--")) return std::nullopt;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "base/text.h"
 #include "migration/schema/schema.h"
 
 namespace syzygy::migration {
@@ -104,90 +105,106 @@ Rank rank(std::string_view name) {
 
 bool grows(const std::optional<int>& from, const std::optional<int>& to) { return !to || (from && *from <= *to); }
 
+constexpr int kSecondDigitsMax = 6;
+
+bool is_any_text(const Type& type) { return type.name == "text" || (type.name == "varchar" && !type.first); }
+
+bool is_timestamp(std::string_view name) { return name == "timestamp" || name == "timestamptz"; }
+
+bool is_time(std::string_view name) {
+  return name == "time" || name == "timetz" || is_timestamp(name) || name == "interval";
+}
+
+// A change that rewrites the table only to check or round its values.
+TypeChange limited(bool narrows) { return {.rewrites = narrows, .narrows = narrows}; }
+
+// With the old type unknown, only these types are assumed to be wide enough.
+TypeChange from_unknown(const Type& to) {
+  const bool wide = is_text(to.name) || to.name == "int8" || (to.name == "numeric" && !to.first) ||
+                    to.name == "timestamptz" || to.name == "jsonb" || to.name == "inet";
+  return {.known = false, .rewrites = !is_text(to.name), .narrows = !wide, .alike = false};
+}
+
+TypeChange between_numerics(const Type& from, const Type& to) {
+  if (!to.first) return {};
+  if (!from.first) return limited(true);
+  const int scale_from = from.second.value_or(0);
+  const int scale_to = to.second.value_or(0);
+  const bool fits = *from.first - scale_from <= *to.first - scale_to && scale_from <= scale_to;
+  return {.rewrites = scale_from != scale_to || *from.first > *to.first, .narrows = !fits};
+}
+
+TypeChange between_times(const Type& from, const Type& to) {
+  const bool rounds =
+      to.first.value_or(kSecondDigitsMax) < std::min(from.first.value_or(kSecondDigitsMax), kSecondDigitsMax);
+  return limited(to.least > from.least || (from.least == 0 && rounds));
+}
+
+// Only the length, precision or scale differs.
+TypeChange within_type(const Type& from, const Type& to) {
+  if (from.name == "numeric") return between_numerics(from, to);
+  if (from.name == "varbit") return limited(!grows(from.first, to.first));
+  if (is_time(from.name)) return between_times(from, to);
+  const bool rewrites = from.first != to.first;  // bpchar, bit
+  return {.rewrites = rewrites, .narrows = rewrites && !grows(from.first, to.first)};
+}
+
+// Two types that are stored alike; nullopt for any others.
+std::optional<TypeChange> between_relatives(const Type& from, const Type& to) {
+  if (is_text(from.name) && is_text(to.name)) return limited(!grows(from.first, to.first));
+  if (from.name == "bit" && to.name == "varbit") {
+    return to.first ? TypeChange{.rewrites = true, .narrows = !grows(from.first, to.first)}
+                    : TypeChange{.reindexes = true};
+  }
+  if (from.name == "xml" && is_any_text(to)) return TypeChange{.alike = false};
+  // citext compares differently.
+  if ((from.name == "citext" && is_any_text(to)) || (to.name == "citext" && is_text(from.name))) {
+    return TypeChange{.alike = false, .reindexes = true};
+  }
+  if (from.name == "cidr" && to.name == "inet") return TypeChange{};
+  return std::nullopt;
+}
+
+bool holds_every_value(const Type& from, const Type& to) {
+  const Rank a = rank(from.name);
+  const Rank b = rank(to.name);
+  if (a.kind != 0 && a.kind == b.kind) return a.width <= b.width && !(to.name == "numeric" && to.first);
+  if (is_text(to.name))
+    return !to.first || from.name == "cidr" || (from.name == "bpchar" && grows(from.first, to.first));
+  return (from.name == "json" && to.name == "jsonb") || (from.name == "jsonb" && to.name == "json");
+}
+
+TypeChange by_conversion(const Type& from, const Type& to) {
+  constexpr int kDates = 3;
+  const int family = rank(from.name).kind;
+  const bool zones = is_timestamp(from.name) && is_timestamp(to.name);
+  const int digits = to.first.value_or(kSecondDigitsMax);
+  return {.rewrites = true,
+          .narrows = !holds_every_value(from, to) || (zones && from.first.value_or(kSecondDigitsMax) > digits),
+          .alike = (family != 0 && family != kDates && family == rank(to.name).kind) ||
+                   (from.name == "json" && to.name == "jsonb") || (from.name == "bpchar" && is_text(to.name)),
+          .unless_utc = zones && digits >= kSecondDigitsMax,
+          .reindexes = zones};
+}
+
+TypeChange between_scalars(const Type& from, const Type& to) {
+  if (const auto change = between_relatives(from, to)) return *change;
+  return from.name == to.name ? within_type(from, to) : by_conversion(from, to);
+}
+
 }  // namespace
 
 TypeChange type_change(std::string_view from_spelled, std::string_view to_spelled) {
   const Type from = read(from_spelled);
   const Type to = read(to_spelled);
-  if (from_spelled.empty()) {
-    // With the old type unknown, only these types are assumed to be wide enough.
-    const bool wide = to.name == "text" || (to.name == "varchar" && !to.first) || to.name == "int8" ||
-                      (to.name == "numeric" && !to.first) || to.name == "timestamptz" || to.name == "jsonb" ||
-                      to.name == "inet" || (to.name == "varchar" && to.first);
-    return {.known = false, .rewrites = !is_text(to.name), .narrows = !wide, .alike = false, .unless_utc = false};
-  }
+  if (from_spelled.empty()) return from_unknown(to);
   if (from_spelled == to_spelled) return {};
-  TypeChange change;
-  if (from.array != to.array)
-    return {.known = true, .rewrites = true, .narrows = true, .alike = false, .unless_utc = false};
-
-  const bool same = from.name == to.name;
-  if (from.array) {  // of another element type or length: converted one by one
-    change = type_change(from_spelled.substr(0, from_spelled.size() - 2), to_spelled.substr(0, to_spelled.size() - 2));
-    change.rewrites = !same || to.first.has_value();
+  if (from.array != to.array) return {.rewrites = true, .narrows = true, .alike = false};
+  TypeChange change = between_scalars(from, to);
+  if (from.array) {  // its elements are converted one by one
+    change.rewrites = from.name != to.name || to.first.has_value();
     change.unless_utc = false;
-    return change;
   }
-  if (from.name == "bit" && to.name == "varbit" && !to.first) return {.reindexes = true};
-  if (from.name == "bit" && to.name == "varbit") return {.rewrites = true, .narrows = !grows(from.first, to.first)};
-  if (from.name == "xml" && is_text(to.name) && !to.first) return {.alike = false};
-  // citext is stored like text but compares differently.
-  if ((from.name == "citext" && is_text(to.name) && !to.first) || (to.name == "citext" && is_text(from.name))) {
-    return {.known = true, .rewrites = false, .narrows = false, .alike = false, .unless_utc = false, .reindexes = true};
-  }
-  if (is_text(from.name) && is_text(to.name)) {
-    // To text, to varchar, to a longer varchar: nothing to do.
-    change.narrows =
-        !grows(from.name == "text" ? std::nullopt : from.first, to.name == "text" ? std::nullopt : to.first);
-    change.rewrites = change.narrows;
-    return change;
-  }
-  if (same && from.name == "numeric") {
-    if (!to.first) return {};
-    const int scale_from = from.second.value_or(0);
-    const int scale_to = to.second.value_or(0);
-    const bool fits = from.first && *from.first - scale_from <= *to.first - scale_to && scale_from <= scale_to;
-    change.narrows = !fits;
-    change.rewrites = !from.first || scale_from != scale_to || *from.first > *to.first;
-    return change;
-  }
-  if (same && (from.name == "varbit" || from.name == "timestamp" || from.name == "timestamptz" || from.name == "time" ||
-               from.name == "timetz" || from.name == "interval")) {
-    change.narrows = change.rewrites =
-        !grows(from.first.value_or(6), to.first) && !(to.first && *to.first >= 6 && from.name != "varbit");
-    if (from.name == "varbit") change.narrows = change.rewrites = !grows(from.first, to.first);
-    if (from.least > 0 || to.least > 0) {
-      change.narrows = change.rewrites = to.least > from.least || (from.least == 0 && change.rewrites);
-    }
-    return change;
-  }
-  if (same) {  // of another length: bpchar, bit
-    change.rewrites = from.first != to.first;
-    change.narrows = change.rewrites && !grows(from.first, to.first);
-    return change;
-  }
-  if (from.name == "cidr" && (to.name == "inet" || is_text(to.name))) {
-    change.rewrites = to.name != "inet";
-    change.alike = to.name == "inet";
-    return change;
-  }
-  const bool zones =
-      (from.name == "timestamp" && to.name == "timestamptz") || (from.name == "timestamptz" && to.name == "timestamp");
-  change.rewrites = true;
-  constexpr int kDigitsMax = 6;  // of a second
-  change.unless_utc = zones && to.first.value_or(kDigitsMax) >= kDigitsMax;
-  change.reindexes = zones;
-  const Rank a = rank(from.name);
-  const Rank b = rank(to.name);
-  const bool to_any_text = to.name == "text" || (to.name == "varchar" && !to.first);
-  const bool holds = to_any_text ||
-                     (a.kind != 0 && a.kind == b.kind && a.width <= b.width && !(to.name == "numeric" && to.first)) ||
-                     (from.name == "json" && to.name == "jsonb") || (from.name == "jsonb" && to.name == "json") ||
-                     (from.name == "bpchar" && to.name == "varchar" && grows(from.first, to.first));
-  change.narrows = !holds || (zones && from.first.value_or(kDigitsMax) > to.first.value_or(kDigitsMax));
-  constexpr int kDates = 3;
-  change.alike = (a.kind != 0 && a.kind == b.kind && a.kind != kDates) || (from.name == "json" && to.name == "jsonb") ||
-                 (from.name == "bpchar" && is_text(to.name));
   return change;
 }
 
@@ -242,8 +259,7 @@ TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
 bool is_utc(std::string_view zone) {
   static constexpr std::array<std::string_view, 8> kNames = {"0",   "etc/gmt", "etc/utc", "gmt",
                                                              "uct", "utc",     "utc0",    "zulu"};
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
-  return std::ranges::any_of(kNames, [&](std::string_view name) { return std::ranges::equal(zone, name, {}, lower); });
+  return std::ranges::any_of(kNames, [&](std::string_view name) { return equals_ignoring_case(zone, name); });
 }
 
 }  // namespace syzygy::migration

@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "base/sha384.h"
+#include "base/text.h"
 #include "migration/source/markers.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/lexer.h"
@@ -102,12 +103,7 @@ std::vector<Line> lines_of(std::string_view text) {
   return lines;
 }
 
-std::string_view trimmed(std::string_view text) {
-  const auto space = [](char c) { return c == ' ' || c == '\t' || c == '\f' || c == '\v'; };
-  while (!text.empty() && space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && space(text.back())) text.remove_suffix(1);
-  return text;
-}
+std::string_view trimmed(std::string_view text) { return trim(text, " \t\f\v"); }
 
 std::string lower_case(std::string_view text) {
   std::string lower(text);

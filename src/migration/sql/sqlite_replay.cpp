@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/text.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy::migration {
@@ -26,13 +27,6 @@ struct Shape {
 
 using Shapes = std::map<std::string, Shape>;  // by lowercase name, since SQLite ignores case
 
-std::string small(std::string_view text) {
-  std::string folded(text);
-  std::ranges::transform(folded, folded.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
-  return folded;
-}
-
 // Every CHECK (...) in the text of a CREATE TABLE.
 std::set<std::string> checks_of(std::string_view sql) {
   std::set<std::string> found;
@@ -44,7 +38,7 @@ std::set<std::string> checks_of(std::string_view sql) {
     while ((token = lexer.next_visible())) {
       if (token->kind == LexemeKind::kOpen) ++depth;
       if (token->kind == LexemeKind::kClose) --depth;
-      text += token->kind == LexemeKind::kWord ? small(token->text) + " " : std::string(token->text);
+      text += token->kind == LexemeKind::kWord ? to_lower(token->text) + " " : std::string(token->text);
       if (depth == 0) break;
     }
     found.insert(std::move(text));
@@ -54,7 +48,7 @@ std::set<std::string> checks_of(std::string_view sql) {
 
 // https://sqlite.org/datatype3.html#determination_of_column_affinity
 std::string_view affinity(std::string_view type) {
-  const std::string word = small(type);
+  const std::string word = to_lower(type);
   const auto has = [&](std::string_view part) { return word.find(part) != std::string::npos; };
   if (has("int")) return "INTEGER";
   if (has("char") || has("clob") || has("text")) return "TEXT";
@@ -71,7 +65,8 @@ Action change(Operation operation, const ObjectName& table, std::string part = {
 
 // A CREATE TABLE is not analysed column by column, so only the replay knows whether inserts may omit a dropped column.
 void describe_dropped(Action& drop, const Shape& table) {
-  const auto column = std::ranges::find(table.columns, small(drop.part), [](const Column& c) { return small(c.name); });
+  const auto column =
+      std::ranges::find(table.columns, to_lower(drop.part), [](const Column& c) { return to_lower(c.name); });
   if (column == table.columns.end()) return;
   drop.operation = op::DropColumn{.not_null = column->not_null,
                                   .omittable = !column->not_null || column->fallback || column->generated};
@@ -81,7 +76,7 @@ Action nothing() { return change(op::AlterOther{}, {}); }
 
 void compare_columns(const ObjectName& table, const Shape& before, const Shape& after, std::vector<Action>& actions) {
   const auto named = [](const Shape& in, const std::string& name) {
-    const auto found = std::ranges::find(in.columns, small(name), [](const Column& c) { return small(c.name); });
+    const auto found = std::ranges::find(in.columns, to_lower(name), [](const Column& c) { return to_lower(c.name); });
     return found != in.columns.end() ? &*found : nullptr;
   };
   for (const Column& old : before.columns) {
@@ -224,16 +219,16 @@ struct SqliteReplay::State {
         "SELECT type, name, tbl_name, sql FROM sqlite_master WHERE sql IS NOT NULL AND name NOT LIKE 'sqlite_%' "
         "ORDER BY type NOT IN ('table', 'view'), rowid");
     for (const auto& row : all) {
-      if (small(row[3]->substr(0, 14)) == "create virtual") modules.push_back(small(*row[1]));
+      if (to_lower(row[3]->substr(0, 14)) == "create virtual") modules.push_back(to_lower(*row[1]));
     }
     if (!modules.empty()) {
       for (const auto& row : rows("SELECT name FROM pragma_table_list WHERE type = 'shadow'")) {
-        shadows.insert(small(row[0].value_or("")));
+        shadows.insert(to_lower(row[0].value_or("")));
       }
     }
     for (const auto& row : all) {
-      const std::string name = small(*row[1]);
-      std::string group = small(*row[2]);
+      const std::string name = to_lower(*row[1]);
+      std::string group = to_lower(*row[2]);
       const bool is_shadow = shadows.contains(group);
       if (is_shadow) {
         const auto its = std::ranges::find_if(modules, [&](const auto& one) { return group.starts_with(one + "_"); });
@@ -265,8 +260,8 @@ struct SqliteReplay::State {
       const bool may_name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName ||
                             token->kind == LexemeKind::kString;
       if (may_name && (all || refers)) {
-        names.push_back(small(token->kind == LexemeKind::kString ? string_value(*token).value_or("")
-                                                                 : name_of(Dialect::kSqlite, *token)));
+        names.push_back(to_lower(token->kind == LexemeKind::kString ? string_value(*token).value_or("")
+                                                                    : name_of(Dialect::kSqlite, *token)));
       }
       refers = token->is("REFERENCES");
     }
@@ -306,13 +301,13 @@ struct SqliteReplay::State {
     if (action.is<op::Rename>() && !action.part.empty()) {
       // Renaming a column rewrites every object that reads the table, and fails if one cannot be resolved.
       if (!temporary) put_away();
-      const auto its = readers.find(small(action.object.name));
+      const auto its = readers.find(to_lower(action.object.name));
       if (its != readers.end()) names.insert(names.end(), its->second.begin(), its->second.end());
     }
     make_room();
     fetch(std::move(names));
     held_most = std::max(held_most, ++held);
-    temporary = temporary || action.temporary || small(action.object.schema) == "temp";
+    temporary = temporary || action.temporary || to_lower(action.object.schema) == "temp";
     return run(statement.text);
   }
 
@@ -344,21 +339,21 @@ struct SqliteReplay::State {
       table.columns.push_back({.name = column[0].value_or(""),
                                .type = column[1].value_or(""),
                                .not_null = column[2] == "1",
-                               .fallback = column[3] && small(*column[3]) != "null" ? column[3] : std::nullopt,
+                               .fallback = column[3] && to_lower(*column[3]) != "null" ? column[3] : std::nullopt,
                                .generated = column[4] == "2" || column[4] == "3"});
     }
     for (const auto& index : rows("SELECT name FROM pragma_index_list(?) WHERE \"unique\" AND NOT partial", name)) {
       std::vector<std::string> columns;
       for (const auto& column : rows("SELECT name FROM pragma_index_info(?)", index[0].value_or(""))) {
-        columns.push_back(small(column[0].value_or("")));
+        columns.push_back(to_lower(column[0].value_or("")));
       }
       table.unique.insert(std::move(columns));
     }
     std::map<std::string, std::vector<std::string>> keys;
     for (const auto& part : rows("SELECT id, \"table\", \"from\", \"to\" FROM pragma_foreign_key_list(?)", name)) {
       auto& key = keys[part[0].value_or("")];
-      if (key.empty()) key.push_back(small(part[1].value_or("")));
-      key.push_back(small(part[2].value_or("")) + ">" + small(part[3].value_or("")));
+      if (key.empty()) key.push_back(to_lower(part[1].value_or("")));
+      key.push_back(to_lower(part[2].value_or("")) + ">" + to_lower(part[3].value_or("")));
     }
     for (auto& [id, key] : keys) table.foreign_keys.insert(std::move(key));
     return table;
@@ -387,7 +382,7 @@ std::vector<SqliteReplay::Table> SqliteReplay::tables() const {
   std::vector<Table> found;
   for (auto& [name, table] : state_->tables(all)) {
     Table& named = found.emplace_back(Table{name, std::move(table.columns)});
-    for (Column& column : named.columns) column.name = small(column.name);
+    for (Column& column : named.columns) column.name = to_lower(column.name);
   }
   return found;
 }
@@ -404,10 +399,10 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   for (const Analysis& analysis : analyses) {
     const Action& action = analysis.actions.front();
     if (!is_table(action.object)) continue;
-    named.insert(small(action.object.name));
+    named.insert(to_lower(action.object.name));
     if (!action.part.empty()) continue;
     if (action.is<op::Drop, op::Rename>()) {
-      rebuilt.insert(small(action.object.name));
+      rebuilt.insert(to_lower(action.object.name));
     }
   }
   if (state_->temporary) state_->put_away();  // temporary objects end with their migration
@@ -417,7 +412,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     if (state_->quit.stop_requested()) return analyses;
     Action& action = analyses[i].actions.front();
     if (action.is<op::DropColumn>()) {
-      for (const auto& [name, table] : state_->tables({small(action.object.name)})) describe_dropped(action, table);
+      for (const auto& [name, table] : state_->tables({to_lower(action.object.name)})) describe_dropped(action, table);
     }
     // There are no rows or transactions; only schema statements are run.
     const bool makes_schema = action.is<op::Create, op::Drop, op::Rename, op::AddColumn, op::DropColumn>();
@@ -432,12 +427,12 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   for (Analysis& analysis : analyses) {
     Action& action = analysis.actions.front();
     // An index is dropped and recreated with its table. Any new uniqueness shows in the comparison.
-    if (action.is<op::CreateIndex>() && rebuilt.contains(small(action.on.name))) {
+    if (action.is<op::CreateIndex>() && rebuilt.contains(to_lower(action.on.name))) {
       analysis.actions = {nothing()};
       continue;
     }
     if (!is_table(action.object)) continue;
-    const std::string name = small(action.object.name);
+    const std::string name = to_lower(action.object.name);
     const bool helper = !before.contains(name) && !after.contains(name);
     if (!helper && !rebuilt.contains(name)) continue;
     const bool goes = action.is<op::Drop>() || (action.is<op::RenameObject>());

@@ -35,6 +35,28 @@ Exchange exchange_of(const Action& action) {
 
 bool same_or_unsaid(const std::string& a, const std::string& b) { return a == b || a.empty() || b.empty(); }
 
+// What a migration does to one name.
+struct Life {
+  const Action* created = nullptr;
+  bool dropped = false;
+  bool simple = true;  // created once, then dropped once, never moved
+
+  void note(const Action& action) {
+    const bool same_signature = created != nullptr && signature_of(*created) == signature_of(action);
+    if (creates_new(action)) {
+      simple = simple && created == nullptr && !dropped && !action.if_exists;
+      created = &action;
+    } else if (action.is<op::Drop>()) {
+      simple = simple && created != nullptr && !dropped && (signature_of(action).empty() || same_signature);
+      dropped = true;
+    } else if (action.is<op::CreateRoutine>() && !dropped && (created == nullptr || same_signature)) {
+      created = &action;  // a helper, with OR REPLACE to make the file rerunnable
+    } else {
+      simple = false;
+    }
+  }
+};
+
 }  // namespace
 
 Lookahead::Lookahead(const std::vector<Analysis>& migration, bool no_transaction) {
@@ -112,33 +134,13 @@ void Lookahead::find_recreated(const std::vector<Moment>& moments) {
 }
 
 void Lookahead::find_passing(const std::vector<Moment>& moments) {
-  struct Life {
-    const Action* created = nullptr;
-    bool dropped = false;
-    bool simple = true;  // created once, then dropped once, never moved
-  };
   std::map<std::string, Life> lives;
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
-    const bool moves = action.is<op::RenameObject>() || action.is<op::SetSchema>();
-    if (!moves && !action.is<op::Create>() && !action.is<op::Drop>()) continue;
+    if (!action.is<op::Create, op::Drop, op::RenameObject, op::SetSchema>()) continue;
     if (!action.on.name.empty() || action.object.name.empty()) continue;  // a part of a table that is in use
-    Life& life = lives[key_of(action.object)];
-    const bool helper = replaces(action) && action.object.kind == ObjectKind::kFunction && !life.dropped &&
-                        (life.created == nullptr || signature_of(*life.created) == signature_of(action));
-    if (helper) {
-      life.created = &action;
-    } else if (moves || replaces(action)) {
-      life.simple = false;
-      if (action.is<op::RenameObject>()) lives[key_of(name_after(action))].simple = false;
-    } else if (creates_new(action)) {
-      life.simple = life.simple && life.created == nullptr && !life.dropped && !action.if_exists;
-      life.created = &action;
-    } else {
-      life.simple = life.simple && life.created != nullptr && !life.dropped &&
-                    (signature_of(action).empty() || signature_of(*life.created) == signature_of(action));
-      life.dropped = true;
-    }
+    lives[key_of(action.object)].note(action);
+    if (action.is<op::RenameObject>()) lives[key_of(name_after(action))].simple = false;
   }
   for (const auto& [key, life] : lives) {
     if (life.simple && life.dropped) passing_.insert(key);

@@ -121,21 +121,18 @@ std::string_view to_string(StageSource source) {
   return "inferred";
 }
 
-StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Analysis>& analyses, const std::vector<ClassifiedStatement>& classified,
-                           const StageRules& rules) {
-  return decide_stage(migration, script, statements, analyses, classified, rules, {});
+namespace {
+
+StageDecision unknown(std::string why, Error question) {
+  return StageDecision{Stage::kUnknown, StageSource::kUnknown, std::move(why), std::move(question)};
 }
 
-StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Analysis>& analyses, const std::vector<ClassifiedStatement>& classified,
-                           const StageRules& rules, const std::vector<std::size_t>& times) {
+// The decision that does not depend on what the statements do; nullopt if they have to be read.
+std::optional<StageDecision> declared_stage(const Migration& migration, const Script& script, bool has_statements,
+                                            const StageRules& rules) {
   const StepId& id = migration.id;
-  const auto unknown = [](std::string why, Error question) {
-    return StageDecision{Stage::kUnknown, StageSource::kUnknown, std::move(why), std::move(question)};
-  };
   const std::optional<std::string>& tool_reason = script.captured.tool_reason;
-  if (statements.empty() && !tool_reason) {
+  if (!has_statements && !tool_reason) {
     return StageDecision{Stage::kPreDeploy, StageSource::kNoStatements, "no statements"};
   }
   if (script.stage) {
@@ -171,90 +168,130 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
                          "the default for -- syzygy:backfill in " + script.path};
   }
 
-  const auto place_of = [&](const Spoken& one) {
-    return place_in(statements[one.index], analyses[one.index].stopped_at);
-  };
-  const auto place = [&](const Spoken& one) { return at(script.path, place_of(one)); };
-  // The reason is the first statement that the context explains, or else the first that has a stage.
-  const auto agreed = [&](const std::vector<ClassifiedStatement>& read, const Sides& its, StageSource source) {
-    const std::string how = std::string(to_string(source)) + ": ";
-    const std::vector<Spoken>& side = its.post.empty() ? its.pre : its.post;
-    if (side.empty()) return StageDecision{Stage::kPreDeploy, source, how + "nothing in it affects running code"};
-    const auto explained = std::ranges::find_if(
-        side, [&](const Spoken& one) { return read[one.index].whole != classified[one.index].whole; });
-    const Spoken& by = explained != side.end() ? *explained : side.front();
-    return StageDecision{its.post.empty() ? Stage::kPreDeploy : Stage::kPostDeploy, source,
-                         how + read[by.index].whole.why + " (" + place(by) + ")"};
-  };
-  const Sides alone(classified, times);
-  if (alone.agree()) return agreed(classified, alone, StageSource::kStatements);
-  const std::optional<InContext> context = read_in_context(analyses, classified, rules);
-  const bool by_setting = context && context->by_setting;
-  const Sides together = context ? Sides(context->classified, times) : alone;
-  if (by_setting && together.agree()) return agreed(context->classified, together, StageSource::kSetting);
-  // Lint's fingerprints depend on the statement that the error names, so only a setting may change it.
-  const std::vector<ClassifiedStatement>& reported = by_setting ? context->classified : classified;
-  const Sides& sides = by_setting ? together : alone;
-  const std::vector<Spoken>& pre = sides.pre;
-  const std::vector<Spoken>& post = sides.post;
-  const std::vector<Spoken>& unclear = sides.unclear;
-  const auto why_of = [&](const Spoken& one) -> const std::string& { return reported[one.index].whole.why; };
-  // A fallback applies to conflicting and ambiguous statements.
-  auto fallback = configured(&StageGroup::fallback_all, rules.fallback_all, id, script, rules);
+  return std::nullopt;
+}
+
+// A fallback applies to conflicting and ambiguous statements. Nullopt if the configuration has none.
+std::optional<StageDecision> fallback_stage(const Migration& migration, const Script& script, const Sides& sides,
+                                            const StageRules& rules) {
+  auto fallback = configured(&StageGroup::fallback_all, rules.fallback_all, migration.id, script, rules);
   if (const auto stage = of_id(rules.fallbacks, migration)) fallback = Configured{stage, ""};
   if (!fallback) return unknown("two groups of syzygy.toml give it different stages", fallback.error());
-  if (fallback->stage) {
-    return StageDecision{*fallback->stage, StageSource::kFallback,
-                         "the configuration's fallback" + (fallback->by.empty() ? "" : " of " + fallback->by) +
-                             (pre.empty() || post.empty() ? ", because the stage cannot be inferred"
-                                                          : ", because the statements belong to both stages")};
+  if (!fallback->stage) return std::nullopt;
+  return StageDecision{
+      *fallback->stage, StageSource::kFallback,
+      "the configuration's fallback" + (fallback->by.empty() ? "" : " of " + fallback->by) +
+          (sides.pre.empty() || sides.post.empty() ? ", because the stage cannot be inferred"
+                                                   : ", because the statements belong to both stages")};
+}
+
+// Words a decision from one classification of the statements.
+struct StageReading {
+  const Script& script;
+  const std::vector<Statement>& statements;
+  const std::vector<Analysis>& analyses;
+  const std::vector<ClassifiedStatement>& classified;
+  Sides sides;
+
+  [[nodiscard]] Place place_of(const Spoken& one) const {
+    return place_in(statements[one.index], analyses[one.index].stopped_at);
   }
-  if (context && together.agree()) return agreed(context->classified, together, StageSource::kContext);
+  [[nodiscard]] std::string place(const Spoken& one) const { return at(script.path, place_of(one)); }
+
+  // The reason is the first statement that the context explains, or else the first that has a stage.
+  [[nodiscard]] StageDecision agreed(const StageReading& alone, StageSource source) const {
+    const std::string how = std::string(to_string(source)) + ": ";
+    const std::vector<Spoken>& side = sides.post.empty() ? sides.pre : sides.post;
+    if (side.empty()) return StageDecision{Stage::kPreDeploy, source, how + "nothing in it affects running code"};
+    const auto explained = std::ranges::find_if(
+        side, [&](const Spoken& one) { return classified[one.index].whole != alone.classified[one.index].whole; });
+    const Spoken& by = explained != side.end() ? *explained : side.front();
+    return StageDecision{sides.post.empty() ? Stage::kPreDeploy : Stage::kPostDeploy, source,
+                         how + classified[by.index].whole.why + " (" + place(by) + ")"};
+  }
+
   // Lists the statements of one stage with their locations.
-  const auto all_of = [&](const std::vector<Spoken>& side) {
+  [[nodiscard]] std::string all_of(const std::vector<Spoken>& side) const {
     constexpr std::size_t kNamedMax = ReadStatements::kKeptMax;
     std::string text;
     std::size_t all = 0;
     for (std::size_t i = 0; i < side.size(); ++i) {
       all += side[i].times;
-      if (i < kNamedMax) text += (i == 0 ? "" : ", ") + place(side[i]) + " " + why_of(side[i]);
+      if (i < kNamedMax) text += (i == 0 ? "" : ", ") + place(side[i]) + " " + classified[side[i].index].whole.why;
     }
     return text + (all > kNamedMax ? " and " + std::to_string(all - kNamedMax) + " more" : "");
-  };
-  const bool both = !pre.empty() && !post.empty();
-  std::string why;
-  std::string message;
-  if (both) {
-    why = "belongs to both stages: " + all_of(pre) + " (pre_deploy), and " + all_of(post) + " (post_deploy)";
-    if (!unclear.empty()) why += "; ambiguous statements: " + all_of(unclear);
-    message = "migration " + id.value + " " + why + ". Put them in two migrations (syzygy split " + script.path +
-              " does that, or explains why it cannot)";
-  } else {
-    why = "cannot be inferred: " + all_of(unclear);
-    if (const auto& other = pre.empty() ? post : pre; !other.empty()) {
-      why += " (and " + all_of(other) + ", " + (pre.empty() ? "post_deploy" : "pre_deploy") + ")";
+  }
+
+  // The setting that would decide the first ambiguous statement; empty if there is none.
+  [[nodiscard]] std::string deciding_setting() const {
+    if (sides.unclear.empty()) return {};
+    const std::size_t index = sides.unclear.front().index;
+    return setting_for(analyses[index], classified[index]);
+  }
+
+  [[nodiscard]] StageDecision question(const StepId& id, const std::string& setting) const {
+    const std::vector<Spoken>& pre = sides.pre;
+    const std::vector<Spoken>& post = sides.post;
+    const std::vector<Spoken>& unclear = sides.unclear;
+    const bool both = !pre.empty() && !post.empty();
+    std::string why;
+    std::string message;
+    if (both) {
+      why = "belongs to both stages: " + all_of(pre) + " (pre_deploy), and " + all_of(post) + " (post_deploy)";
+      if (!unclear.empty()) why += "; ambiguous statements: " + all_of(unclear);
+      message = "migration " + id.value + " " + why + ". Put them in two migrations (syzygy split " + script.path +
+                " does that, or explains why it cannot)";
+    } else {
+      why = "cannot be inferred: " + all_of(unclear);
+      if (const auto& other = pre.empty() ? post : pre; !other.empty()) {
+        why += " (and " + all_of(other) + ", " + (pre.empty() ? "post_deploy" : "pre_deploy") + ")";
+      }
+      message = "the stage of migration " + id.value + " " + why + ". Set it explicitly";
     }
-    message = "the stage of migration " + id.value + " " + why + ". Set it explicitly";
-  }
-  message += both ? ", or set the stage explicitly: add" : ": add";
-  message +=
-      " -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy to the file, or set it in syzygy.toml "
-      "([stages.override] \"" +
-      id.value + "\" = \"post_deploy\")";
-  if (!together.unclear.empty()) {
-    const std::size_t index = together.unclear.front().index;
-    const std::string setting = setting_for(analyses[index], (context ? context->classified : classified)[index]);
+    message += both ? ", or set the stage explicitly: add" : ": add";
+    message +=
+        " -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy to the file, or set it in syzygy.toml "
+        "([stages.override] \"" +
+        id.value + "\" = \"post_deploy\")";
     if (!setting.empty()) message += ". To decide for all such statements, set " + setting + " to a stage";
+    std::map<std::string, std::string> metadata{{"id", id.value}, {"file", script.path}};
+    if (!pre.empty()) metadata["pre_deploy"] = place(pre.front());
+    if (!post.empty()) metadata["post_deploy"] = place(post.front());
+    if (!unclear.empty()) metadata["ambiguous"] = place(unclear.front());
+    const std::vector<Spoken>& first = !unclear.empty() ? unclear : post;
+    metadata["line"] = std::to_string(place_of(first.front()).line);
+    return unknown(
+        std::move(why),
+        failure(ErrorCode::kFailedPrecondition, "STAGE_AMBIGUOUS", std::move(message), std::move(metadata)).error());
   }
-  std::map<std::string, std::string> metadata{{"id", id.value}, {"file", script.path}};
-  if (!pre.empty()) metadata["pre_deploy"] = place(pre.front());
-  if (!post.empty()) metadata["post_deploy"] = place(post.front());
-  if (!unclear.empty()) metadata["ambiguous"] = place(unclear.front());
-  const std::vector<Spoken>& first = !unclear.empty() ? unclear : post;
-  metadata["line"] = std::to_string(place_of(first.front()).line);
-  return unknown(
-      std::move(why),
-      failure(ErrorCode::kFailedPrecondition, "STAGE_AMBIGUOUS", std::move(message), std::move(metadata)).error());
+};
+
+}  // namespace
+
+StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
+                           const std::vector<Analysis>& analyses, const std::vector<ClassifiedStatement>& classified,
+                           const StageRules& rules) {
+  return decide_stage(migration, script, statements, analyses, classified, rules, {});
+}
+
+StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
+                           const std::vector<Analysis>& analyses, const std::vector<ClassifiedStatement>& classified,
+                           const StageRules& rules, const std::vector<std::size_t>& times) {
+  if (auto declared = declared_stage(migration, script, !statements.empty(), rules)) return std::move(*declared);
+  const auto reading = [&](const std::vector<ClassifiedStatement>& read) {
+    return StageReading{script, statements, analyses, read, Sides(read, times)};
+  };
+  const StageReading alone = reading(classified);
+  if (alone.sides.agree()) return alone.agreed(alone, StageSource::kStatements);
+  const std::optional<InContext> context = read_in_context(analyses, classified, rules);
+  const bool by_setting = context && context->by_setting;
+  const StageReading together = context ? reading(context->classified) : alone;
+  if (by_setting && together.sides.agree()) return together.agreed(alone, StageSource::kSetting);
+  // Lint's fingerprints depend on the statement that the error names, so only a setting may change it.
+  const StageReading& reported = by_setting ? together : alone;
+  if (auto fallback = fallback_stage(migration, script, reported.sides, rules)) return std::move(*fallback);
+  if (together.sides.agree()) return together.agreed(alone, StageSource::kContext);
+  return reported.question(migration.id, together.deciding_setting());
 }
 
 }  // namespace syzygy::migration
