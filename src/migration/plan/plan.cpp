@@ -444,12 +444,13 @@ class Planner {
     const std::vector<Analysis>& named = migration.schema.empty() ? read.analyses : of_project;
     // SQLite's net effects use names as written.
     const std::vector<Analysis>& analyses = migration.schema.empty() ? classified(migration, read) : of_project;
+    if (request_.quit.stop_requested()) return {};  // make() reports it
     qualify(request_.dialect, read.analyses, schema_);
     if (request_.stage != PlanStage::kAll || may_wait_) {
       read.footprint = file_footprint_of(request_.dialect, read.statements, named, schema_);
       read.wide_footprint = footprint_of(request_.dialect, read.statements, named, schema_);
     }
-    // Either planning was interrupted, which make() reports, or this is a replaced baseline, whose stage is not needed.
+    // A replaced baseline needs no stage.
     if (analyses.size() != read.statements.size()) return {};
     if (migration.repeatable) schema_.assume_anything();  // an earlier version may have created anything
     const auto said =
