@@ -28,7 +28,8 @@ class ClauseReader {
   bool take(Keywords words) {
     std::size_t next = at_;
     for (const std::string_view word : words) {
-      if (next >= end_ || !tokens_.is_any(next++, {word})) return false;
+      if (next >= end_ || !tokens_.is_any(next, {word})) return false;
+      ++next;
     }
     at_ = next;
     return true;
@@ -161,20 +162,20 @@ std::optional<Unique> read_unique_index(std::string_view statement) {
 }
 
 NewColumn read_new_column(std::string_view clause) {
-  static constexpr Keywords kOptions{"CHECK", "COLLATE", "COMPRESSION", "CONSTRAINT", "DEFAULT", "GENERATED",
-                                     "NOT",   "NULL",    "PRIMARY",     "REFERENCES", "STORAGE", "UNIQUE"};
+  const Keywords options{"CHECK", "COLLATE", "COMPRESSION", "CONSTRAINT", "DEFAULT", "GENERATED",
+                         "NOT",   "NULL",    "PRIMARY",     "REFERENCES", "STORAGE", "UNIQUE"};
   ClauseReader reader(clause);
   reader.take({"ADD"});
   reader.take({"COLUMN"});
   reader.take({"IF", "NOT", "EXISTS"});
   const std::string name = reader.name().name;
-  NewColumn column{reader.text_before(kOptions)};
+  NewColumn column{reader.text_before(options)};
   while (!reader.done()) {
     if (reader.take({"SET", "DEFAULT"}) || reader.take({"BY", "DEFAULT"})) continue;
     if (reader.take({"DEFAULT"})) {
-      column.default_value = reader.text_before(kOptions);
+      column.default_value = reader.text_before(options);
     } else if (reader.take({"COLLATE"})) {
-      column.collation = reader.text_before(kOptions);
+      column.collation = reader.text_before(options);
     } else if (auto constraint = constraint_at(reader, name)) {
       column.constraints.push_back(std::move(*constraint));
     } else {

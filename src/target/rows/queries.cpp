@@ -30,7 +30,7 @@ Counting from_item(const Subject& subject, const std::set<std::string>& names) {
     values.push_back(column.value == quoted ? quoted : column.value + " AS " + quoted);
     as_stored = as_stored && column.value == quoted;
   }
-  const std::string stored = (subject.only && !table.partitioned ? "ONLY " : "") + table.stored;
+  std::string stored = (subject.only && !table.partitioned ? "ONLY " : "") + table.stored;
   if (as_stored && subject.name == table.stored_name) return stored;
   const std::string rows = as_stored ? stored : fmt::format("(SELECT {} FROM {})", fmt::join(values, ", "), stored);
   return rows + " AS " + db::quoted_identifier(subject.name);
@@ -89,9 +89,8 @@ Counting count_orphans(const Table& child, const Table& parent, const ForeignKey
   if (!from) return from;
   const std::vector<std::string> ours = qualified("child", key.columns);
   // MATCH FULL also rejects a key that is partly NULL, which equals no other.
-  const std::string query =
-      fmt::format("SELECT count(*) FROM {} WHERE num_nonnulls({}) {}", *from, fmt::join(ours, ", "),
-                  key.match_full ? "> 0" : fmt::format("= {}", ours.size()));
+  std::string query = fmt::format("SELECT count(*) FROM {} WHERE num_nonnulls({}) {}", *from, fmt::join(ours, ", "),
+                                  key.match_full ? "> 0" : fmt::format("= {}", ours.size()));
   if (parent.stored.empty() && parent.changed_by.empty()) return query;  // it is new and empty
 
   const std::vector<std::string>& referenced = key.parent_columns.empty() ? parent.primary_key : key.parent_columns;
