@@ -37,6 +37,26 @@ class Doctor(CliTest):
         self.assertEqual(site.alone().code, 0)
         self.assertEqual(self.look(site), {})
 
+    def test_a_sequence_has_used_half_its_range(self) -> None:
+        site = self.site(
+            True,
+            m0001_keys="""CREATE TABLE early (id serial); CREATE TABLE late (id serial); CREATE TABLE widened (id serial);
+                CREATE TABLE narrow (id smallint); CREATE SEQUENCE wide OWNED BY narrow.id; CREATE SEQUENCE down AS int INCREMENT -1;
+                CREATE SEQUENCE ring MAXVALUE 10 CYCLE; CREATE SEQUENCE years START 2000 MAXVALUE 3000 MINVALUE 2000;""",
+        )
+        self.assertEqual(site.alone().code, 0)
+        with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
+            connection.execute("""ALTER TABLE widened ALTER id TYPE bigint;
+                SELECT setval('early_id_seq', 1073741823), setval('late_id_seq', 1073741824), setval('widened_id_seq', 2000000000),
+                    setval('wide', 30000), setval('down', -2000000000), setval('ring', 9), setval('years', 2026)""")
+            wrong = self.look(site)
+            self.assertEqual(set(wrong), {f"sequence public.{name}" for name in ("late_id_seq", "widened_id_seq", "wide", "down")})
+            self.assertEqual(wrong["sequence public.wide"], "it has used 91% of its range, and inserts fail after 32767")
+            for _ in range(2):  # without split, a serial column needs a second statement for its sequence
+                for command in self.commands(site):
+                    connection.execute(command)  # type: ignore[call-overload]
+        self.assertEqual(self.look(site), {})
+
     def test_the_daemon_is_unreachable(self) -> None:
         address = nobody()
         self.assertIn(address, str(self.look(self.site(m0001_users=USERS), daemon=address)))

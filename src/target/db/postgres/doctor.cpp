@@ -33,6 +33,7 @@ class Diagnostics {
     check_own_tables();
     check_schemas();
     check_role();
+    check_sequences();
     check_clock();
     return std::move(findings_);
   }
@@ -141,6 +142,39 @@ class Diagnostics {
               ", and owns the objects that it creates. Use a permanent owner instead: " +
               (row[2].empty() ? "GRANT the owner role to it, and append ?role=OWNER to the --database URL"
                               : "append ?role=" + row[2] + " to the --database URL"));
+  }
+
+  // The limit is the sequence's own or that of its column, whichever comes first. Those that the role may not read have
+  // no last_value.
+  void check_sequences() {
+    const auto rows = db_.query(R"sql(
+select s.name, floor(100 * used)::text, bound::text, a.attrelid::regclass::text, pg_catalog.quote_ident(a.attname),
+       coalesce(a.atttypid in ('int2'::regtype, 'int4'::regtype), false), s.data_type <> 'int8'::regtype
+from (select *, pg_catalog.format('%I.%I', schemaname, sequencename) as name from pg_catalog.pg_sequences
+      where last_value is not null and not cycle) s
+join pg_catalog.pg_class c on c.relname = s.sequencename and c.relkind = 'S'
+join pg_catalog.pg_namespace n on n.oid = c.relnamespace and n.nspname = s.schemaname
+left join pg_catalog.pg_depend d on d.classid = 'pg_catalog.pg_class'::regclass and d.objid = c.oid
+  and d.refclassid = d.classid and d.deptype in ('a', 'i')
+left join pg_catalog.pg_attribute a on a.attrelid = d.refobjid and a.attnum = d.refobjsubid,
+lateral (select case a.atttypid when 'int2'::regtype then 32767 when 'int4'::regtype then 2147483647 end) t (width),
+lateral (select case when increment_by > 0 then least(max_value, width) else greatest(min_value, -width - 1) end) b (bound),
+lateral (select case when increment_by > 0 then least(start_value, greatest(min_value, 0))
+                     else greatest(start_value, least(max_value, 0)) end::numeric) o (origin),
+lateral (select (last_value - origin) / nullif(bound - origin, 0)) u (used)
+where used >= 0.5 order by used desc, 1 limit 20)sql");
+    if (!rows) return;
+    if (rows->empty()) return found("sequences", true, "none that this role may read has used half of its range");
+    for (const Row& row : *rows) {
+      const std::string sequence = "ALTER SEQUENCE " + row[0];
+      const std::string next = row[5] == "t" ? "ALTER TABLE " + row[3] + " ALTER COLUMN " + row[4] +
+                                                   " TYPE bigint   -- in a new migration; syzygy split applies it "
+                                                   "without blocking, and widens the sequence"
+                                             : sequence + (row[6] == "t" ? " AS bigint" : "") +
+                                                   (row[2].starts_with('-') ? " NO MINVALUE" : " NO MAXVALUE");
+      found("sequence " + printable(row[0], 200), false,
+            "it has used " + row[1] + "% of its range, and inserts fail after " + row[2], next);
+    }
   }
 
   void check_clock() {
