@@ -7,19 +7,23 @@
 namespace syzygy::migration {
 namespace {
 
-// Whether split drops a column in order to give its name to the one that has the same values.
-bool is_swapped(const Action& drop, const Subject& subject) {
-  const auto takes_name = [&](const Action& action) {
-    return action.is<op::Rename>() && new_name_of(action) == drop.part && same_object(action.object, drop.object);
-  };
-  return is_split_block(subject.statement().text) &&
-         std::ranges::any_of(subject.analyses[subject.index].actions, takes_name);
+// The rename by which split gives the dropped column's name to another one; nullptr if there is none.
+const Action* successor_of(const Action& drop, const Subject& subject) {
+  if (!is_split_block(subject.statement().text)) return nullptr;
+  const std::vector<Action>& actions = subject.analyses[subject.index].actions;
+  const auto found = std::ranges::find_if(actions, [&](const Action& action) {
+    return action.is<op::RenameColumn>() && new_name_of(action) == drop.part && same_object(action.object, drop.object);
+  });
+  return found == actions.end() ? nullptr : &*found;
 }
 
 void check_dropped_data(const Action& action, const Subject& subject, Report& report) {
-  const bool column = action.is<op::DropColumn>() && !is_swapped(action, subject);
-  if (!column && !drops(action, ObjectKind::kTable)) return;
-  report.add("drops " + part_of(action) + " and all its data");
+  if (!action.is<op::DropColumn>() && !drops(action, ObjectKind::kTable)) return;
+  const Action* successor = successor_of(action, subject);
+  if (successor == nullptr) return report.add("drops " + part_of(action) + " and all its data");
+  // The copy of a renamed column has the same values. If a converted one has too, split writes an ignore comment.
+  if (is_split_helper(successor->part))
+    report.add("drops the original values of " + part_of(action) + ", which its conversion may not have kept");
 }
 
 }  // namespace

@@ -77,6 +77,7 @@ extern const Rule kVolatileDefault;
 extern const Rule kBadIgnore;
 extern const Rule kColumnTwice;
 extern const Rule kEnumValueInUse;
+extern const Rule kHalfWidenedKey;
 extern const Rule kHiddenCharacter;
 extern const Rule kHiddenInvalidIndex;
 extern const Rule kIdentifierTooLong;

@@ -10,14 +10,18 @@ namespace syzygy::migration {
 namespace {
 
 std::string family_of(const Schema& schema, std::string_view type) {
-  static constexpr auto kIntegers = std::to_array<std::string_view>(
-      {"int2", "int4", "int8", "smallserial", "serial", "bigserial", "serial2", "serial4", "serial8"});
   std::string name = type_named(schema.stored_as(type)).name;
-  if (std::ranges::count(kIntegers, name) > 0) return "integer";
+  if (is_integer(name)) return "integer";
   return name == "varchar" ? "text" : name;
 }
 
 }  // namespace
+
+bool is_integer(std::string_view type) {
+  static constexpr auto kIntegers = std::to_array<std::string_view>(
+      {"int2", "int4", "int8", "smallserial", "serial", "bigserial", "serial2", "serial4", "serial8"});
+  return std::ranges::count(kIntegers, type) > 0;
+}
 
 bool is_wider_in_family(const Schema& schema, std::string_view narrow, std::string_view wide) {
   if (narrow.empty() || wide.empty()) return false;

@@ -11,4 +11,7 @@ namespace syzygy::migration {
 // longer varchar, an enum with more values. False if either type is unknown, which is spelled as empty.
 bool is_wider_in_family(const Schema& schema, std::string_view narrow, std::string_view wide);
 
+// smallint, integer, bigint, or a serial type. Not a domain or an array.
+bool is_integer(std::string_view type);
+
 }  // namespace syzygy::migration

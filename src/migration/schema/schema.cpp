@@ -68,6 +68,26 @@ std::vector<const KnownTable*> Schema::partitions_of(const ObjectName& name) con
   return found;
 }
 
+const KnownConstraint* Schema::primary_key_of(const ObjectName& name) const {
+  const KnownTable* known = find_table(name);
+  if (known == nullptr) return nullptr;
+  const auto key = std::ranges::find(known->constraints, ConstraintKind::kPrimaryKey,
+                                     [](const auto& named) { return named.second.kind; });
+  return key == known->constraints.end() ? nullptr : &key->second;
+}
+
+std::vector<std::pair<const KnownTable*, const KnownConstraint*>> Schema::foreign_keys_to(
+    const ObjectName& name) const {
+  std::vector<std::pair<const KnownTable*, const KnownConstraint*>> found;
+  for (const auto& [key, referring] : tables_) {
+    for (const auto& [its_name, one] : referring.constraints) {
+      if (one.kind == ConstraintKind::kForeignKey && same_object(one.other, name)) found.emplace_back(&referring, &one);
+    }
+  }
+  std::ranges::sort(found, {}, [](const auto& pair) { return std::tie(pair.first->name, pair.second->name); });
+  return found;
+}
+
 const KnownTable* Schema::default_partition_of(const ObjectName& name) const {
   const KnownTable* parent = find_table(name);
   const auto found = parent != nullptr ? tables_.find(parent->default_partition) : tables_.end();

@@ -69,6 +69,10 @@ class Schema {
   [[nodiscard]] const KnownIndex* former_index(const ObjectName& name) const;
   // The partitions that migrations attached. Linear in their number.
   [[nodiscard]] std::vector<const KnownTable*> partitions_of(const ObjectName& table) const;
+  [[nodiscard]] const KnownConstraint* primary_key_of(const ObjectName& table) const;  // nullptr if none is known
+  // The foreign keys that refer to the table, with their own tables, sorted. Linear in the size of the schema.
+  [[nodiscard]] std::vector<std::pair<const KnownTable*, const KnownConstraint*>> foreign_keys_to(
+      const ObjectName& table) const;
   [[nodiscard]] const KnownTable* default_partition_of(const ObjectName& table) const;
   // How many of those partitions have each kind of index or CHECK on the column.
   [[nodiscard]] KnownTable::ColumnUse use_in_partitions(const ObjectName& table, std::string_view column) const;
@@ -127,6 +131,7 @@ class Schema {
   // The same for the current migration alone. A routine is identified by its signature if `action` has one.
   [[nodiscard]] Use use_of(const ObjectName& object) const;
   [[nodiscard]] Use use_of(const Action& action) const;
+  [[nodiscard]] std::size_t current_migration() const { return migration_; }  // as in KnownConstraint::since
   [[nodiscard]] bool is_this_migration(std::size_t since) const { return since == migration_; }
   // Whether this migration renamed an object to that name, or replaced an object in use.
   [[nodiscard]] bool is_renamed(const ObjectName& object) const;
