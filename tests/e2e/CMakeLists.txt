@@ -68,7 +68,7 @@ syzygy_label(no-tsan e2e_capture_oracle e2e_continuous_delivery e2e_fault_oracle
 syzygy_label(no-tsan e2e_backfill_oracle e2e_split_oracle e2e_row_data e2e_verify_clients e2e_verify_findings e2e_verify_scratch
   e2e_schema_down e2e_schema_drift e2e_schema_drift_oracle e2e_schema_rows e2e_schema_rows_oracle e2e_schema_schema_file
   e2e_cli_advice e2e_cli_bad_input e2e_cli_branch e2e_cli_disagreement e2e_cli_formats e2e_cli_json e2e_cli_lint e2e_cli_local e2e_cli_plan
-  e2e_cli_split e2e_cli_split_recovery e2e_cli_split_released e2e_cli_split_stages e2e_cli_split_verification e2e_cli_split_writes)
+  e2e_cli_split e2e_cli_split_keys e2e_cli_split_recovery e2e_cli_split_released e2e_cli_split_stages e2e_cli_split_verification e2e_cli_split_writes)
 
 # The slowest start first, also when CTest has no timings yet.
 set_tests_properties(e2e_tools PROPERTIES COST 200)

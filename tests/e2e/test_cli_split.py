@@ -746,7 +746,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
             ("ALTER TABLE users ADD COLUMN phone text NOT NULL;", "--default phone="),
             ("ALTER TABLE users RENAME COLUMN name TO full_name;", "--bridge-renames"),
             ("ALTER TABLE users RENAME TO people;", "--bridge-renames"),
-            ("ALTER TABLE users ALTER COLUMN id TYPE bigint;", "ADD PRIMARY KEY USING INDEX"),
+            ("ALTER TABLE users ALTER COLUMN id TYPE text;", "the column owns a sequence"),
             ("ALTER TABLE customers DROP COLUMN id;", "which is part of the primary key"),
             ("UPDATE users SET age = 1;", "--stage pre_deploy or --stage post_deploy"),
             ("ALTER TABLE users DROP COLUMN note;\nALTER TABLE users ADD COLUMN note int;", "both use table users"),

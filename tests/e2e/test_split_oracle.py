@@ -9,8 +9,11 @@ from unittest import mock
 from .split_oracle.batch import Batch
 from .split_oracle.floors import missed_floors
 from .split_oracle.history.trial import run_history
+from .split_oracle.races import race_release
 from .split_oracle.report import summarize
 from .split_oracle.results import Result, Verdict
+from .split_oracle.servers import Servers
+from .split_oracle.workspace import Workspace
 from .support.processes import ScratchDirectory
 
 SEED = 1
@@ -56,6 +59,21 @@ class GeneratedCasesTest(unittest.TestCase):
         self.assertEqual(missed_floors(self.results), [], REPLAY)
 
 
+class UpsertRaceTest(unittest.TestCase):
+    def test_split_asks_wherever_a_second_unique_index_makes_an_upsert_fail(self):
+        servers = self.enterContext(closing(Servers(self.enterContext(closing(Workspace())), "")))
+        for change, stage, asks, fails in (
+            ("ALTER COLUMN code TYPE bigint", "pre_deploy", True, True),
+            ("RENAME COLUMN code TO number", "pre_deploy", True, True),
+            ("RENAME COLUMN code TO number", "post_deploy", True, False),
+            ("ALTER COLUMN size TYPE bigint", "pre_deploy", False, False),
+        ):
+            with self.subTest(change=change, stage=stage):
+                outcome = race_release(servers, f"ALTER TABLE items {change};", stage)
+                self.assertGreater(outcome.races, 4)
+                self.assertEqual(("unique violation" in outcome.question, outcome.failures > 0), (asks, fails))
+
+
 class ScratchTest(unittest.TestCase):
     def setUp(self):
         self.scratch = Path(self.enterContext(closing(ScratchDirectory("oracle-test"))).path)
@@ -78,8 +96,15 @@ class FaultySplitTest(ScratchTest):
 
     def test_a_split_that_changes_nothing_blocks_writes(self):
         self.use_faulty_program('[ "$1" != split ] || exit 0\nexec "$program" "$@"')
-        results = Batch(SEED, "set_not_null").run(range(CASES))
+        results = Batch(SEED, "set_not_null").run(range(2 * CASES))
         self.assertIn("without a blocking scan or rewrite", " ".join(missed_floors(results)))
+
+    def test_a_key_that_loses_its_sequence_position_or_statistics_is_noticed(self):
+        self.use_faulty_program(
+            WITHOUT_TRIGGERS.replace("ENABLE ALWAYS TRIGGER/DISABLE TRIGGER", "BEGIN ANALYZE .*;( END)/BEGIN\\1/; s/last_value, is/1, is")
+        )
+        results = Batch(SEED, "type_key").run(range(2 * CASES))
+        self.assertLessEqual({"a sequence moves", "a copy lacks statistics"}, {result.aspect for result in results})
 
     def test_a_bridge_without_triggers_violates_the_contract(self):
         self.use_faulty_program(WITHOUT_TRIGGERS)

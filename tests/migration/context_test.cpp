@@ -246,6 +246,7 @@ CREATE TYPE mood_new AS ENUM ('ok', 'sad');
 ALTER TABLE users ALTER feeling TYPE mood_new USING (feeling::text::mood_new);
 ALTER TYPE mood RENAME TO mood_old;
 ALTER TYPE mood_new RENAME TO mood;
+ALTER TABLE users ADD note text;
 DROP TYPE mood_old;
 COMMIT;
 )sql";

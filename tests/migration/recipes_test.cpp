@@ -144,7 +144,7 @@ TEST(Recipes, AreRefusedWithTheFeatureThatRulesThemOut) {
   for (const auto& [before, feature] : std::vector<std::pair<std::string, std::string>>{
            {table + "CREATE INDEX by_v ON t (id) INCLUDE (v)", "index by_v"},
            {"CREATE TABLE t (v int UNIQUE)", "constraint t_v_key"},
-           {"CREATE TABLE t (v serial)", "sequence"},
+           {"CREATE TABLE t (id int, v serial) PARTITION BY LIST (id)", "sequence"},
            {"CREATE TABLE t (id int, v int GENERATED ALWAYS AS (id) STORED)", "generated"},
            {"CREATE TABLE t (v int) PARTITION BY LIST (v)", "partition key"},
            {"CREATE TABLE t (id int, v int) PARTITION BY LIST (id); CREATE TABLE p PARTITION OF t DEFAULT;"
@@ -287,12 +287,13 @@ TEST(Recipes, AStatementThatReadsRowsDoesNotSilentlyMissLaterWrites) {
   EXPECT_THAT(
       files_of(table, "ALTER TABLE t ADD z int; DO 'BEGIN UPDATE t SET z = a; UPDATE t SET z = 1; END'; DROP TABLE u"),
       refusal("column z"));
-  // The backfill would meet the values that the UPDATE removes.
+  // The backfill must not meet the values that the UPDATE removes.
   SplitOptions options;
   options.unclear = Stage::kPostDeploy;
   EXPECT_THAT(
       files_of(table, "UPDATE t SET s = '0' WHERE s = ''; ALTER TABLE t ALTER s TYPE int USING s::int", options),
-      refusal("SPLIT_ORDER"));
+      ElementsAre(AllOf(post_deploy("UPDATE t SET s = '0'"), HasSubstr("ADD COLUMN")), post_deploy("WHILE"),
+                  post_deploy("VALIDATE"), post_deploy("RENAME")));
 }
 
 TEST(Recipes, AnnotationsFollowWhatTheyDescribe) {
@@ -394,7 +395,8 @@ TEST(Recipes, AForeignKeyFollowsTheDropOfTheIndexThatItMustNotUse) {
       files_of(
           "CREATE TABLE s (id int); CREATE UNIQUE INDEX old ON s (id); CREATE TABLE t (id int)",
           "DROP INDEX old; ALTER TABLE s ADD PRIMARY KEY (id); ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES s (id)"),
-      ElementsAre(post_deploy("PRIMARY KEY"), post_deploy("DROP INDEX"), post_deploy("FOREIGN KEY"),
+      ElementsAre(post_deploy("IS NOT NULL"), post_deploy("UNIQUE INDEX CONCURRENTLY"), post_deploy("SET NOT NULL"),
+                  post_deploy("PRIMARY KEY"), post_deploy("DROP INDEX"), post_deploy("FOREIGN KEY"),
                   post_deploy("VALIDATE")));
 }
 

@@ -136,16 +136,16 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
               HasSubstr("the view would be missing"));
   EXPECT_THAT(split_of("CREATE TYPE e AS ENUM ('a'); ALTER TABLE t ADD k e",
                        "ALTER TYPE e RENAME TO f; CREATE TYPE e AS ENUM ('a', 'b'); ALTER TABLE t ALTER k TYPE e USING "
-                       "k::text::e; DROP TYPE f"),
+                       "k::text::e; ALTER TABLE t ADD m e; DROP TYPE f"),
               HasSubstr("would still need that type"));
   EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b DROP NOT NULL; ALTER TABLE t ALTER b SET NOT NULL"),
               HasSubstr("remove both"));
-  EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b SET NOT NULL"), HasSubstr("none has a safer form"));
+  EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b SET NOT NULL"), HasSubstr("split rewrites none"));
 }
 
 TEST(Split, WritesNothingThatAPartitionedTableRefuses) {
   const std::string parted = "CREATE TABLE p (a int) PARTITION BY LIST (a); CREATE INDEX i ON p (a)";
-  EXPECT_THAT(split_of(parted, "DROP INDEX i"), HasSubstr("none has a safer form"));
+  EXPECT_THAT(split_of(parted, "DROP INDEX i"), HasSubstr("split rewrites none"));
   EXPECT_THAT(split_of(parted, "ALTER TABLE p ADD b int DEFAULT 1 REFERENCES t"),
               HasSubstr("the key to each partition"));
 }
@@ -508,8 +508,11 @@ TEST(Split, ALongerTypeDoesNotCheckItsRowsUnderTheLock) {
       split_last({"CREATE TABLE t (a varchar(9));\n", "ALTER TABLE t ADD CHECK (a > '') NOT VALID;\n", longer});
   ASSERT_TRUE(free) << free.error().message;
   EXPECT_TRUE(free->parts.empty());
-  // Its text spoke of the old name.
-  const auto unknown = split_last({made, "ALTER TABLE t RENAME b TO c;\n", longer});
+  const auto renamed = split_last({made, "ALTER TABLE t RENAME b TO c;\n", longer});
+  ASSERT_TRUE(renamed) << renamed.error().message;
+  EXPECT_THAT(renamed->parts.front().up, HasSubstr("CHECK (c > 0 OR a IN ('x', 'y')) NO INHERIT NOT VALID"));
+  const auto unknown = split_last({"CREATE TABLE t (a varchar(9));\n",
+                                   "DO $$ BEGIN EXECUTE 'ALTER TABLE t ADD CHECK (length(a) > 0)'; END $$;\n", longer});
   ASSERT_FALSE(unknown);
   EXPECT_THAT(unknown.error().message,
               HasSubstr("Recipe: in one migration drop it, change the type, and add it again"));

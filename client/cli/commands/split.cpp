@@ -21,6 +21,7 @@
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/rewrite/layout.h"
+#include "migration/rewrite/refusals.h"
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/split_verdict.h"
 #include "migration/rewrite/staged_write.h"
@@ -133,6 +134,7 @@ migration::Schema sqlite_before(const std::vector<migration::Migration>& migrati
 struct Before {
   migration::Schema directory;
   std::optional<migration::Schema> database;
+  std::vector<std::string> definitions;  // of its indexes and constraints
 };
 
 Result<Before> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
@@ -157,6 +159,7 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
       auto catalogue = read_catalogue(settings.database, settings.password_command);
       if (!catalogue) return std::unexpected(catalogue.error());
       before.database = std::move(catalogue->schema);
+      before.definitions = std::move(catalogue->definitions);
     }
   }
   const auto is_applied = [&](const migration::Migration& one) { return applied.contains(one.up.path); };
@@ -253,6 +256,7 @@ class Splits {
     const auto schema = schema_before(context_, *migrations, *migration, options.effects);
     if (!schema) return fail(context_, plan_exit_code(schema.error()), schema.error().message);
     if (schema->database) options.catalogue = &*schema->database;
+    options.definitions = schema->definitions;
     options.earlier = {migrations->data(), migration};
     options.later = {migration + 1, migrations->data() + migrations->size()};
     auto draft = draft_of(**format, *migrations, *migration, schema->directory, options);
@@ -275,11 +279,38 @@ class Splits {
                                        const migration::Migration& migration, const migration::Schema& before,
                                        migration::SplitOptions& options) const {
     auto split = split_asking(migration, before, options);
-    if (!split) return std::unexpected(split.error());
+    if (!split) {
+      const auto attempt = [&](const migration::SplitOptions& assumed) {
+        return refusal_of(format, migrations, migration, before, assumed);
+      };
+      return std::unexpected(migration::with_later_refusals(split.error(), options, attempt));
+    }
+    return laid_out(format, migrations, migration, std::move(*split), options);
+  }
+
+  [[nodiscard]] std::optional<Error> refusal_of(const migration::Format& format,
+                                                const std::vector<migration::Migration>& migrations,
+                                                const migration::Migration& migration, const migration::Schema& before,
+                                                migration::SplitOptions options) const {
+    options.record_stage = true;
+    auto split = migration::split_migration(migration, before, options);
+    if (!split) return split.error();
+    const auto draft = laid_out(format, migrations, migration, std::move(*split), options);
+    if (!draft) return draft.error();
+    if (draft->verdict.refusals.empty()) return std::nullopt;
+    return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
+                   fmt::format("{}", fmt::join(draft->verdict.refusals, "\n")))
+        .error();
+  }
+
+  [[nodiscard]] Result<Draft> laid_out(const migration::Format& format,
+                                       const std::vector<migration::Migration>& migrations,
+                                       const migration::Migration& migration, migration::SplitResult split,
+                                       const migration::SplitOptions& options) const {
     std::set<std::string> paths{migration.up.path};
-    if (split->parts.empty())
-      return Draft{std::move(*split), {}, migration::judge_split(migration, migrations, paths, options)};
-    auto laid = migration::lay_out(listing_, format.name, options.dialect, migrations, migration, *split);
+    if (split.parts.empty())
+      return Draft{std::move(split), {}, migration::judge_split(migration, migrations, paths, options)};
+    auto laid = migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split);
     if (!laid) return std::unexpected(laid.error());
     migration::Listing listing = listing_;
     for (const migration::LaidFile& one : *laid) {
@@ -288,7 +319,7 @@ class Splits {
     }
     const auto after = migration::read_listing(listing, source_options(settings_));
     if (!after) return std::unexpected(after.error());
-    return Draft{std::move(*split), std::move(*laid), migration::judge_split(migration, *after, paths, options)};
+    return Draft{std::move(split), std::move(*laid), migration::judge_split(migration, *after, paths, options)};
   }
 
   void report(const Draft& draft, const fs::path& file, const std::string& path) const {

@@ -65,7 +65,10 @@ SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', pg_catalog.pg_total_relatio
          || coalesce(substring(pg_catalog.format_type(a.atttypid, a.atttypmod) from '\([0-9,]+\)'), '')
          || CASE WHEN e.oid IS NULL THEN '' ELSE '[]' END,
        a.attnotnull, a.atthasdef OR a.attidentity <> '', coalesce(a.attnum = ANY (p.partattrs::int2[]), false),
-       a.attgenerated <> '', a.attidentity <> '', c.relrowsecurity, c.relforcerowsecurity
+       a.attgenerated <> '',
+       EXISTS (SELECT FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_sequence s ON s.seqrelid = d.objid
+               WHERE d.classid = c.tableoid AND d.refclassid = c.tableoid AND d.refobjid = c.oid AND d.refobjsubid = a.attnum),
+       c.relrowsecurity, c.relforcerowsecurity
 FROM pg_catalog.pg_class c
 JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
@@ -103,6 +106,17 @@ FROM pg_catalog.pg_constraint o
 LEFT JOIN pg_catalog.pg_class f ON f.oid = o.confrelid
 LEFT JOIN pg_catalog.pg_namespace fn ON fn.oid = f.relnamespace
 WHERE o.conrelid <> 0 AND o.contype <> 'n')sql";
+
+constexpr const char* kDefinitions = R"sql(
+SELECT definition
+FROM (SELECT conrelid, format('ALTER TABLE %s ADD CONSTRAINT %I %s', conrelid::regclass, conname, pg_catalog.pg_get_constraintdef(oid))
+        FROM pg_catalog.pg_constraint WHERE contype IN ('c', 'f', 'p', 'u')
+      UNION ALL SELECT indrelid, pg_catalog.pg_get_indexdef(indexrelid) FROM pg_catalog.pg_index
+        WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE conindid = indexrelid AND contype <> 'f')) AS d (id, definition)
+JOIN pg_catalog.pg_class c ON c.oid = d.id
+JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('r', 'p') AND n.nspname NOT IN ('pg_catalog', 'information_schema')
+ORDER BY definition)sql";
 
 // A partition's triggers also count for the partitioned table, since an UPDATE of that table fires them.
 constexpr const char* kUpdateTriggers = R"sql(
@@ -257,6 +271,8 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
     if (!row[4].empty()) catalogue.schema.apply(default_of(domain, row[4]));
   }
   for (const db::Row& row : queries.run(kViewGrants)) catalogue.schema.apply(grant_of_row(row));
+  queries.run("SET LOCAL search_path = ''");  // so that the definitions qualify every name
+  for (const db::Row& row : queries.run(kDefinitions)) catalogue.definitions.push_back(row[0]);
   if (!queries.error().empty()) return unreachable(queries.error());
   return catalogue;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "migration/schema/schema.h"
@@ -10,7 +11,8 @@ namespace syzygy::cli {
 
 struct Catalogue {
   migration::Schema schema;
-  int server = 0;  // major version
+  int server = 0;                        // major version
+  std::vector<std::string> definitions;  // statements that would create its indexes and constraints
 };
 
 // Errors: kUnavailable, reason DATABASE_UNREACHABLE; the message names no password.

@@ -35,9 +35,11 @@ Result<std::string> Rewriter::guard_for(const Preconditions& preconditions, cons
     const std::string fires = fmt::format("updates every row and fires {} {}",
                                           triggers.size() == 1 ? "trigger" : "triggers", fmt::join(triggers, ", "));
     if (!options_.allow_triggers) {
-      return refuse("SPLIT_REFUSED", what + ". The backfill " + fires +
-                                         ", which may overwrite timestamps or emit events. Pass --allow-triggers to "
-                                         "accept that");
+      return refuse("SPLIT_REFUSED",
+                    what + ". The backfill " + fires +
+                        ", which may overwrite timestamps or emit events. Pass --allow-triggers to "
+                        "accept that",
+                    {{"flag", "--allow-triggers"}});
     }
     notes_.push_back(place_ + ": the backfill " + fires);
   }

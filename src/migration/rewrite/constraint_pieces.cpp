@@ -12,10 +12,11 @@ namespace syzygy::migration {
 // Its own name, or the one that the server would choose.
 std::string Rewriter::name_for(const Action& constraint, std::span<const std::string> also_taken) const {
   if (!constraint.part.empty()) return constraint.part;
+  const bool has_index = constraint_kind(constraint) == ConstraintKind::kUnique ||
+                         constraint_kind(constraint) == ConstraintKind::kPrimaryKey;
   const auto is_taken = [&](const std::string& name) {
     return schema_.constraint(constraint.object, name) != nullptr || std::ranges::count(also_taken, name) > 0 ||
-           (constraint_kind(constraint) == ConstraintKind::kUnique &&
-            schema_.exists({ObjectKind::kIndex, constraint.object.schema, name}));
+           (has_index && schema_.exists({ObjectKind::kIndex, constraint.object.schema, name}));
   };
   Action named = constraint;  // the columns of INCLUDE are part of the name
   op::Constraint& key = *named.as<op::Constraint>();
@@ -58,6 +59,7 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const Classifie
   const auto& constraint = action.get<op::AddConstraint>();
   if (!constraint.using_index.empty()) return std::nullopt;
   if (constraint_kind(action) == ConstraintKind::kUnique) return add_unique(action, classified);
+  if (constraint_kind(action) == ConstraintKind::kPrimaryKey) return add_primary_key(action, classified);
   const bool foreign = constraint_kind(action) == ConstraintKind::kForeignKey;
   if (!foreign && constraint_kind(action) != ConstraintKind::kCheck) return std::nullopt;
   if (foreign && is_partitioned(action.object)) {
@@ -103,6 +105,48 @@ Stage Rewriter::stage_of_unique(const ClassifiedAction& classified) const {
 }
 
 Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAction& classified) {
+  return add_key(action, stage_of_unique(classified));
+}
+
+// USING INDEX scans the table unless the columns are NOT NULL by then.
+Rewriter::Treated Rewriter::add_primary_key(const Action& action, const ClassifiedAction& classified) {
+  const auto is_not_null = [&](const Schema& schema, const std::string& name) {
+    const KnownColumn* column = schema.column(action.object, name);
+    return column != nullptr && column->not_null;
+  };
+  const KnownConstraint* replaced = initial_.primary_key_of(action.object);
+  const bool waits = replaced != nullptr || !std::ranges::all_of(columns_of(action), [&](const std::string& name) {
+                       return is_not_null(initial_, name);
+                     });
+  auto key = add_key(action, waits ? Stage::kPostDeploy : stage_of_unique(classified));
+  if (!key || (!*key && replaced == nullptr)) return key;
+  Pieces pieces;
+  const bool uses_index = key->has_value();
+  if (!uses_index) {
+    auto unchanged = as_written(Stage::kPostDeploy, action);
+    if (!unchanged) return not_taken_apart();
+    unchanged->acts_as = analysis_of(action);
+    *key = Pieces{std::move(*unchanged)};
+  }
+  for (const std::string& name : columns_of(action)) {
+    if (!uses_index || is_not_null(schema_, name)) continue;
+    Action column = action;
+    column.part = name;
+    append_not_null(pieces, Stage::kPostDeploy, 0, column);
+  }
+  Piece& constraint = (*key)->back();
+  if (!pieces.empty()) ++constraint.step;
+  // A table has only one, so it must follow the drop of the old one.
+  if (replaced != nullptr) {
+    constraint.acts_as.value().actions.push_back(
+        action_on(op::RenameConstraint{{name_for(action)}}, action.object, replaced->name));
+  }
+  std::ranges::move(**key, std::back_inserter(pieces));
+  return pieces;
+}
+
+// A concurrent index, and the constraint that takes it.
+Rewriter::Treated Rewriter::add_key(const Action& action, Stage stage) {
   if (is_partitioned(action.object)) {
     notes_.push_back(place_ +
                      ": an index on a partitioned table cannot be built CONCURRENTLY, so the constraint is unchanged "
@@ -112,7 +156,6 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAct
   const std::string name = name_for(action);
   const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
   const bool replaces = replaced != dropped_constraints_.end();
-  Stage stage = stage_of_unique(classified);
   if (replaces && replaced->second) stage = Stage::kPostDeploy;  // old code may name the old one in ON CONFLICT
   // The index of a replaced constraint still has the name while the new one is built.
   const auto apart = unique_apart(statement_, action.position, table_of(action), name,

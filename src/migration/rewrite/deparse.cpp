@@ -340,35 +340,6 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
   }
 }
 
-std::vector<std::string> checks_of(std::string_view statement) {
-  const auto tree = Tree::read(statement);
-  std::vector<std::string> checks;
-  const auto look = [&](PgQuery__Node* node) {
-    const PgQuery__Constraint* constraint = constraint_of(node);
-    if (constraint == nullptr || constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_CHECK) return;
-    if (const auto text = expression_text(constraint->raw_expr)) {
-      checks.push_back("CHECK (" + *text + ")" + (constraint->is_no_inherit != 0 ? " NO INHERIT" : ""));
-    }
-  };
-  const auto look_into = [&](PgQuery__Node* node) {
-    look(node);
-    if (node == nullptr || node->node_case != PG_QUERY__NODE__NODE_COLUMN_DEF) return;
-    for (std::size_t i = 0; i < node->column_def->n_constraints; ++i) look(node->column_def->constraints[i]);
-  };
-  if (tree == nullptr) return checks;
-  if (const PgQuery__AlterTableStmt* alter = alter_table(*tree)) {
-    for (std::size_t i = 0; i < alter->n_cmds; ++i) {
-      if (alter->cmds[i]->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_CMD) {
-        look_into(alter->cmds[i]->alter_table_cmd->def);
-      }
-    }
-  } else if (tree->statement()->node_case == PG_QUERY__NODE__NODE_CREATE_STMT) {
-    const PgQuery__CreateStmt* create = tree->statement()->create_stmt;
-    for (std::size_t i = 0; i < create->n_table_elts; ++i) look_into(create->table_elts[i]);
-  }
-  return checks;
-}
-
 std::optional<Apart> not_valid(std::string_view statement, std::size_t position, const std::string& name) {
   auto tree = Tree::read(statement);
   const PgQuery__AlterTableCmd* command = tree == nullptr ? nullptr : keep_command(*tree, position);
@@ -387,7 +358,9 @@ std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t 
   auto tree = Tree::read(statement);
   const PgQuery__AlterTableCmd* command = tree == nullptr ? nullptr : keep_command(*tree, position);
   PgQuery__Constraint* constraint = command == nullptr ? nullptr : constraint_of(command->def);
-  const bool plain = constraint != nullptr && constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE &&
+  const bool plain = constraint != nullptr &&
+                     (constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE ||
+                      constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY) &&
                      constraint->n_options == 0 && constraint->n_keys > 0;
   if (!plain) return std::nullopt;
   const auto columns = [](std::size_t count, PgQuery__Node** nodes) {
@@ -496,6 +469,12 @@ std::string name_of_index(const PgQuery__IndexStmt& index, const std::function<b
 }
 
 }  // namespace
+
+std::string index_name_of(std::string_view statement, const std::function<bool(const std::string&)>& is_taken) {
+  const auto tree = Tree::read(statement);
+  const bool is_index = tree != nullptr && tree->statement()->node_case == PG_QUERY__NODE__NODE_INDEX_STMT;
+  return is_index ? name_of_index(*tree->statement()->index_stmt, is_taken) : "";
+}
 
 std::optional<Apart> concurrently(std::string_view statement, std::size_t position,
                                   const std::function<bool(const std::string&)>& is_taken) {

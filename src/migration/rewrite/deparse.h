@@ -60,11 +60,9 @@ struct Apart {
 // `names` has a name for each constraint, in order; it is used for the unnamed ones.
 std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position,
                                             const std::vector<std::string>& names);
-// The CHECKs of a CREATE TABLE or ALTER TABLE, in the form for ADD CONSTRAINT: "CHECK (a > 0) NO INHERIT".
-std::vector<std::string> checks_of(std::string_view statement);
 // The ALTER TABLE with only its n-th command, an ADD CONSTRAINT, named (unless it is) and NOT VALID.
 std::optional<Apart> not_valid(std::string_view statement, std::size_t position, const std::string& name);
-// A UNIQUE constraint in two steps: build the index CONCURRENTLY, then add the constraint USING INDEX.
+// A UNIQUE or PRIMARY KEY in two steps: build the index CONCURRENTLY, then add the constraint USING INDEX.
 struct UniqueApart {
   std::string index;
   std::string constraint;
@@ -73,6 +71,8 @@ struct UniqueApart {
 // The index has the constraint's name unless `index_name` is given; ADD CONSTRAINT then renames it.
 std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t position, const std::string& table,
                                         const std::string& name, const std::string& index_name = {});
+// The name that PostgreSQL would give an unnamed index; empty if the statement is not a CREATE INDEX.
+std::string index_name_of(std::string_view statement, const std::function<bool(const std::string&)>& is_taken);
 // The CONCURRENTLY form of a CREATE INDEX (named if it had no name, otherwise unchanged), or of the n-th object of a
 // DROP INDEX.
 std::optional<Apart> concurrently(std::string_view statement, std::size_t position,

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,7 @@ struct Half {
   Chunks chunks;
   std::size_t first = 0;  // excluding an enclosing BEGIN and COMMIT
   std::size_t last = 0;
+  std::map<std::size_t, Piece> prepared;  // by statement: those that restate() wrote, and that need no recipe
 };
 
 Result<Half> read_half(Dialect dialect, const Script& script);

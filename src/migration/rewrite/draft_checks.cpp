@@ -114,7 +114,7 @@ Result<void> check_drops(const SplitDraft& draft) {
     const Piece* in_earlier_file = removal;
     for (const std::size_t index : file.pieces) {
       const Piece& piece = draft.pieces[index];
-      if (in_earlier_file != nullptr && (piece.outside || piece.scans) &&
+      if (in_earlier_file != nullptr && !piece.confirms && (piece.outside || piece.scans) &&
           std::ranges::any_of(piece.analysis.actions, validates)) {
         return draft.refuse(
             piece.statement, "SPLIT_ORDER",
@@ -242,6 +242,23 @@ Result<void> check_types(const SplitDraft& draft) {
   return {};
 }
 
+// Code casts to an enum by its name, so the type must get that name together with its columns.
+Result<void> check_renamed_types(const SplitDraft& draft) {
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    if (!draft.pieces[i].swaps) continue;
+    const ObjectName type = type_named(draft.pieces[i].analysis.actions.front().get<op::AlterColumnType>().type);
+    const auto renames_type = [&](const Action& action) {
+      return action.is<op::RenameObject>() && same_object(action.object, type);
+    };
+    for (std::size_t j = i + 1; j < draft.pieces.size(); ++j) {
+      if (std::ranges::any_of(draft.pieces[j].analysis.actions, renames_type) && draft.file_of(i) != draft.file_of(j))
+        return parted(draft, draft.pieces[j].statement, draft.pieces[i].statement,
+                      "the column's type would have a temporary name in between");
+    }
+  }
+  return {};
+}
+
 // Checks the pieces that would move after a later statement.
 Result<void> check_order(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
@@ -337,7 +354,7 @@ Result<void> check_stages(const SplitDraft& draft) {
 }
 
 Result<void> check_files(const SplitDraft& draft) {
-  return first_refusal(draft, {check_access, check_drops, check_transaction});
+  return first_refusal(draft, {check_access, check_drops, check_renamed_types, check_transaction});
 }
 
 }  // namespace syzygy::migration

@@ -11,6 +11,7 @@
 #include "migration/rules/stale_fill.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
+#include "migration/sql/own_conditions.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
 
@@ -33,19 +34,6 @@ std::optional<std::string> value_for_all_rows(std::string_view statement) {
   return std::nullopt;
 }
 
-bool requires_null(const JsonValue& condition, std::string_view table, std::string_view column) {
-  const JsonValue& joined = postgres::child(condition, "BoolExpr");
-  if (postgres::view(joined, "boolop") == "AND_EXPR") {
-    return std::ranges::any_of(postgres::list(joined, "args"),
-                               [&](const JsonValue& part) { return requires_null(part, table, column); });
-  }
-  const JsonValue& test = postgres::child(condition, "NullTest");
-  const std::vector<std::string> name =
-      postgres::strings(postgres::list(postgres::child(postgres::child(test, "arg"), "ColumnRef"), "fields"));
-  return postgres::view(test, "nulltesttype") == "IS_NULL" && !name.empty() && name.back() == column &&
-         (name.size() == 1 || name[name.size() - 2] == table);
-}
-
 // The UPDATE, restricted to rows in which all of `columns` are NULL; unchanged if it already is. Nullopt if it is not a
 // plain UPDATE.
 std::optional<std::string> only_where_null(const std::string& statement, const std::vector<std::string>& columns) {
@@ -58,7 +46,7 @@ std::optional<std::string> only_where_null(const std::string& statement, const s
                                                        : postgres::text(relation, "relname");
   std::vector<std::string> missing;
   for (const std::string& column : columns) {
-    if (requires_null(postgres::child(update, "whereClause"), table, column)) continue;
+    if (!may_select_complete_rows(statement, postgres::view(relation, "relname"), {column})) continue;
     missing.push_back(sql_name(table) + "." + sql_name(column) + " IS NULL");
   }
   if (missing.empty()) return statement;

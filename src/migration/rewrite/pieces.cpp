@@ -71,7 +71,10 @@ std::string Rewriter::apart_key(const ObjectName& object, const std::string& col
 }
 
 std::string Rewriter::name_beside(const Action& action, std::string_view name) const {
-  return sql_name({action.object.kind, action.object.schema == own_ ? "" : action.object.schema, std::string(name)});
+  return name_of_table({action.object.kind, action.object.schema, std::string(name)});
+}
+std::string Rewriter::name_of_table(const ObjectName& table) const {
+  return sql_name({table.kind, table.schema == own_ ? "" : table.schema, table.name});
 }
 std::string Rewriter::table_of(const Action& action) const { return name_beside(action, action.object.name); }
 std::string Rewriter::alter_column(const Action& action) const {
@@ -270,6 +273,12 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     pieces.push_back(std::move(*kept));
   }
   return pieces;
+}
+
+Piece Rewriter::accept(Piece prepared, const Analysis& analysis) {
+  schema_.apply(analysis);
+  prepared.command = ++commands_;
+  return prepared;
 }
 
 Result<Piece> Rewriter::as_it_is(const Classification& classification, const std::string& text) {

@@ -18,9 +18,11 @@
 #include "migration/rewrite/backfill.h"
 #include "migration/rewrite/bridge.h"
 #include "migration/rewrite/deparse.h"
+#include "migration/rewrite/dependents.h"
 #include "migration/rewrite/preconditions.h"
 #include "migration/rewrite/purpose.h"
 #include "migration/rewrite/split.h"
+#include "migration/rewrite/swap.h"
 #include "migration/schema/schema.h"
 #include "migration/schema/types.h"
 #include "migration/sql/analysis.h"
@@ -45,6 +47,8 @@ struct Piece {
   bool ends_bridge = false;   // removes a bridge, on which the previous release relies
   bool adopts = false;        // indexes a partitioned table, which adopts matching indexes of its partitions
   bool delayed = false;       // drops what a later piece restores, so it runs as late as it can
+  bool confirms = false;      // validates what the rows are known to satisfy, so it cannot fail
+  bool follows_all = false;   // runs after the earlier pieces of its stage, whatever they touch
   std::string text;           // the new SQL, without the last semicolon; empty: the old statement, byte for byte
   // What it is ordered by. Required unless `text` is a single statement that shows what it touches.
   std::optional<Analysis> acts_as;
@@ -113,6 +117,9 @@ class Rewriter {
                                        const ClassifiedStatement& classified, const std::string& place,
                                        const std::string& file, std::size_t line);
 
+  // In place of pieces_of(), for a statement whose only piece is given.
+  Piece accept(Piece prepared, const Analysis& analysis);
+
  private:
   using Pieces = std::vector<Piece>;
   struct Added {
@@ -122,6 +129,17 @@ class Rewriter {
     [[nodiscard]] const op::AddColumn& column() const { return action.get<op::AddColumn>(); }
   };
   using Treated = Result<std::optional<Pieces>>;  // nullopt: the statement is unchanged
+
+  // What a converted copy takes over from its column.
+  struct Followers {
+    std::vector<Dependent> all;
+    std::vector<std::string> names;       // of those, and of the ones that the migration drops before the swap
+    std::vector<std::string> conditions;  // that the copy must satisfy for their CHECKs to hold
+    bool has_sequence = false;
+  };
+  static constexpr const char* kRemoveDependent =
+      "Remove that in an earlier release and restore it afterwards, or apply the statement unsplit during a "
+      "maintenance window";
 
   // Constructors for auxiliary pieces. outside() and principal() set the corresponding flag.
   static Piece piece(Stage stage, std::size_t step, std::string text, std::string down = {});
@@ -153,6 +171,8 @@ class Rewriter {
   [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
   [[nodiscard]] Stage stage_of_unique(const ClassifiedAction& classified) const;
   Treated add_unique(const Action& action, const ClassifiedAction& classified);
+  Treated add_primary_key(const Action& action, const ClassifiedAction& classified);
+  Treated add_key(const Action& action, Stage stage);
   Treated create_index(const Action& action, const ClassifiedAction& classified);
   Treated drop_index(const Action& action, const ClassifiedAction& classified);
   // rename_pieces.cpp
@@ -163,7 +183,34 @@ class Rewriter {
   Treated change_type(const Action& action, const ClassifiedAction& classified);
   Treated change_type_without_rewrite(const Action& action, const ClassifiedAction& classified, TypeWork work);
   [[nodiscard]] Result<Stage> stage_of_swap(const Action& action) const;
-  [[nodiscard]] std::optional<std::string> written_check(const Action& action, const std::string& constraint) const;
+  std::optional<std::string> written_check(const Action& action, const std::string& constraint);
+  [[nodiscard]] bool is_lossless(const Action& action) const;
+  Result<std::string> check_conversion(const Action& action, const Preconditions& preconditions);
+  [[nodiscard]] Bridge converting_bridge(const Action& action, const std::string& copy, const ColumnType& type,
+                                         const std::string& value) const;
+  [[nodiscard]] bool becomes_not_null(const Action& action) const;
+  [[nodiscard]] bool copies_after_deployment(const Action& action) const;
+  void note_swap(const Action& action, Stage stage);
+  // follower_pieces.cpp
+  const Dependents& initial_dependents();
+  Dependents current_dependents();  // before the current statement
+  [[nodiscard]] std::string why_cannot_follow(const Dependent& one, const Action& action,
+                                              const std::string& copy) const;
+  [[nodiscard]] bool is_constrained_later(const Dependent& dropped) const;
+  Result<Followers> followers_of(const Action& action, const std::string& copy, bool late);
+  [[nodiscard]] Result<void> ask_about_swap(const Action& action, const Followers& followers,
+                                            const Result<Stage>& stage) const;
+  [[nodiscard]] Swap swap_with(const Followers& followers, const Action& action) const;
+  void add_follower_pieces(Pieces& pieces, const Action& action, const std::string& copy, const Followers& followers);
+  void note_follower(const Action& action, const Dependent& one);
+  [[nodiscard]] Piece index_of_copy(const Dependent& index, const Dependent& original, const Piece& after,
+                                    const std::vector<std::string>& needs) const;
+  [[nodiscard]] Piece statistics_of_copy(const Action& action, const std::string& copy, const std::string& subject,
+                                         const Piece& after) const;
+  static std::string renamed_index_name(const Dependent& index);
+  std::vector<Dependent> indexes_for_new_name(const Action& rename);
+  void add_indexes_for_new_name(Pieces& pieces, const Action& rename, const std::vector<Dependent>& indexes);
+  [[nodiscard]] std::unexpected<Error> ask_about_renamed_key(const Action& rename, bool can_copy_key) const;
   // fill_pieces.cpp
   Treated fill(const Action& action, const ClassifiedAction& classified);
   [[nodiscard]] std::optional<Pieces> fill_with_constant(const Action& action, const std::string& value);
@@ -205,6 +252,7 @@ class Rewriter {
   // Names for generated SQL. Those in the project's own schema stay unqualified, since that schema may differ per
   // database.
   [[nodiscard]] std::string name_beside(const Action& action, std::string_view name) const;
+  [[nodiscard]] std::string name_of_table(const ObjectName& table) const;
   [[nodiscard]] std::string table_of(const Action& action) const;
   [[nodiscard]] std::string alter_column(const Action& action) const;
   void append_not_null(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const;
@@ -240,6 +288,8 @@ class Rewriter {
   std::set<std::string> proved_not_null_;  // columns that the end of their bridge makes NOT NULL
   // Constraints that it has dropped, by apart_key(): true if old code needs the constraint.
   std::map<std::string, bool> dropped_constraints_;
+  std::set<std::string> copies_;                  // the new names of renamed columns, by apart_key()
+  std::optional<Dependents> initial_dependents_;  // read on first use
   std::size_t commands_ = 0;
   bool utc_ = false;  // it has set TimeZone to UTC
 

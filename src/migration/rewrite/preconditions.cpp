@@ -6,6 +6,7 @@
 #include <set>
 
 #include "migration/rewrite/deparse.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
@@ -33,20 +34,25 @@ std::string unsupported_use(const KnownTable& table, const std::string& column) 
 }
 
 // What would be dropped together with the column.
-std::string known_dependent(const Schema& schema, const KnownTable& table, const std::string& column) {
-  if (const auto* names = look_up(table.on_column, column); names != nullptr && !names->empty()) {
-    return "constraint " + *names->begin() + " depends on the column";
+std::string known_dependent(const Schema& schema, const KnownTable& table, const Preconditions& preconditions) {
+  const std::string& column = preconditions.column;
+  const auto is_lost = [&](const std::string& name) { return std::ranges::count(preconditions.handled, name) == 0; };
+  if (const auto* names = look_up(table.on_column, column)) {
+    const auto lost = std::ranges::find_if(*names, is_lost);
+    if (lost != names->end()) return "constraint " + *lost + " depends on the column";
   }
   const KnownTable::Indexes* indexes = look_up(table.indexed, column);
   if (indexes == nullptr) return {};
   for (const std::string& key : indexes->keys) {
     const KnownIndex* index = schema.index({ObjectKind::kIndex, table.name.schema, key.substr(key.find('\n') + 1)});
-    if (index == nullptr) continue;
+    // The schema keeps the former name of an index that a constraint has taken.
+    if (index == nullptr || !is_lost(index->name.name) || is_split_helper(index->name.name)) continue;
     for (const auto* columns : {&index->columns, &index->computed_from, &index->included}) {
       if (std::ranges::count(*columns, column) > 0) return "index " + index->name.name + " depends on the column";
     }
   }
-  return indexes->all > 0 || indexes->computed > 0 ? "an index depends on the column" : "";
+  const bool has_unnamed = preconditions.handled.empty() && (indexes->all > 0 || indexes->computed > 0);
+  return has_unnamed ? "an index depends on the column" : "";
 }
 
 std::string text_array(const std::vector<std::string>& values) {
@@ -92,6 +98,12 @@ constexpr const char* kDependents =
         AND NOT EXISTS (SELECT FROM pg_trigger WHERE classid = 'pg_trigger'::regclass AND oid = objid AND tgname ~ '^!syzygy_')
         AND NOT EXISTS (SELECT FROM pg_constraint WHERE classid = 'pg_constraint'::regclass AND oid = objid
           AND (contype = 'n' OR conname = {own})))";
+constexpr const char* kExceptHandled = R"(
+        AND NOT EXISTS (SELECT FROM pg_constraint WHERE classid = 'pg_constraint'::regclass AND oid = objid AND conname::text = ANY ({names}))
+        AND NOT EXISTS (SELECT FROM pg_class WHERE classid = 'pg_class'::regclass AND oid = objid
+          AND relkind = 'i' AND (relname::text = ANY ({names}) OR relname ~ '^syzygy_')))";
+constexpr const char* kExceptSequence = R"(
+        AND NOT EXISTS (SELECT FROM pg_sequence WHERE classid = 'pg_class'::regclass AND seqrelid = objid))";
 constexpr const char* kForeignGrantor =
     R"(SELECT format('role %s granted a privilege on the column', grantor::regrole)
       FROM col JOIN pg_class ON oid = attrelid, aclexplode(attacl) WHERE grantor <> relowner)";
@@ -137,8 +149,11 @@ std::string dependents_query(const Preconditions& preconditions, const std::stri
         format('object %s in %s', objid, classid::regclass)))";
   const char* description =
       preconditions.recipe == Recipe::kConvert ? "pg_describe_object(classid, objid, objsubid)" : kWithoutFunction;
-  return fmt::format(fmt::runtime(kDependents), fmt::arg("description", description),
-                     fmt::arg("own", as_sql_text(own_constraint)));
+  std::string query = fmt::format(fmt::runtime(kDependents), fmt::arg("description", description),
+                                  fmt::arg("own", as_sql_text(own_constraint)));
+  if (!preconditions.handled.empty())
+    query += fmt::format(fmt::runtime(kExceptHandled), fmt::arg("names", text_array(preconditions.handled)));
+  return query + (preconditions.moves_sequence ? kExceptSequence : "");
 }
 
 }  // namespace
@@ -162,10 +177,11 @@ std::string unsupported_feature(const Schema& schema, const Preconditions& preco
   if (column != nullptr && column->generated) return "the column is generated";
   for (const KnownTable* part : parts) {
     std::string found = unsupported_use(*part, preconditions.column);
-    if (found.empty() && converts) found = known_dependent(schema, *part, preconditions.column);
+    if (found.empty() && converts) found = known_dependent(schema, *part, preconditions);
     if (!found.empty()) return found;
   }
-  return converts && column != nullptr && column->owns_sequence ? "the column owns a sequence" : "";
+  const bool loses_sequence = converts && column != nullptr && column->owns_sequence && !preconditions.moves_sequence;
+  return loses_sequence ? "the column owns a sequence" : "";
 }
 
 std::optional<LayoutChange> layout_change(const Preconditions& preconditions) {

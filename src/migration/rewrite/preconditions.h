@@ -29,6 +29,9 @@ struct Preconditions {
   std::string column;
   Conversion conversion = {};  // of kDerive and kConvert
   bool not_null = false;       // of kConvert: the column is expected to be NOT NULL
+  // The indexes and constraints on the column that the migration moves to the copy, or drops. Any other one stops it.
+  std::vector<std::string> handled = {};
+  bool moves_sequence = false;
 };
 
 // The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.

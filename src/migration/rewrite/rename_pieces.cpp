@@ -175,7 +175,8 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
                   "renames " + describe(action.object) + " to " + new_name_of(action) +
                       ", but old code uses only the old name and new code only the new one. Recipe: keep the name and "
                       "change only what the code calls it; or pass --bridge-renames with --stage. " +
-                      kThroughView);
+                      kThroughView,
+                  {{"flag", "--bridge-renames"}});
   }
   const bool name_reused = any_later(action.object, [](const Action& later) { return later.is<op::Create>(); });
   const bool retyped = any_later({action.object.kind, action.object.schema, new_name_of(action)},
@@ -220,7 +221,8 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
         renames + " to " + new_name_of(action) +
             ", but old code uses only the old name and new code only the new one. Recipe (expand, contract): add the "
             "new column, have the code write both and read the new one, and drop the old one in a later release; or "
-            "pass --bridge-renames, which adds the new column and keeps both in sync with a trigger until post-deploy");
+            "pass --bridge-renames, which adds the new column and keeps both in sync with a trigger until post-deploy",
+        {{"flag", "--bridge-renames"}});
   }
   const KnownColumn* known = schema_.column(action.object, action.part);
   if (known == nullptr || known->type.empty() || known->type.contains("...")) {
@@ -229,20 +231,17 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
                                        "--database to read it from the catalog");
   }
   if (schema_.is_constrained_domain(known->type)) return refuse_domain(renames, known->type);
-  const Preconditions preconditions{.recipe = Preconditions::Recipe::kRename,
-                                    .table = action.object,
-                                    .table_sql = table_of(action),
-                                    .column = action.part};
+  Preconditions preconditions{.recipe = Preconditions::Recipe::kRename,
+                              .table = action.object,
+                              .table_sql = table_of(action),
+                              .column = action.part};
+  const std::vector<Dependent> indexes = indexes_for_new_name(action);
+  for (const Dependent& index : indexes) preconditions.handled.push_back(renamed_index_name(index));
   auto guard = guard_for(preconditions, renames, "Keep the column's name, and change only what the code calls it");
   if (!guard) return std::unexpected(guard.error());
-  if (!answer_ && is_in_unique_key(schema_, action.object, action.part)) {
-    return refuse(
-        "SPLIT_STAGE_NEEDED",
-        renames + ", which is part of a unique key. Until the post-deploy migrations " + new_name_of(action) +
-            " is a copy without that key, so ON CONFLICT on it fails and searches scan the table. If new code "
-            "can do without the key until then, pass --stage post_deploy. Otherwise keep the column's name, "
-            "and change only what the code calls it");
-  }
+  if (!answer_ && is_in_unique_key(schema_, action.object, action.part) &&
+      is_in_unique_key(initial_, action.object, action.part))
+    return ask_about_renamed_key(action, std::ranges::any_of(indexes, &Dependent::is_unique));
 
   const std::string old_name = sql_name(action.part);
   const std::string collation = known->collation.value_or("");
@@ -271,10 +270,9 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   pieces.front().purpose->phrase += " of " + action.part;
   pieces.back().acts_as = analysis_of(action);
 
-  const std::string limits = fmt::format(
-      "Until the post-deploy migrations, column {1} is a copy of {0} without its indexes, constraints and default.\n"
-      "Searching by {1} can be slow, and ON CONFLICT ({1}) fails.",
-      old_name, bridge.column);
+  const std::string limits =
+      fmt::format("Until the post-deploy migrations, column {} is a copy of {} without its constraints and default.",
+                  bridge.column, old_name);
   const std::string privileges =
       ";\n" +
       granting(require_same_type(bridge.table, action.part, new_name_of(action)) +
@@ -283,9 +281,10 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
                                as_sql_text("(" + bridge.column + ") ON " + bridge.table) + "::text"));
   pieces.front().text = as_comment(limits) + pieces.front().text + privileges;
   pieces.back().down += privileges;
-  notes_.push_back(place_ + ": until the post-deploy migrations, " + new_name_of(action) + " lacks the indexes, " +
-                   "constraints and default of " + action.part +
-                   ", so searches can be slow and ON CONFLICT on it fails");
+  add_indexes_for_new_name(pieces, action, indexes);
+  const bool lacks_indexes = indexes.empty() && schema_.is_indexed(action.object, action.part);
+  notes_.push_back(place_ + ": until the post-deploy migrations, " + new_name_of(action) + " lacks the " +
+                   (lacks_indexes ? "indexes, " : "") + "constraints and default of " + action.part);
   notes_.push_back(place_ + ": a prepared SELECT * on " + describe(action.object) +
                    " fails after each stage, until it is prepared again");
   return pieces;

@@ -225,8 +225,8 @@ bool depends_on(const Piece& piece, const Piece& earlier) {
   // A validation or a unique index must see the rows as the migration has left them so far.
   const bool reads_its_rows = (piece.scans || piece.outside) && changes_rows(earlier);
   const bool picks_index = (piece.adopts && earlier.outside) || may_bind_to_dropped_index(earlier, piece);
-  return earlier.command == piece.command || reads_its_rows || picks_index || must_precede(earlier, piece) ||
-         annotates(piece, earlier);
+  return earlier.command == piece.command || piece.follows_all || reads_its_rows || picks_index ||
+         must_precede(earlier, piece) || annotates(piece, earlier);
 }
 
 // Whether the piece ends something that the previous release needs. It must not run if the migration can still fail.
@@ -240,7 +240,7 @@ bool is_final(const Piece& piece) {
 }
 
 bool can_fail_later(const Piece& piece) {
-  return piece.stage == Stage::kPostDeploy && !piece.neutral && !piece.delayed && !is_final(piece);
+  return piece.stage == Stage::kPostDeploy && !piece.neutral && !piece.delayed && !piece.confirms && !is_final(piece);
 }
 
 // Moves each final piece, with those that depend on it, behind the last piece that can fail.
@@ -272,6 +272,7 @@ std::size_t round_after(const Piece& earlier, const Piece& piece) {
     if (piece.step < earlier.step) return 0;
     return piece.step > earlier.step && !piece.outside ? next : earlier.round;
   }
+  if (earlier.confirms && piece.swaps) return 0;  // a swap is followed by the validation of what it adds again
   const bool waits = is_final(piece) && can_fail_later(earlier);
   if (!waits && !depends_on(piece, earlier)) return 0;
   return earlier.outside && !piece.outside ? next : earlier.round;
@@ -328,7 +329,7 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
     return "the trigger could call the new definition of " + describe(second.object);
   }
   if (commute(earlier, later)) return {};
-  // The guard of a swap has made sure that no constraint, index or view depends on the column.
+  // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
   if (later.swaps && std::ranges::all_of(earlier.analysis.actions, is_indifferent_to_types)) return {};
   if (std::ranges::all_of(later.analysis.actions, defines_routine)) {
     if (earlier.retires_overload) return {};

@@ -37,10 +37,12 @@ struct SplitOptions {
   // For SQLite, the statements' net effects (SqliteReplay). If empty, the statements are taken literally.
   std::vector<Analysis> effects;
   const Schema* catalogue = nullptr;  // the database before the migration, if available
-  // The earlier migrations. Their text is needed to recreate a CHECK.
+  // The earlier migrations. Their text is needed to recreate an index or constraint.
   std::span<const Migration> earlier = {};
   std::span<const Migration> later = {};  // what they drop is not kept current
   bool record_stage = false;              // write `unclear` into a file that needs no change, if that is its stage
+  // With `catalogue`: statements that would create its indexes and constraints.
+  std::span<const std::string> definitions = {};
 };
 
 // One output file: a transaction, or statements that run outside one.
@@ -62,7 +64,8 @@ struct SplitResult {
 
 // `before`: the schema as the migrations before this one leave it. Errors
 // (kFailedPrecondition, metadata "file", "line"): reasons SPLIT_DEFAULT_NEEDED (metadata "table", "column"),
-// SPLIT_STAGE_NEEDED, SPLIT_REFUSED (the message holds the recipe), SPLIT_ORDER, SPLIT_NOT_UNDERSTOOD, SPLIT_DOWN.
+// SPLIT_STAGE_NEEDED, SPLIT_REFUSED (the message holds the recipe; metadata "flag" if one overcomes it), SPLIT_ORDER,
+// SPLIT_NOT_UNDERSTOOD, SPLIT_DOWN.
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options);
 
 }  // namespace syzygy::migration

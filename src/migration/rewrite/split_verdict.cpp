@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "base/escaping.h"
+#include "migration/rules/linter.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -24,6 +27,29 @@ Objection about_original(Objection objection, const Migration& original) {
   return objection;
 }
 
+// What lint would still report as a lock hazard, because split has no recipe for it.
+std::vector<std::string> remaining_lock_hazards(const std::vector<Migration>& directory,
+                                                const std::vector<bool>& pending, const SplitOptions& options) {
+  LintOptions only_locks;
+  only_locks.dialect = options.dialect;
+  only_locks.stages = options.stages;
+  only_locks.one_plan = only_locks.deduplicate = true;
+  only_locks.fingerprints = false;
+  only_locks.catalogue = options.catalogue;
+  for (const Rule* rule : all_rules()) {
+    const bool is_about_locks = rule->group == HazardGroup::kBlocks || rule->group == HazardGroup::kRewrites;
+    if (!is_about_locks || rule->severity != Severity::kError) only_locks.severities.emplace(rule->id, Severity::kOff);
+  }
+  std::vector<std::string> notes;
+  for (const Finding& finding : lint(directory, pending, only_locks).findings) {
+    if (finding.ignored_because) continue;
+    notes.push_back(shown(at(finding.file, finding.place) + ": " + finding.message +
+                          ". Split has no recipe for this form; for the manual steps, run syzygy explain " +
+                          std::string(finding.rule->id)));
+  }
+  return notes;
+}
+
 }  // namespace
 
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
@@ -41,6 +67,8 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
     verdict.refusals.push_back(describe(about_original(objection, original)));
     verdict.only_asks = verdict.only_asks && objection.answer == ReleaseAnswer::kNeedsDecision;
   }
+  if (verdict.refusals.empty() && !options.organize)
+    std::ranges::move(remaining_lock_hazards(directory, pending, options), std::back_inserter(verdict.notes));
   return verdict;
 }
 

@@ -2,42 +2,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
-#include <ranges>
 #include <utility>
 
 #include "migration/rewrite/deparse.h"
+#include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/type_family.h"
 
 namespace syzygy::migration {
 namespace {
-
-// PL/pgSQL that gives the copy what ALTER COLUMN ... TYPE keeps of a column, in the table and in each partition.
-std::string copy_attributes(const std::string& table, const std::string& column, const std::string& copy) {
-  const std::string with_column = with_column_sql(table, column);
-  return fmt::format(R"(  FOR given IN
-    {0}
-    SELECT format('ALTER TABLE ONLY %s ALTER COLUMN %I SET %s', attrelid::regclass, {1}, setting) AS statement
-      FROM col LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum,
-        unnest(ARRAY['DEFAULT ' || pg_get_expr(adbin, adrelid), 'STATISTICS ' || nullif(attstattarget, -1),
-          '(' || array_to_string(attoptions, ', ') || ')']) AS setting
-      WHERE setting IS NOT NULL
-    UNION ALL SELECT format('COMMENT ON COLUMN %s.%I IS %L', attrelid::regclass, {1}, col_description(attrelid, attnum))
-      FROM col WHERE col_description(attrelid, attnum) IS NOT NULL
-    -- PostgreSQL 18 gives NOT NULL a name, which the old column must release first.
-    UNION ALL SELECT format('ALTER TABLE %s DROP CONSTRAINT %2$I, ADD CONSTRAINT %2$I NOT NULL %3$I', attrelid::regclass, conname, {1})
-      FROM col JOIN pg_constraint ON conrelid = attrelid AND conkey = ARRAY[attnum]
-      WHERE contype = 'n' AND attrelid = {2}::regclass
-  LOOP
-    EXECUTE given.statement;
-  END LOOP;
-)",
-                     with_column, as_sql_text(copy), as_sql_text(table)) +
-         copy_privileges("(" + with_column + " TABLE col) AS col, aclexplode(attacl) AS acl",
-                         "format('(%I) ON %s', " + as_sql_text(copy) + ", attrelid::regclass)");
-}
 
 bool has_length_limit(std::string_view type) {
   const std::string name = type_named(type).name;
@@ -47,24 +21,14 @@ bool has_length_limit(std::string_view type) {
 }  // namespace
 
 // The CHECK's text from an earlier migration, if it still matches the schema.
-std::optional<std::string> Rewriter::written_check(const Action& action, const std::string& constraint) const {
+std::optional<std::string> Rewriter::written_check(const Action& action, const std::string& constraint) {
   const KnownConstraint* known = directory_.constraint(action.object, constraint);
-  if (known == nullptr || known->check.empty()) return std::nullopt;
-  const std::function<bool(const Action&)> has_it = [&](const Action& one) {
-    const auto* const constraint = one.as<op::Constraint>();
-    return (constraint != nullptr && constraint->check == known->check) || std::ranges::any_of(parts_of(one), has_it);
-  };
-  for (const Migration& migration : options_.earlier | std::views::reverse) {
-    const auto statements = statements_of(options_.dialect, migration.up);
-    if (!statements) continue;
-    for (const Statement& statement : *statements) {
-      if (std::ranges::none_of(analyze_statement(options_.dialect, statement.text).actions, has_it)) continue;
-      for (const std::string& text : checks_of(statement.text)) {
-        if (has_it(analyze_statement(options_.dialect, "ALTER TABLE t ADD " + text).actions.front())) return text;
-      }
-    }
-  }
-  return std::nullopt;
+  const Dependent* written = initial_dependents().find(action.object, constraint);
+  if (known == nullptr || written == nullptr || !written->body) return std::nullopt;
+  const std::string text = "CHECK " + *written->body;
+  const Action added = analyze_statement(options_.dialect, "ALTER TABLE t ADD " + text).actions.front();
+  const auto* const check = added.as<op::Constraint>();
+  return check != nullptr && check->check == known->check ? std::optional(text) : std::nullopt;
 }
 
 // The table is not rewritten, but may still be scanned.
@@ -138,7 +102,7 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
 // family. Whether new code survives the old type, only the author knows.
 Result<Stage> Rewriter::stage_of_swap(const Action& action) const {
   const auto& changed = action.get<op::AlterColumnType>();
-  if (answer_ == Stage::kPostDeploy) return Stage::kPostDeploy;
+  if (answer_ == Stage::kPostDeploy || replaces_enum(changed)) return Stage::kPostDeploy;
   const KnownColumn* known = schema_.column(action.object, action.part);
   const std::string from = known != nullptr ? known->type : "";
   if (!changed.converts && is_wider_in_family(schema_, from, changed.type)) return Stage::kPreDeploy;
@@ -162,46 +126,40 @@ Result<Stage> Rewriter::stage_of_swap(const Action& action) const {
                   from.empty() ? " The old type is unknown; with --database, split can recognise a wider type." : ""));
 }
 
-Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
+// Whether the original values can be computed from the converted ones.
+bool Rewriter::is_lossless(const Action& action) const {
   const auto& changed = action.get<op::AlterColumnType>();
   const KnownColumn* known = schema_.column(action.object, action.part);
-  const TypeWork work = type_work(schema_, action, utc_);
-  if (known != nullptr && work != TypeWork::kRewrite) return change_type_without_rewrite(action, classified, work);
-  const auto type = type_of(statement_, action.position);
-  if (!type) return not_taken_apart();
-  const std::string changes = "changes the type of " + described(action);
-  const std::string column = sql_name(action.part);
-  const std::string value = using_of(statement_, action).value_or(column);
-  const Result<Stage> stage = stage_of_swap(action);
-  const bool late = stage == Stage::kPostDeploy;
-  // An earlier SET NOT NULL of this migration waits for the deployment.
-  const KnownColumn* initial = initial_.column(action.object, action.part);
-  const bool is_not_null = known != nullptr && known->not_null && (late || initial == nullptr || initial->not_null);
-  const Preconditions preconditions{.recipe = Preconditions::Recipe::kConvert,
-                                    .table = action.object,
-                                    .table_sql = table_of(action),
-                                    .column = action.part,
-                                    .conversion = analyze_conversion(schema_, action.object, value, changed.type),
-                                    .not_null = is_not_null};
-  auto guard = guard_for(preconditions, changes,
-                         "Remove that in an earlier release and restore it afterwards, or apply the statement unsplit "
-                         "during a maintenance window. For a key, add a new column, fill it, build a unique index "
-                         "CONCURRENTLY, and switch to it with ADD PRIMARY KEY USING INDEX");
-  if (!guard) return std::unexpected(guard.error());
-  if (!preconditions.conversion.problem.empty()) {
-    return refuse(
-        "SPLIT_REFUSED",
-        changes + ", and the conversion " + preconditions.conversion.problem +
-            ". A trigger would evaluate it in the application's sessions and could get other values. Write "
-            "a USING expression that depends only on the row, for example with AT TIME ZONE 'UTC' or "
-            "to_date()" +
-            (known == nullptr ? "; if it already does, pass --database so that the column's type is known" : ""));
-  }
-  if (schema_.is_constrained_domain(changed.type)) return refuse_domain(changes, changed.type);
-  if (!stage) return std::unexpected(stage.error());  // last, because no answer overcomes the refusals above
+  if (known == nullptr || changed.converts) return false;
+  if (replaces_enum(changed)) return true;
+  const auto keeps = [&](const std::string& type) {
+    return is_wider_in_family(schema_, known->type, type) || (is_integer(known->type) && is_integer(type));
+  };
+  return keeps(changed.type) && std::ranges::all_of(changed.casts, keeps);
+}
 
-  const std::string copy = made_name({action.part, "syzygy_new"});
-  Bridge bridge = bridge_for(action, action.part, copy, type->name + type->collation);
+// Returns the guard of the first file.
+Result<std::string> Rewriter::check_conversion(const Action& action, const Preconditions& preconditions) {
+  const std::string changes = "changes the type of " + described(action);
+  auto guard = guard_for(preconditions, changes, kRemoveDependent);
+  if (!guard) return guard;
+  if (!preconditions.conversion.problem.empty()) {
+    const bool known = schema_.column(action.object, action.part) != nullptr;
+    return refuse("SPLIT_REFUSED",
+                  changes + ", and the conversion " + preconditions.conversion.problem +
+                      ". A trigger would evaluate it in the application's sessions and could get other values. Write "
+                      "a USING expression that depends only on the row, for example with AT TIME ZONE 'UTC' or "
+                      "to_date()" +
+                      (known ? "" : "; if it already does, pass --database so that the column's type is known"));
+  }
+  const std::string& type = action.get<op::AlterColumnType>().type;
+  if (schema_.is_constrained_domain(type)) return refuse_domain(changes, type);
+  return guard;
+}
+
+Bridge Rewriter::converting_bridge(const Action& action, const std::string& copy, const ColumnType& type,
+                                   const std::string& value) const {
+  Bridge bridge = bridge_for(action, action.part, copy, type.name + type.collation);
   // Old code must not fail on a value that does not convert. Verification finds the row, and the migration stops.
   bridge.body = fmt::format(R"(  BEGIN
     NEW.{0} := {1};
@@ -211,35 +169,88 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
 )",
                             bridge.column, over_new_row(value, sql_name(action.object.name)));
   bridge.backfill = bridge.column + " = " + value;
-  bridge.condition = same_value(bridge.column, "(" + value + ")::" + type->name);
-  if (const std::string stored = schema_.stored_as(changed.type); has_length_limit(stored)) {
+  bridge.condition = same_value(bridge.column, "(" + value + ")::" + type.name);
+  if (const std::string stored = schema_.stored_as(action.get<op::AlterColumnType>().type); has_length_limit(stored)) {
     bridge.condition += " AND " + not_truncated(bridge.column, value, stored.ends_with("[]"));
   }
-  // Proving a later SET NOT NULL now saves a scan, and a NULL then stops the migration before the column is converted.
+  return bridge;
+}
+
+// Proving a later SET NOT NULL with the copy saves a scan, and a NULL then stops the migration before the swap.
+bool Rewriter::becomes_not_null(const Action& action) const {
   const auto sets_not_null = [&](const Action& other) {
     return other.is<op::SetNotNull>() && other.part == action.part;
   };
-  const bool becomes_not_null = std::ranges::any_of(analysis_->actions, sets_not_null) ||
-                                (!changes_rows_later(action.object) && is_required_later(action.object, action.part));
-  const bool not_null = preconditions.not_null || (late && becomes_not_null);
-  if (not_null) proved_not_null_.insert(apart_key(action.object, action.part));
-  const Validation verification = bridge.verification(not_null ? bridge.column + " IS NOT NULL" : "");
+  return std::ranges::any_of(analysis_->actions, sets_not_null) ||
+         (!changes_rows_later(action.object) && is_required_later(action.object, action.part));
+}
 
-  const std::string alter = "ALTER TABLE " + bridge.table;
-  std::string swap = bridge.drop_triggers() + ";\n" + copy_attributes(bridge.table, action.part, copy);
-  if (not_null && !preconditions.not_null) {
-    // SET NOT NULL would name the constraint after the copy.
-    const std::string name = sql_name(servers_name({action.object.name, action.part, "not_null"}));
-    swap += "  IF current_setting('server_version_num')::int >= 180000 THEN\n    EXECUTE format('%s', " +
-            as_sql_text(alter + " ADD CONSTRAINT " + name + " NOT NULL " + bridge.column) + ");\n  END IF;\n";
-  }
-  if (not_null) swap += alter + " ALTER COLUMN " + bridge.column + " SET NOT NULL;\n";
-  swap += alter + " DROP CONSTRAINT " + bridge.constraint + ";\n" + alter + " DROP COLUMN " + column + ";\n" + alter +
-          " RENAME COLUMN " + bridge.column + " TO " + column;
-  swap =
-      guarded_block(drop_guard_sql(preconditions, action.part, constraint_name(action, action.part, "verify")), swap);
+// Whether the rows may not convert before the deployment: an earlier statement is yet to change them, or old code is
+// still writing the values that an enum loses.
+bool Rewriter::copies_after_deployment(const Action& action) const {
+  const auto changes_rows = [&](const Action& earlier) {
+    return earlier.is<op::ChangeRows>() && same_object(earlier.object, action.object);
+  };
+  return replaces_enum(action.get<op::AlterColumnType>()) ||
+         std::any_of(migration_.data(), analysis_,
+                     [&](const Analysis& earlier) { return std::ranges::any_of(earlier.actions, changes_rows); });
+}
 
-  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, std::move(swap), *stage);
+void Rewriter::note_swap(const Action& action, Stage stage) {
+  notes_.push_back(
+      place_ + ": " + described(action) + " becomes the last column of the table, and " +
+      (stage == Stage::kPostDeploy
+           ? "keeps its old type until the post-deploy migrations"
+           : "gets its new type before the deployment. Old code may notice that in functions that take "
+             "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
+  notes_.push_back(place_ + ": prepared statements that return " + described(action) +
+                   " fail after the swap, and a prepared SELECT * also once the copy is added (\"cached plan must not "
+                   "change result type\"); reconnect the application then, unless its driver prepares them again");
+}
+
+Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
+  const KnownColumn* known = schema_.column(action.object, action.part);
+  const TypeWork work = type_work(schema_, action, utc_);
+  if (known != nullptr && work != TypeWork::kRewrite) return change_type_without_rewrite(action, classified, work);
+  const auto type = type_of(statement_, action.position);
+  if (!type) return not_taken_apart();
+  const std::string value = using_of(statement_, action).value_or(sql_name(action.part));
+  const Result<Stage> stage = stage_of_swap(action);
+  const bool late = stage.value_or(Stage::kPostDeploy) == Stage::kPostDeploy;
+  const std::string copy = made_name({action.part, "syzygy_new"});
+  const auto followers = followers_of(action, copy, late);
+  if (!followers) return std::unexpected(followers.error());
+
+  // An earlier SET NOT NULL of this migration waits for the deployment.
+  const KnownColumn* initial = initial_.column(action.object, action.part);
+  const Preconditions preconditions{
+      .recipe = Preconditions::Recipe::kConvert,
+      .table = action.object,
+      .table_sql = table_of(action),
+      .column = action.part,
+      .conversion = analyze_conversion(schema_, action.object, value, action.get<op::AlterColumnType>().type),
+      .not_null = known != nullptr && known->not_null && (late || initial == nullptr || initial->not_null),
+      .handled = followers->names,
+      .moves_sequence = followers->has_sequence};
+  const auto guard = check_conversion(action, preconditions);
+  if (!guard) return std::unexpected(guard.error());
+  // The questions come last, because no answer overcomes the refusals above.
+  if (auto answered = ask_about_swap(action, *followers, stage); !answered) return std::unexpected(answered.error());
+
+  const Bridge bridge = converting_bridge(action, copy, *type, value);
+  Swap swap = swap_with(*followers, action);
+  swap.copy = copy;
+  swap.verified_by = constraint_name(action, action.part, "verify");
+  swap.not_null = preconditions.not_null || (late && becomes_not_null(action));
+  swap.type = type->name;
+  if (swap.not_null) proved_not_null_.insert(apart_key(action.object, action.part));
+  std::vector<std::string> required = followers->conditions;
+  if (swap.not_null) required.push_back(bridge.column + " IS NOT NULL");
+  const Validation verification = bridge.verification(fmt::format("{}", fmt::join(required, " AND ")));
+  const char* lossless =
+      late && is_lossless(action) ? "-- syzygy:ignore dropped-data because the copy has the same values\n" : "";
+  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification,
+                                lossless + swap_sql(swap, bridge, preconditions), *stage);
   Piece& last = pieces.back();
   last.swaps = true;
   last.acts_as = analysis_of(action);
@@ -248,14 +259,11 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   Action reads(op::ReadInBody{{}, preconditions.conversion.columns}, action.object);
   if (preconditions.conversion.columns != std::vector{action.part}) last.acts_as.value().actions.push_back(reads);
   pieces[kBackfillPiece].acts_as.value().actions.push_back(std::move(reads));
-  notes_.push_back(
-      place_ + ": " + described(action) + " becomes the last column of the table, and " +
-      (late ? "keeps its old type until the post-deploy migrations"
-            : "gets its new type before the deployment. Old code may notice that in functions that take "
-              "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
-  notes_.push_back(place_ + ": prepared statements that return " + described(action) +
-                   " fail after the swap, and a prepared SELECT * also once the copy is added (\"cached plan must not "
-                   "change result type\"); reconnect the application then, unless its driver prepares them again");
+  if (late && copies_after_deployment(action)) {
+    for (Piece& piece : pieces) piece.stage = Stage::kPostDeploy;
+  }
+  note_swap(action, *stage);
+  add_follower_pieces(pieces, action, copy, *followers);
   return pieces;
 }
 

@@ -12,12 +12,15 @@ A migration may also stop, if the previous release can still run and nothing is 
 The *subject* database gets the release. Each application's statements also run on a *reference* that has only its schema. The original
 migration carries old code's writes from the old reference to the new one, so no expectation comes from `split`.
 
-    datatypes, tables, changes, cases    generate a case from a seed
+    datatypes, tables, dependents,
+    changes, cases                       generate a case from a seed
     schemas, values, application         generate an application from a schema
     workspace, pipeline                  run `split` and `check`
     servers, migrations                  run PostgreSQL and the release's files
     snapshot, compare, locks             read, compare and watch the databases
     expected, exemptions                 the contract: the rows that it requires, and all its exceptions
+    invariants                           what holds at every commit
+    races                                two sessions that upsert one new key at the same moment
     traffic, trial                       run the applications, and take one case through its release
     batch, results, floors, report       run many cases, and judge and summarize them
     history                              the same test for a project's own migrations

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from .datatypes import INTEGER, TYPES
+from .dependents import add_dependents, add_enum_column, add_referring_tables, number_key
 from .tables import Column, Table, quote
 
 # What `split` must accept on an ordinary table.
@@ -17,6 +18,8 @@ _EVERYDAY = (
     "set_not_null",
     "add_check",
     "drop_column",
+    "type_key",
+    "add_primary_key",
 )
 
 
@@ -47,6 +50,7 @@ class Edit:
     columns: list[Column] = field(default_factory=list)  # existing columns that it changes or constrains
     retyped: str = ""
     widens: bool = False  # `retyped` keeps its values and their meaning
+    sequence_type: str = ""  # that `split` gives the sequence of `retyped`
     extended: str = ""  # column whose enum gets a value
     renamed: tuple[str, str] | None = None
     new_table_name: str = ""
@@ -75,7 +79,14 @@ class Change:
         columns = self.edits[0].columns
         troubled = any(c.has_dependents or c.has_outliers or (c.has_nulls and self.kind == "set_not_null") for c in columns)
         unusual = any(column.type.sql in ("required", "positive") for column in columns)
+        if self.kind in ("type_key", "add_primary_key"):  # without a sequence, `split` asks about upserts
+            unusual = self.table.partitioned or (self.kind == "type_key" and not self.table.key_sequence)
         return self.kind in _EVERYDAY and not (self.table.features or troubled or unusual)
+
+    @property
+    def atomic_sql(self) -> str:
+        """Without the transactions of its own."""
+        return self.sql.replace("BEGIN;\n", "").replace("COMMIT;\n", "")
 
     @property
     def renamed(self) -> dict[str, str]:
@@ -107,7 +118,7 @@ class Change:
 
     def with_default(self) -> str:
         """What the migration means when `split` is given --default: existing rows get that value, and no default remains."""
-        sql = self.sql
+        sql = self.atomic_sql
         for definition, value in (edit.default_flag for edit in self.edits if edit.default_flag):
             table = self.table.beside(self.new_table_name or self.table.name)
             sql = sql.replace(definition, f"{definition} DEFAULT {value}")
@@ -148,14 +159,16 @@ def _any_column(rng: Random, table: Table) -> Column:
 
 
 def _retype(rng: Random, table: Table) -> Edit:
-    if rng.random() < 0.02:
-        return Edit("type_key", ["ALTER COLUMN id TYPE bigint"], retyped="id", widens=True)
     column = _any_column(rng, table)
+    if column in table.data and rng.random() < 0.4:
+        add_dependents(rng, table, column)
     conversion = rng.choice(column.type.conversions)
     alter = f"ALTER COLUMN {column.sql}"
     using = f" USING {conversion.using.format(c=column.sql)}" if conversion.using else ""
     subcommand = f"{alter} {rng.choice(('TYPE', 'TYPE', 'SET DATA TYPE'))} {conversion.target}{using}"
     edit = Edit(conversion.kind, [subcommand], columns=[column], retyped=column.name, widens=conversion.kind == "type_widen")
+    if column.type.sql == "serial":
+        edit.sequence_type = conversion.target
     if conversion.kind == "type_volatile":
         edit.volatile[column.name] = False
     if column.type.sql == "required" and not column.default:  # it loses the domain's
@@ -172,6 +185,77 @@ def _retype(rng: Random, table: Table) -> Edit:
     return edit
 
 
+def _widen_key(rng: Random, table: Table) -> Edit:
+    edit = Edit("type_key", ["ALTER COLUMN id TYPE bigint"], retyped="id", widens=True)
+    if table.key != "id" or table.children or "inherits" in table.features:
+        return edit
+    if rng.random() < 0.75:
+        number_key(rng, table)
+        edit.sequence_type = "bigint"
+    keys = add_referring_tables(rng, table)
+    widened = [name for name in keys if rng.random() < 0.7]
+    edit.statements = [f"ALTER TABLE {name} ALTER COLUMN item_id TYPE bigint" for name in widened]
+    if rng.random() < 0.3:  # as Prisma writes it
+        drops = [f"ALTER TABLE {name} DROP CONSTRAINT {name}_item_id_fkey" for name in keys]
+        adds = [f"ALTER TABLE {name} ADD CONSTRAINT {name}_item_id_fkey {key}" for name, key in keys.items()]
+        alter = f"ALTER TABLE {table.sql} {edit.subcommands.pop()}"
+        if table.name == "items":
+            alter = (
+                alter.replace(" ALTER COLUMN", " DROP CONSTRAINT items_pkey, ALTER COLUMN") + ", ADD CONSTRAINT items_pkey PRIMARY KEY (id)"
+            )
+        # The original would lose these with the constraint, which `split` never drops.
+        table.statements = [statement for statement in table.statements if "REPLICA IDENTITY" not in statement]
+        edit.kind, edit.statements = "type_key_readded", [*drops, alter, *edit.statements, *adds]
+    return edit
+
+
+def _replace_enum(rng: Random, table: Table) -> Edit | None:
+    if table.children or "positional_function" in table.features:
+        return None
+    column = add_enum_column(rng, table)
+    kind, labels = rng.choice(
+        (
+            *[("remove", "'sad', 'glad'")] * 3,
+            ("extend", "'grim', 'sad', 'calm', 'fine', 'glad'"),
+            ("clean", "'sad', 'glad'"),
+            ("rename", "'sad', 'fine', 'glad'"),
+            ("map", "'sad', 'fine', 'glad'"),
+            ("reorder", "'glad', 'calm', 'sad'"),
+        )
+    )
+    alter, create = f"ALTER TABLE {table.sql} ALTER COLUMN {column.sql}", f"AS ENUM ({labels})"
+    label = f"{column.sql}::text"
+    value = f"(CASE {label} WHEN 'calm' THEN 'fine' WHEN 'sad' THEN 'sad' WHEN 'glad' THEN 'glad' END)" if kind == "map" else label
+    drop_default = [f"{alter} DROP DEFAULT"] * bool(column.default)
+    set_default = [f"{alter} SET DEFAULT {column.default}{rng.choice(('', '::mood'))}"] * bool(column.default)
+    prisma = [
+        f"CREATE TYPE mood_new {create}",
+        *drop_default,
+        f"{alter} TYPE mood_new USING ({value}::mood_new)",
+        "ALTER TYPE mood RENAME TO mood_old",
+        "ALTER TYPE mood_new RENAME TO mood",
+        "DROP TYPE public.mood_old",
+        *set_default,
+    ]
+    drizzle = [
+        f"{alter} SET DATA TYPE text",
+        *[f"{alter} SET DEFAULT {column.default}::text"] * bool(column.default),
+        "DROP TYPE public.mood",
+        f"CREATE TYPE public.mood {create}",
+        *[f"{alter} SET DEFAULT {column.default}::public.mood"] * bool(column.default),
+        f"{alter} SET DATA TYPE public.mood USING {column.sql}::public.mood",
+    ]
+    retiring = ["ALTER TYPE mood RENAME TO mood_old", f"CREATE TYPE mood {create}", *drop_default]
+    retiring += [f"{alter} TYPE mood USING {value}::mood", *set_default, "DROP TYPE mood_old"]
+    statements = rng.choice((["BEGIN", *prisma, "COMMIT"], prisma, retiring, *[drizzle] * (kind != "map")))
+    edit = Edit(f"replace_enum_{kind}", statements=statements, columns=[column])
+    if kind == "clean":
+        edit.statements = [f"UPDATE {table.sql} SET {column.sql} = 'sad' WHERE {column.sql} = 'calm'", *statements]
+        edit.needs_new_code = True
+    edit.extended, edit.retyped = (column.name, "") if kind == "extend" else ("", column.name)
+    return edit
+
+
 def _merge_columns(rng: Random, table: Table) -> Edit | None:
     kept, dropped = rng.sample(table.data, 2)
     if dropped.in_trigger:
@@ -185,7 +269,20 @@ def _rename_column(rng: Random, table: Table) -> Edit:
     column = _any_column(rng, table)
     name = rng.choice(("renamed", "renamed", "renamed", "New Name"))
     statement = f"ALTER TABLE {table.sql} RENAME COLUMN {column.sql} TO {quote(name)}"
-    return Edit("rename_column", statements=[statement], columns=[column], renamed=(column.name, name))
+    edit = Edit("rename_column", statements=[statement], columns=[column], renamed=(column.name, name))
+    if column not in table.data:
+        return edit
+    if rng.random() < 0.4:
+        add_dependents(rng, table, column)
+    if column.type.indexable and rng.random() < 0.35:
+        edit.kind = "rename_and_use"
+        uses = (
+            f"CREATE INDEX {rng.choice(('', 'by_new_name '))}ON {table.sql} (qty, {quote(name)})",
+            f"ALTER TABLE {table.sql} ADD CONSTRAINT fits CHECK ({column.type.check.format(c=quote(name))})",
+            f"ALTER TABLE {table.sql} ADD CONSTRAINT paired UNIQUE ({quote(name)}, id{', region' * table.partitioned})",
+        )
+        edit.statements += rng.sample(uses, rng.randint(1, 2))
+    return edit
 
 
 def _rename_table(rng: Random, table: Table) -> Edit:
@@ -349,6 +446,9 @@ def _add_check(rng: Random, table: Table) -> Edit:
 def _add_foreign_key(rng: Random, table: Table) -> Edit:
     options = rng.choice(("", " ON DELETE SET NULL", " DEFERRABLE"))
     subcommand = f"ADD {rng.choice(('', 'CONSTRAINT known_parent '))}FOREIGN KEY (parent_id) REFERENCES parents (id){options}"
+    if "known_parent" in subcommand and rng.random() < 0.5:  # as Drizzle writes it
+        block = f"DO $$ BEGIN\n ALTER TABLE {table.sql} {subcommand};\nEXCEPTION\n WHEN duplicate_object THEN null;\nEND $$"
+        return Edit("add_foreign_key_in_block", statements=[block], columns=[table.column("parent_id")])
     return Edit("add_foreign_key", [subcommand], columns=[table.column("parent_id")])
 
 
@@ -362,7 +462,14 @@ def _add_unique(rng: Random, table: Table) -> Edit:
 
 
 def _add_primary_key(rng: Random, table: Table) -> Edit | None:
-    return None if table.key else Edit("add_primary_key", [f"ADD PRIMARY KEY (id{', region' * table.partitioned})"])
+    region, code = ", region" * table.partitioned, table.column("code")
+    if not table.key:
+        with_code = rng.random() < 0.4  # which is nullable
+        return Edit("add_primary_key", [f"ADD PRIMARY KEY (id{', code' * with_code}{region})"], columns=[code] * with_code)
+    if table.name != "items" or table.referring or rng.random() < 0.7:
+        return None
+    add = f"ADD {rng.choice(('', 'CONSTRAINT items_pkey ', 'CONSTRAINT wider_key '))}PRIMARY KEY (id, qty{region})"
+    return Edit("replace_primary_key", ["DROP CONSTRAINT items_pkey", add], columns=[table.column("qty")])
 
 
 def _drop_constraint(rng: Random, table: Table) -> Edit | None:
@@ -430,6 +537,8 @@ _ON_MISSING_TABLE = ("ALTER COLUMN a SET NOT NULL", "ALTER COLUMN a TYPE bigint"
 
 _WEIGHTS: dict[Callable[[Random, Table], Edit | None], int] = {
     _retype: 32,
+    _widen_key: 8,
+    _replace_enum: 8,
     _merge_columns: 1,
     _rename_column: 13,
     _rename_table: 3,

@@ -3,6 +3,7 @@
 The applications prepare no statements and join no tables, so only a trigger can meet a stale plan, and no name becomes ambiguous.
 """
 
+import re
 from collections.abc import Collection
 from dataclasses import replace
 
@@ -13,6 +14,9 @@ from .changes import Change, Edit
 from .compare import Tolerance
 from .pipeline import Release
 from .schemas import Schema
+from .servers import Database
+from .snapshot import Catalog, query
+from .tables import literal
 
 _FOREIGN_KEY_VIOLATION, _DATATYPE_MISMATCH = "23503", "42804"
 KEY_MISSING = ("42P10", "42704", "42803")  # for ON CONFLICT with columns, with a name, and for GROUP BY
@@ -30,6 +34,25 @@ def final_tolerance(change: Change, release: Release) -> Tolerance:
         extra_updates=release.has_flag("--allow-triggers"),
         moved_updates=change.updates_rows,
     )
+
+
+def widened_sequences(change: Change, release: Release, reference: Database) -> list[str]:
+    """`split` does more than the original statement, which leaves the sequence of a serial column as it is."""
+    table = literal(change.table.beside(change.new_table_name or change.table.name))
+    statements = []
+    for edit in change.edits:
+        if edit.sequence_type and release.flags is not None:
+            (found,) = query(reference.client, f"SELECT pg_get_serial_sequence({table}, {literal(edit.retyped)}) AS name")
+            statements.append(f"ALTER SEQUENCE {found['name']} AS {edit.sequence_type};")
+    return statements
+
+
+def comparable(change: Change, catalog: Catalog) -> Catalog:
+    """An index or CHECK follows a converted column as its author wrote it, without the casts that PostgreSQL added for the old type."""
+    if all(edit.widens or not edit.retyped for edit in change.edits):
+        return catalog
+    casts = re.compile(r"::(double precision|character varying|\w+)|[()']")
+    return {key: casts.sub("", value) if key[0] in ("index", "constraint") else value for key, value in catalog.items()}
 
 
 def tolerance_of_old_code(change: Change, release: Release) -> Tolerance:

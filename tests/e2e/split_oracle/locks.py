@@ -13,11 +13,13 @@ _BLOCKING_MODES = "('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'Acce
 
 
 class LockMeter:
-    def __init__(self, connection: psycopg.Connection, table: str) -> None:
+    def __init__(self, connection: psycopg.Connection, tables: list[str]) -> None:
         """`connection` is the one that migrates."""
         self._connection = connection
-        name = f"{literal(table)}::regclass"
-        relations = query(connection, f"SELECT {name}::oid AS oid UNION SELECT inhrelid FROM pg_inherits WHERE inhparent = {name}")
+        names = ", ".join(f"{literal(table)}::regclass" for table in tables)
+        relations = query(
+            connection, f"SELECT unnest(ARRAY[{names}])::oid AS oid UNION SELECT inhrelid FROM pg_inherits WHERE inhparent IN ({names})"
+        )
         oids = [str(relation["oid"]) for relation in relations]
         self._sample = (
             f"SELECT {' + '.join(f'pg_stat_get_xact_tuples_returned({oid})' for oid in oids)} AS rows_read,"

@@ -21,7 +21,7 @@ WITH relation AS MATERIALIZED (
 SELECT aspect, name, value FROM relation, LATERAL (VALUES
     ('relation', concat_ws(' ', relkind, relpersistence, relowner::regrole, reloptions, relreplident, pg_get_expr(relpartbound, oid))),
     ('row security', CASE WHEN relrowsecurity OR relforcerowsecurity THEN concat(relrowsecurity, relforcerowsecurity) END),
-    ('privileges', {_acl("nullif(relacl, acldefault('r', relowner))")}),
+    ('privileges', {_acl("nullif(relacl, CASE relkind WHEN 'S' THEN acldefault('s', relowner) ELSE acldefault('r', relowner) END)")}),
     ('view', CASE WHEN relkind = 'v' THEN pg_get_viewdef(oid) END)
   ) AS property (aspect, value) WHERE relkind NOT IN ('i', 'I') AND value IS NOT NULL
 UNION ALL
@@ -47,6 +47,9 @@ UNION ALL
 SELECT 'index', name, concat_ws(' ', pg_get_indexdef(oid), indisvalid, indisclustered, indisreplident)
   FROM relation JOIN pg_index ON indexrelid = oid AND indexrelid >= {FIRST_USER_OID}
 UNION ALL
+SELECT 'sequence settings', name, concat_ws(' ', seqtypid::regtype, seqstart, seqincrement, seqmin, seqmax, seqcache, seqcycle)
+  FROM relation JOIN pg_sequence ON seqrelid = oid
+UNION ALL
 SELECT 'inheritance', name, inhparent::regclass::text FROM relation JOIN pg_inherits ON inhrelid = oid
 UNION ALL
 SELECT 'trigger', name || '.' || tgname, concat_ws(' ', pg_get_triggerdef(t.oid), tgenabled)
@@ -61,7 +64,7 @@ UNION ALL
 SELECT 'function', oid::regprocedure::text, concat_ws(' ', prosrc, proconfig, prosecdef, proacl)
   FROM pg_proc WHERE oid >= {FIRST_USER_OID} AND pronamespace IN {_SCHEMAS}
 UNION ALL
-SELECT 'type', oid::regtype::text, typtype::text
+SELECT 'type', oid::regtype::text, concat(typtype, ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = pg_type.oid ORDER BY enumsortorder))
   FROM pg_type WHERE oid >= {FIRST_USER_OID} AND typnamespace IN {_SCHEMAS} AND typtype IN ('d', 'e')
 UNION ALL
 SELECT 'comment', pg_describe_object(classoid, objoid, objsubid), description FROM pg_description WHERE objoid >= {FIRST_USER_OID}

@@ -10,7 +10,8 @@ OWNER, APPLICATION, READER = "shop_owner", "shop_app", "shop_reader"
 OTHER_SCHEMA = "sales"
 AUDIT_TABLE = "audit_log"  # written by a trigger on each UPDATE
 PARENTS, ARCHIVE, UNRELATED = "parents", "archive", "teams"
-SIDE_TABLES = (AUDIT_TABLE, PARENTS, ARCHIVE, UNRELATED)
+REFERRING = ("lines", "remarks")  # have a foreign key to the table
+SIDE_TABLES = (AUDIT_TABLE, PARENTS, ARCHIVE, UNRELATED, *REFERRING)
 REVISION = "revision"  # incremented by a trigger on each UPDATE
 
 _NAMES = ("amount", "label", "payload", "state", "weight")
@@ -82,6 +83,8 @@ class Table:
     checks: dict[str, Column] = field(default_factory=dict)
     indexes: list[str] = field(default_factory=list)
     has_foreign_key: bool = False
+    key_sequence: str = ""  # "serial" or "identity", if one numbers `id`
+    referring: list[str] = field(default_factory=list)
     statements: list[str] = field(default_factory=list)
 
     def qualified(self, name: str = "") -> str:
@@ -98,6 +101,10 @@ class Table:
     @property
     def writable(self) -> list[Column]:
         return [column for column in self.columns if not column.generated and column.name != REVISION]
+
+    @property
+    def is_numbered(self) -> bool:
+        return bool(self.key_sequence) or "identity" in self.features
 
     def column(self, name: str) -> Column:
         return next(column for column in self.columns if column.name == name)

@@ -53,7 +53,7 @@ class Traffic:
         self._servers, self._case, self._change, self._release = servers, case, case.change, release
         self._subject, self._trace = subject, trace
         self._rng = Random(f"{case.seed}/{case.number}/traffic")
-        self.original = case.change.with_default() if release.has_flag("--default") else case.change.sql
+        self.original = case.change.with_default() if release.has_flag("--default") else case.change.atomic_sql
         servers.old.load(case)
         application = self._application(servers.old, is_new=False)
         actions, tolerance = exemptions.old_code_actions(self._change), exemptions.tolerance_of_old_code(self._change, release)
@@ -73,7 +73,7 @@ class Traffic:
         favorites |= set(schema.names) - known.keys()
         # A replica session skips foreign keys and ordinary triggers. Its rows would fail only the reference's validation, or be
         # recomputed by a backfill that the user has allowed to fire triggers.
-        replica = "REFERENCES" not in change.sql and "computing_trigger" not in table.features
+        replica = "REFERENCES" not in change.sql and not table.referring and "computing_trigger" not in table.features
         always_named = exemptions.always_named(change, self._release, is_new)
         first_id = _FIRST_NEW_ID if is_new else _FIRST_OLD_ID
         return Application(self._rng, schema, values, favorites, [*SETTINGS, *[REPLICA] * replica], first_id, always_named)
@@ -178,6 +178,8 @@ class Traffic:
             if exemptions.is_constrained_on_request(error, self._change, self._release):
                 return True
             if statement.action in INSERTS and error.sqlstate != _UNIQUE_VIOLATION:  # judged without the other rows
+                for name in self._change.table.referring:
+                    old.reference.client.execute(f"DELETE FROM {name}")
                 old.reference.client.execute(f"DELETE FROM {self._change.table.qualified()} WHERE id <> {statement.serial}")
             return not old.reference.would_succeed(self._case.migrator, self.original)
 
@@ -213,7 +215,7 @@ class Traffic:
 
     def _execute(self, side: _Side, statement: Statement, excuse: Excuse) -> _Effect | None:
         self._trace(f"{side.name}> {statement}")
-        numbered = "identity" in self._change.table.features
+        numbered = self._change.table.is_numbered
         wanted = side.reference.begin(statement, statement.on_reference, numbered)
         if isinstance(wanted, psycopg.Error):
             self._trace(f"  rejected by the reference: {wanted.diag.message_primary}")

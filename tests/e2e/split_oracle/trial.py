@@ -6,8 +6,9 @@ from dataclasses import replace
 from . import exemptions
 from .application import Action
 from .cases import Case
-from .changes import render
+from .changes import Change, render
 from .compare import Difference, duplicates, lost_values, row_differences, schema_differences
+from .invariants import Invariants
 from .locks import LockMeter
 from .migrations import Failure, File, run_migrate, run_statements
 from .pipeline import Refusal, Release, prepare_release
@@ -50,9 +51,10 @@ class _Trial:
         self._servers, self._case, self._change, self._release = servers, case, case.change, release
         self._subject, self._result, self._trace = subject, result, trace
         self._traffic = Traffic(servers, case, release, subject, trace)
-        self._meter = LockMeter(subject.migrator, self._change.table.qualified())
+        self._meter = LockMeter(subject.migrator, [self._change.table.qualified(), *self._change.table.referring])
         self._oid = query(subject.client, f"SELECT {literal(self._change.table.qualified())}::regclass::oid AS oid")[0]["oid"]
         self._initial_columns = self._columns()
+        self._invariants = Invariants(subject, self._change, self._oid)
         self._files = {SETUP_FILE: case.setup} | {file.name: file.text for file in release.pre_deploy + release.post_deploy}
         self._post_deploy = False
         self._next_release_applied = False
@@ -71,7 +73,13 @@ class _Trial:
         else:
             self._judge_completion()
 
-    def _apply(self, files: list[File], stage: str, after_commit: Callable[[], None]) -> Failure | None:
+    def _apply(self, files: list[File], stage: str, traffic: Callable[[], None]) -> Failure | None:
+        def after_commit() -> None:
+            self._invariants.check_commit()
+            traffic()
+            self._invariants.after_traffic()
+
+        self._invariants.after_traffic()
         for file in files:
             self._trace(f"\n==== {file.name} ({stage})\n{file.text}")
             if not self._case.through_migrate and (
@@ -93,6 +101,7 @@ class _Trial:
     def _between_stages(self) -> None:
         traffic = self._traffic
         self._trace("\n==== the deployment")
+        self._invariants.check_copies()
         if not self._release.waived:
             traffic.old_code(Action.READ)
             self._result.both_releases_ran = traffic.deploy()
@@ -153,12 +162,16 @@ class _Trial:
                 self._judge_completion_of_invalid(failure)
                 return
             tolerance = replace(tolerance, volatile=frozenset(self._volatile_columns()))
+        self._invariants.check_copies()
+        for statement in exemptions.widened_sequences(self._change, self._release, reference):
+            reference.apply(self._case.migrator, statement)
         if self._next_release_applied:
             reference.apply(self._case.migrator, self._case.next_release)
         actual, wanted = read_rows(self._subject.client), read_rows(reference.client)
         _require_none(row_differences(actual, wanted, tolerance), "in the end")
         _require_none(duplicates(actual, wanted, [name for name, distinct in self._change.volatile.items() if distinct]), "in the end")
-        _require_none(schema_differences(read_catalog(self._subject.client), read_catalog(reference.client)), "in the end")
+        catalogs = (exemptions.comparable(self._change, read_catalog(database.client)) for database in (self._subject, reference))
+        _require_none(schema_differences(*catalogs), "in the end")
         if "positional_function" in self._change.table.features:
             self._traffic.call_functions(reference)
 
@@ -201,7 +214,8 @@ class _Trial:
         table, edits, reference = self._change.table, self._change.edits, self._servers.old
         parts = [*edits, *(replace(edit, subcommands=edit.subcommands[:-1]) for edit in edits if edit.kind == "type_and_not_null")]
         outcomes = [
-            reference.try_migration(self._case.migrator, sql) for sql in {self._traffic.original, *(render(table, part) for part in parts)}
+            reference.try_migration(self._case.migrator, sql)
+            for sql in {self._traffic.original, *(Change(table, [], render(table, part)).atomic_sql for part in parts)}
         ]
         exempt = {name for name in self._volatile_columns() if self._columns().get(name) != self._initial_columns.get(name)}
         if self._release.has_flag("--allow-triggers") or self._change.updates_rows:

@@ -1,0 +1,74 @@
+#include "migration/rewrite/column_substitution.h"
+
+#include <algorithm>
+
+#include "migration/rules/messages.h"
+#include "migration/sql/conditions.h"
+#include "migration/sql/lexer.h"
+
+namespace syzygy::migration {
+namespace {
+
+bool spells(const Lexeme& token, const std::string& name) {
+  const bool word = token.kind == LexemeKind::kWord || token.kind == LexemeKind::kQuotedName;
+  return word && name_of(Dialect::kPostgres, token) == name;
+}
+
+// The columns of an index or constraint begin at its first parenthesis.
+std::string substitute_in_definition(std::string_view statement, const std::string& from, const std::string& to) {
+  std::string text;
+  std::size_t copied = 0;
+  bool begun = false;
+  Lexer lexer(Dialect::kPostgres, statement);
+  Lexeme before;
+  for (auto token = lexer.next_visible(); token && !token->is("REFERENCES");) {
+    const auto next = lexer.next_visible();
+    begun = begun || token->kind == LexemeKind::kOpen;
+    const bool is_type = before.text == ":" || before.is("AS") || before.is("COLLATE");
+    const bool is_prefix = next && (next->text == "(" || next->text == "." || next->kind == LexemeKind::kString);
+    if (begun && !is_type && !is_prefix && spells(*token, from)) {
+      text.append(statement.substr(copied, token->offset - copied)).append(sql_name(to));
+      copied = token->end();
+    }
+    before = *token;
+    token = next;
+  }
+  return text.append(statement.substr(copied));
+}
+
+std::string substitute_subject(std::string_view statement, const Action& action, const std::string& to) {
+  const std::size_t begin = offset_of(Dialect::kPostgres, statement, action);
+  Lexer lexer(Dialect::kPostgres, statement.substr(begin));
+  std::string text(statement);
+  while (const auto token = lexer.next_visible()) {
+    if (spells(*token, action.part)) return text.replace(begin + token->offset, token->text.size(), sql_name(to));
+  }
+  return text;
+}
+
+bool is_renamed_copy(op::Constraint expected, const op::Constraint& found, const std::string& from,
+                     const std::string& to) {
+  for (auto* columns : {&expected.columns, &expected.included, &expected.computed_from})
+    std::ranges::replace(*columns, from, to);
+  return std::ranges::is_permutation(expected.columns, found.columns) && expected.included == found.included &&
+         std::ranges::is_permutation(expected.computed_from, found.computed_from) &&
+         with_column_renamed(expected.check, from, to) == found.check;
+}
+
+}  // namespace
+
+std::optional<std::string> substitute_column(std::string_view statement, const std::string& from,
+                                             const std::string& to) {
+  const Action original = analyze_statement(Dialect::kPostgres, statement).actions.front();
+  const auto* const definition = original.as<op::Constraint>();
+  if (definition == nullptr && original.part != from) return std::string(statement);
+  std::string text = definition != nullptr ? substitute_in_definition(statement, from, to)
+                                           : substitute_subject(statement, original, to);
+  const Action result = analyze_statement(Dialect::kPostgres, text).actions.front();
+  if (result.operation.index() != original.operation.index() || result.object != original.object) return std::nullopt;
+  const bool confirmed =
+      definition != nullptr ? is_renamed_copy(*definition, result.get<op::Constraint>(), from, to) : result.part == to;
+  return confirmed ? std::optional(std::move(text)) : std::nullopt;
+}
+
+}  // namespace syzygy::migration

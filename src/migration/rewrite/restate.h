@@ -1,0 +1,30 @@
+// restate.h - replaces statements that have no safe form as they are written with equivalent ones that have.
+//
+// It runs before the migration is cut into pieces. Whatever it does not recognise stays as it is, and may be refused
+// later. Each new statement keeps the place of the one that it stands for. Pure; PostgreSQL only.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "migration/rewrite/draft.h"
+
+namespace syzygy::migration {
+
+struct Restated {
+  Statement statement;
+  Analysis analysis;
+  Chunk chunk;
+  std::optional<Piece> piece;  // set if it needs no recipe
+};
+
+// A statement in the place of `original`, without its comments.
+Restated restated_as(const SplitDraft& draft, const Restated& original, const std::string& text);
+
+bool has_down_statements(const Migration& migration);
+
+// Changes SplitDraft::up. REQUIRES: its names are qualified. Errors: SPLIT_STAGE_NEEDED.
+Result<void> restate(SplitDraft& draft);
+
+}  // namespace syzygy::migration
