@@ -27,6 +27,7 @@ from typing import Any
 import backfill_row
 import client_rows
 import distance_row
+import key_row
 import load_rows
 import round_rows
 import schema_row
@@ -51,6 +52,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),
+        "key": lambda: key_row.key(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
         "drift": lambda: schema_row.drift(bench),

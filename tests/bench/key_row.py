@@ -1,0 +1,158 @@
+"""An integer key becomes bigint under writes: what `syzygy split` writes, beside no migration and the plain ALTER.
+
+The application repeats each write in a control table that no migration touches, so that every row can be compared afterwards.
+"""
+
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Callable
+from dataclasses import asdict, dataclass
+from functools import partial
+from pathlib import Path
+
+from figures import MS, Bench, Failed, ms
+from servers import Postgres, Process, run, until
+
+ROWS = 5_000_000  # of orders; each referencing table has a fifth as many. SYZYGY_BENCH_ROWS overrides it.
+TRANSACTIONS_PER_SECOND = 100
+IDLE_SECONDS = 20
+EXTRA_WAIT = 50 * MS  # the goal
+
+TABLES = {"orders": "id, amount", "items": "order_id, amount", "payments": "order_id, amount"}
+SCHEMA = """
+CREATE TABLE orders (id serial PRIMARY KEY, amount int NOT NULL);
+CREATE TABLE items (order_id int NOT NULL REFERENCES orders ON DELETE CASCADE, amount int NOT NULL);
+CREATE TABLE payments (order_id int NOT NULL REFERENCES orders, amount int NOT NULL);
+CREATE INDEX ON items (order_id);
+CREATE INDEX ON payments (order_id);
+"""
+CHANGE = """
+ALTER TABLE orders ALTER COLUMN id TYPE bigint;
+ALTER TABLE items ALTER COLUMN order_id TYPE bigint;
+ALTER TABLE payments ALTER COLUMN order_id TYPE bigint;
+"""
+# For pgbench, with their weights.
+SCRIPTS = {
+    "SELECT o.amount, i.amount FROM orders o LEFT JOIN items i ON order_id = id WHERE id = :id": 2,
+    """WITH changed AS (UPDATE orders SET amount = amount + 1 WHERE id = :id RETURNING id)
+       UPDATE orders_control SET amount = amount + 1 WHERE id = (TABLE changed)""": 1,
+    """WITH o AS (INSERT INTO orders (amount) VALUES (:id) RETURNING id, amount),
+         i AS (INSERT INTO items (order_id, amount) TABLE o), p AS (INSERT INTO payments (order_id, amount) TABLE o),
+         ic AS (INSERT INTO items_control TABLE o), pc AS (INSERT INTO payments_control TABLE o)
+       INSERT INTO orders_control TABLE o""": 1,
+}
+
+
+@dataclass(frozen=True)
+class KeyFigures:
+    took: int
+    waits: list[int]
+
+
+class Shop:
+    """A fresh copy of the tables."""
+
+    def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int) -> None:
+        self.postgres, self.rows, self.program = postgres, rows, bench.build / "client/cli/syzygy"
+        self.url = f"{postgres.url.rsplit('/', 1)[0]}/{name}?sslmode=disable"
+        self.root = bench.directory / name
+        self.migrations = self.root / "migrations"
+        self.migrations.mkdir(parents=True)
+        (self.migrations / "0001_shop.sql").write_text(SCHEMA)
+        self.migrate: list[object] = [self.program, "migrate", "--local", "--database", self.url, "--dir", self.migrations]
+        run(postgres.bin / "psql", "-Xq", "-c", f"CREATE DATABASE {name}", postgres.url)
+        run(*self.migrate)
+        self.psql(
+            "SET session_replication_role = replica",  # skips the checks of the foreign keys
+            f"INSERT INTO orders (amount) SELECT n % 1000 FROM generate_series(1, {rows}) n",
+            *(f"INSERT INTO {table} SELECT id, amount FROM orders WHERE id % 5 = 0" for table in ("items", "payments")),
+            *(f"CREATE TABLE {table}_control AS TABLE {table}" for table in TABLES),
+            "CREATE INDEX ON orders_control (id)",
+            "VACUUM ANALYZE",
+            "CHECKPOINT",
+        )
+
+    def psql(self, *statements: str) -> str:
+        commands = [word for statement in statements for word in ("-c", statement)]
+        return run(self.postgres.bin / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *commands, self.url).strip()
+
+    def idle(self) -> None:
+        time.sleep(IDLE_SECONDS)
+
+    def alter(self) -> None:
+        self.psql(CHANGE)
+
+    def split_and_migrate(self) -> None:
+        """The applier is killed in the middle of the key's backfill."""
+        change = self.migrations / "0002_bigint.sql"
+        change.write_text(CHANGE)
+        run(self.program, "split", change)
+        copied = f"SELECT count(*) = 20 FROM orders o WHERE id BETWEEN {self.rows // 2} AND {self.rows // 2 + 19} AND to_jsonb(o) ->> 'id_syzygy_new' <> ''"
+        with Process(*self.migrate, "--pre-deploy", stderr=subprocess.DEVNULL) as applier:
+            while applier.child.poll() is None and self.psql(copied) != "t":
+                time.sleep(0.5)
+            if applier.child.poll() is not None:
+                raise Failed("the applier ended before it could be killed")
+            applier.child.kill()
+        run(*self.migrate, "--pre-deploy")
+        if self.psql("SELECT DISTINCT data_type FROM pg_sequences WHERE sequencename = 'orders_id_seq'") != "bigint":
+            raise Failed("the sequence was not widened")
+
+    def measure(self, work: Callable[[], None]) -> KeyFigures:
+        scripts = []
+        for number, (sql, weight) in enumerate(SCRIPTS.items()):
+            (self.root / f"{number}.sql").write_text(f"\\set id random(1, {self.rows})\n{sql};\n")
+            scripts.append(f"--file={self.root}/{number}.sql@{weight}")
+        options = (
+            "--no-vacuum",
+            "--client=8",
+            f"--rate={TRANSACTIONS_PER_SECOND}",
+            "--time=86400",
+            "--log",
+            f"--log-prefix={self.root}/waits",
+        )
+        url = f"{self.url}&options=-csynchronous_commit%3Doff"  # locks are measured here, not the disk
+        with Process(self.postgres.bin / "pgbench", *options, *scripts, url, stdout=subprocess.DEVNULL) as load:
+            until(lambda: self.psql(f"SELECT max(id) > {self.rows} FROM orders") == "t", "the application writes")
+            began = time.monotonic_ns()
+            work()
+            took = time.monotonic_ns() - began
+            load.child.send_signal(signal.SIGALRM)  # as if its time were over
+            if load.child.wait() != 0:
+                raise Failed("a query of the application failed")
+        return KeyFigures(took, _read_waits(next(self.root.glob("waits.*"))))
+
+    def differing_rows(self) -> int:
+        pairs = [pair for table in TABLES for pair in ((table, table, f"{table}_control"), (table, f"{table}_control", table))]
+        queries = (f"SELECT count(*) FROM (SELECT {TABLES[t]} FROM {a} EXCEPT ALL SELECT {TABLES[t]} FROM {b}) d" for t, a, b in pairs)
+        return sum(map(int, self.psql(*queries).split()))
+
+
+def _read_waits(log: Path) -> list[int]:
+    """Each is counted from when the transaction was due."""
+    times = [line.split()[2] for line in log.read_text().splitlines()]
+    if failed := sum(not value.isdigit() for value in times):
+        raise Failed(f"{failed} transactions of the application failed")
+    return [int(value) * 1000 for value in times]
+
+
+def key(bench: Bench) -> None:
+    rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
+    ways = {"no migration": Shop.idle, "plain ALTER": Shop.alter, "**Syzygy**, killed once": Shop.split_and_migrate}
+    results: dict[str, KeyFigures] = {}
+    with Postgres(bench) as postgres:
+        for number, (name, way) in enumerate(ways.items()):
+            shop = Shop(bench, postgres, f"key{number}", rows)
+            figures = results[name] = shop.measure(partial(way, shop))
+            if differing := shop.differing_rows():
+                raise Failed(f"{name}: {differing} rows differ")
+            run(postgres.bin / "psql", "-Xq", "-c", f"DROP DATABASE key{number} WITH (FORCE)", postgres.url)
+            longest, limit = max(figures.waits), max(results["no migration"].waits) + EXTRA_WAIT
+            cells = (f"key to bigint, {rows:,} rows: {name}", f"longest wait {ms(longest)}", f"took {figures.took / 1e9:.1f} s")
+            if way is Shop.split_and_migrate:
+                bench.line(*cells, f"≤ {ms(limit)}", longest <= limit)
+            else:
+                bench.line(*cells)
+    bench.raw["key"] = {name: asdict(figures) for name, figures in results.items()}
