@@ -105,6 +105,18 @@ class KeysTest(SplitFilesTest):
         self.assertEqual(self.column("SELECT enum_range(NULL::mood)::text"), ["{sad,fine}"])
 
 
+class PartitionTest(SplitFilesTest):
+    def test_new_code_omits_a_dropped_column_that_only_a_partition_requires(self):
+        base = """CREATE TABLE items (id int, qty int) PARTITION BY LIST (id);
+            CREATE TABLE rest PARTITION OF items DEFAULT;
+            ALTER TABLE rest ALTER COLUMN qty SET NOT NULL;"""
+        self.split("ALTER TABLE items DROP COLUMN qty;", base=base)
+        self.migrate("--pre-deploy")
+        self.execute("INSERT INTO items (id) VALUES (1)")
+        self.migrate("--post-deploy")
+        self.assertEqual(self.values("items::text"), ["(1)"])
+
+
 class MessagesTest(SplitFilesTest):
     def test_a_refusal_lists_those_that_would_follow(self):
         self.project.write(

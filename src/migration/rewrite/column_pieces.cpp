@@ -215,10 +215,28 @@ Piece Rewriter::drop_prelude(const Action& action, std::string statement) const 
   return prelude;
 }
 
+// An INSERT may omit the column as far as the table is concerned, but a partition can have a NOT NULL of its own.
+Rewriter::Treated Rewriter::drop_from_partitions(const Action& action) {
+  const KnownColumn* column = schema_.column(action.object, action.part);
+  if (column == nullptr || column->has_default || column->not_null) return std::nullopt;
+  Pieces pieces;
+  for (const KnownTable* partition : directory_.partitions_of(action.object)) {
+    const KnownColumn* own = partition->column(action.part);
+    if (own == nullptr || !own->not_null) continue;
+    pieces.push_back(drop_prelude(action, "ALTER TABLE " + name_of_table(partition->name) + " ALTER COLUMN " +
+                                              sql_name(action.part) + " DROP NOT NULL"));
+  }
+  if (pieces.empty()) return std::nullopt;
+  auto drop = as_written(Stage::kPostDeploy, action);
+  if (!drop) return not_taken_apart();
+  pieces.push_back(std::move(*drop));
+  return pieces;
+}
+
 Rewriter::Treated Rewriter::drop_column(const Action& action) {
   const KnownTable* table = schema_.table(action.object);
   const KnownColumn* column = schema_.column(action.object, action.part);
-  if (schema_.is_omittable(action.object, action.part).value_or(false)) return std::nullopt;
+  if (schema_.is_omittable(action.object, action.part).value_or(false)) return drop_from_partitions(action);
   if (table != nullptr) {
     const bool key =
         std::ranges::any_of(table->constraints | std::views::values, [&](const KnownConstraint& constraint) {

@@ -161,6 +161,7 @@ class Rewriter {
   [[nodiscard]] bool append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const;
   [[nodiscard]] Piece drop_prelude(const Action& action, std::string statement) const;
   Treated add_column_filled_row_by_row(const Action& action, const std::string& expression, bool bridging);
+  Treated drop_from_partitions(const Action& action);
   Treated drop_column(const Action& action);
   Treated drop_default(const Action& action, const ClassifiedAction& classified);
   Treated set_not_null(const Action& action, const ClassifiedAction& classified);
