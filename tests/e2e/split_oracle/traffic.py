@@ -180,7 +180,8 @@ class Traffic:
             if statement.action in INSERTS and error.sqlstate != _UNIQUE_VIOLATION:  # judged without the other rows
                 for name in self._change.table.referring:
                     old.reference.client.execute(f"DELETE FROM {name}")
-                old.reference.client.execute(f"DELETE FROM {self._change.table.qualified()} WHERE id <> {statement.serial}")
+                inserted = statement.serial + bool(self._change.table.key_sequence)
+                old.reference.client.execute(f"DELETE FROM {self._change.table.qualified()} WHERE id <> {inserted}")
             return not old.reference.would_succeed(self._case.migrator, self.original)
 
         with self._attempt(old, statement, excuse):
