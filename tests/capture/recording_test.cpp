@@ -38,6 +38,7 @@ TEST(Recording, WhatCanShowRowsToTheToolMakesAProgram) {
            "SELECT 1 FROM pg_search_documents",
            "SELECT 1 FROM pg_class WHERE EXISTS (SELECT FROM app.users)",
            "SELECT * FROM versions, users",
+           "SELECT * FROM app.versions",
            "WITH users AS (SELECT * FROM users) SELECT * FROM users",
            "WITH gone AS (DELETE FROM users RETURNING 1) SELECT 1",
            "INSERT INTO users VALUES (1) RETURNING id",
@@ -128,7 +129,13 @@ TEST(Recording, ACountIsAlteredOnceForEachShapeInAMigration) {
   const std::set<std::size_t> spared{2};
   const RowCountFilter filter = misreport_row_counts(kTool, kCatalog, spared);
   EXPECT_GT(filter({"DELETE FROM a WHERE id < 10"}, 0), 0U);
-  EXPECT_EQ(filter({"DELETE FROM a WHERE id < 20"}, 0), 0U);
+  EXPECT_EQ(filter({"DELETE FROM a WHERE id < 10"}, 0), 0U);
+  const auto copied = filter({"INSERT INTO b SELECT * FROM a"}, 0);
+  const auto deleted = filter({"DELETE FROM a WHERE id < 20"}, 0);
+  EXPECT_TRUE(copied > 0 && deleted > 0 && copied != deleted);
+  int batches = 0;
+  while (batches < 1'000 && filter({"UPDATE a SET b = 1 WHERE id < " + std::to_string(batches)}, 0) > 0) ++batches;
+  EXPECT_LT(batches, 1'000);
   EXPECT_EQ(filter({"INSERT INTO a VALUES (1)"}, 1), 1U);
   EXPECT_EQ(filter({"INSERT INTO a VALUES (1) ON CONFLICT DO NOTHING"}, 1), 0U);
   EXPECT_EQ(filter({records("1")}, 1), 1U);
@@ -140,6 +147,14 @@ TEST(Recording, ACountIsAlteredOnceForEachShapeInAMigration) {
 TEST(Recording, ThisMonthInAStatementIsADoubt) {
   Recording recording =
       *cut({"CREATE TABLE events_2031_03 ()", records("1"), "CREATE TABLE fk_a203103 ()", records("2")});
+  mark_doubts(recording, 2031, 3);
+  EXPECT_EQ(recording.migrations[0].program, "it may use the current date");
+  EXPECT_EQ(recording.migrations[1].program, "");
+}
+
+TEST(Recording, ADateInAChangeOfRowsIsADoubt) {
+  Recording recording = *cut(
+      {"DELETE FROM a WHERE at < '2030-12-04'", records("1"), "INSERT INTO a VALUES ('2030-12-04')", records("2")});
   mark_doubts(recording, 2031, 3);
   EXPECT_EQ(recording.migrations[0].program, "it may use the current date");
   EXPECT_EQ(recording.migrations[1].program, "");

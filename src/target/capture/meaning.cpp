@@ -98,7 +98,8 @@ class Mentions {
         statistics = name;
       return;
     }
-    const bool other_schema = !schema.empty() && !tool_.history.schema.empty() && schema != tool_.history.schema;
+    const bool other_schema =
+        !schema.empty() && schema != (tool_.history.schema.empty() ? "public" : tool_.history.schema);
     if (!other_schema && (name == tool_.history.name || std::ranges::count(tool_.ignore, name) > 0)) {
       own_tables = true;
     } else if (user_table.empty()) {

@@ -12,12 +12,14 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/sha256.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::capture {
 namespace {
 
 constexpr std::uint64_t kManyRows = 100'000;
+constexpr std::size_t kAlteredAlikeMax = 64;  // statements of one shape in a migration
 constexpr std::size_t kDigestDigits = 12;
 
 // They affect only what the client sees, or are for the applier to choose.
@@ -200,6 +202,15 @@ bool names_month(std::string_view sql, int year, int month) {
   return false;
 }
 
+// Whether an UPDATE or DELETE has a literal that begins like a date, which the tool may have computed from today's.
+bool changes_rows_by_date(std::string_view sql) {
+  constexpr std::string_view kDate = "'0000-00-00";
+  const auto fits = [](char c, char pattern) { return pattern == '0' ? c >= '0' && c <= '9' : c == pattern; };
+  if (std::ranges::search(sql, kDate, fits).empty()) return false;
+  return std::ranges::any_of(migration::analyze_statement(migration::Dialect::kPostgres, sql).actions,
+                             &migration::Action::is<migration::op::ChangeRows>);
+}
+
 template <class Texts>
 std::string short_digest(const Texts& texts) {
   std::string all;
@@ -232,17 +243,19 @@ std::vector<std::string> setup_in(const Transcript& run, const Tool& tool, const
 
 RowCountFilter misreport_row_counts(const Tool& tool, const SystemCatalog& catalog,
                                     const std::set<std::size_t>& spared) {
-  return
-      [&, position = std::size_t{0}, shapes = std::set<std::string>()](const Sent& sent, std::uint64_t count) mutable {
-        const Meaning meaning = meaning_of(sent, tool, catalog);
-        if (!meaning.adds.empty()) {
-          ++position;
-          shapes.clear();
-        }
-        if (!meaning.count_varies || spared.contains(position) || !shapes.insert(shape_of(sent.sql)).second)
-          return count;
-        return count == 0 ? kManyRows : 0;
-      };
+  return [&, position = std::size_t{0}, altered = std::uint64_t{0},
+          by_shape = std::map<std::string, std::set<std::string>>()](const Sent& sent, std::uint64_t count) mutable {
+    const Meaning meaning = meaning_of(sent, tool, catalog);
+    if (!meaning.adds.empty()) {
+      ++position;
+      by_shape.clear();
+    }
+    if (!meaning.count_varies || spared.contains(position)) return count;
+    std::set<std::string>& alike = by_shape[shape_of(sent.sql)];
+    if (alike.size() == kAlteredAlikeMax || !alike.insert(sent.sql).second) return count;
+    // The numbers differ, for a program that compares two counts.
+    return count == 0 ? kManyRows + altered++ : 0;
+  };
 }
 
 void mark_differences(Recording& first, const Recording& second) {
@@ -261,7 +274,8 @@ void mark_doubts(Recording& recording, int year, int month) {
   for (RecordedMigration& migration : recording.migrations) {
     if (migration.transactions.empty()) mark_program(migration, "it sent no SQL");
     for (const std::string& sql : changes_of(migration)) {
-      if (names_month(sql, year, month)) mark_program(migration, "it may use the current date");
+      if (names_month(sql, year, month) || changes_rows_by_date(sql))
+        mark_program(migration, "it may use the current date");
     }
   }
 }

@@ -36,16 +36,16 @@ Result<Recording> cut_transcript(const Transcript& run, const Transcript& idle, 
 std::vector<std::string> setup_in(const Transcript& run, const Tool& tool, const SystemCatalog& catalog);
 
 // For a second run: reports no rows for a change that had some, and many for one that had none. It does so once for
-// each shape in a migration, so that a loop still ends. `spared` are positions of migrations in the run. The arguments
-// must outlive the result.
+// each statement, and for a limited number of each shape, so that a loop still ends. `spared` are positions of
+// migrations in the run. The arguments must outlive the result.
 RowCountFilter misreport_row_counts(const Tool& tool, const SystemCatalog& catalog,
                                     const std::set<std::size_t>& spared);
 
 // Marks the migrations for which `second` has other statements, in any order. Those that it lacks are not compared.
 void mark_differences(Recording& first, const Recording& second);
 
-// Marks the migrations that have no statements, or whose statements name this month. Two runs on one day do not show
-// the use of a calendar.
+// Marks the migrations that have no statements, that name this month, or that change rows by a date. Two runs on one
+// day do not show the use of a calendar.
 void mark_doubts(Recording& recording, int year, int month);
 
 // Identifies the statements. For a program, whose values vary, it covers only their shapes.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/duration.h"
 #include "capture/tool_process.h"
 #include "db/pacing.h"
 #include "db/postgres/session.h"
@@ -13,6 +14,7 @@ namespace syzygy::capture {
 namespace {
 
 constexpr Duration kToolPollInterval{20};
+constexpr Duration kHistoryLockMax{120'000};  // for the status command to start and read the table
 
 // Other regions and instances read the table too. Behind a pooler, $2, the age of a session says nothing.
 constexpr std::string_view kToolWaitsForLock =
@@ -64,6 +66,7 @@ Result<void> check_reaches_target(const Tool& tool, const db::PostgresAddress& a
   const std::string table = to_string(options.captured_table.value_or(tool.history));
   db::Sql<void> watching = lock_history(**session, address, table);
   bool reached = false;
+  const db::Deadline limit(kHistoryLockMax);
   const auto watch = [&] {
     static_cast<void>(db::pause(kToolPollInterval, {}));
     if (reached) return run.may_continue();
@@ -71,7 +74,7 @@ Result<void> check_reaches_target(const Tool& tool, const db::PostgresAddress& a
     if (!waits) watching = std::unexpected(waits.error());
     reached = waits && waits->front().front() == "t";
     if (reached) session->reset();
-    return watching && run.may_continue();
+    return watching && (reached || !limit.over()) && run.may_continue();
   };
   const auto ended = watching ? call_tool(tool, {tool.status, environment, "", true}, watch) : Result<ToolExit>{};
   if (!ended) return std::unexpected(ended.error());
@@ -81,6 +84,11 @@ Result<void> check_reaches_target(const Tool& tool, const db::PostgresAddress& a
                    "could not check that the tool reads " + table + ": " + watching.error().message);
   }
   if (reached) return {};
+  if (limit.over()) {
+    return failure(ErrorCode::kFailedPrecondition, "TOOL_OTHER_DATABASE",
+                   "the tool's status command did not read " + table + " in " + address.place + " within " +
+                       readable_duration(kHistoryLockMax) + ". Make it connect to DATABASE_URL");
+  }
   return failure(ErrorCode::kFailedPrecondition, "TOOL_OTHER_DATABASE",
                  "the tool's status command exited with code " + std::to_string(ended->code) + " without reading " +
                      table + " in " + address.place +

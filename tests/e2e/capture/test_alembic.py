@@ -174,6 +174,13 @@ class ToolSteps(AlembicTest):
         self.ends(0, project.syzygy("migrate", "--local", database=database), "2 applied")
         self.assertEqual(sql(database, "SELECT min(balance), min(colour) FROM accounts"), [(3, "red")])
 
+    def test_a_tool_that_was_killed_does_not_run_again_by_itself(self) -> None:
+        project, database = self.applied("top_up")
+        project.write(2, "top_up", "import os; os.kill(os.getpid(), 9)")
+        self.ends(80, project.syzygy("migrate", "--local", database=database), "a signal ended it")
+        project.write(2, "top_up")
+        self.ends(84, project.syzygy("migrate", "--local", database=database), "syzygy history repair 0030")
+
     def test_a_backfill_can_replace_it(self) -> None:
         project, database = self.applied("top_up")
         (step,) = project.files("0030*")

@@ -15,6 +15,7 @@ namespace {
 
 constexpr Duration kConnectionCheckInterval{1'000};  // also keeps the session with the step lock from being idle
 constexpr Duration kToolSessionsEndMax{5'000};
+constexpr int kSignalExitBase = 128;  // as in a shell
 
 bool lists_step(const history::Snapshot& snapshot, const std::vector<history::KnownStep>& directory, const StepId& id) {
   const auto step = std::ranges::find_if(directory, [&](const history::KnownStep& one) { return same_id(one.id, id); });
@@ -38,6 +39,7 @@ ApplyResult ToolOperation::run_marked(StepGuard guard, std::size_t) {
   }
   const std::string exit = "the migration tool exited with code " + std::to_string(*code);
   if (!lists_step(*snapshot, context.run.directory, context.step.step.id)) {
+    if (*code > kSignalExitBase) return killed(exit, *code);
     return failed(guard, exit + ", and has not recorded " + legible(context.step.tool_id) + " in this database",
                   CodedMessage{"TOOL_STEP_NOT_RECORDED", {{"exit_code", std::to_string(*code)}}}, true);
   }
@@ -72,6 +74,21 @@ ApplyResult ToolOperation::interrupted() {
   static_cast<void>(
       ToolSessions(step_runner_.session()).end_sessions_of(step_runner_.context().run, kToolSessionsEndMax));
   return step_runner_.result_of({*interruption_, std::nullopt, "the connection check"}, Leftover::kUnknownPart);
+}
+
+// The tool had no chance to undo anything, so the mark stays here too.
+ApplyResult ToolOperation::killed(const std::string& cause, int code) {
+  const StepContext& context = step_runner_.context();
+  static_cast<void>(ToolSessions(step_runner_.session()).end_sessions_of(context.run, kToolSessionsEndMax));
+  StepFailed failure;
+  failure.file = context.step.file;
+  failure.cause = cause;
+  failure.coded = CodedMessage{"TOOL_STEP_NOT_RECORDED", {{"exit_code", std::to_string(code)}}};
+  failure.nothing_left = false;
+  failure.message = context.step.file + ": " + cause +
+                    ", so a signal ended it\nThe migration may be partly applied, and does not run again by itself. "
+                    "Check the database, and rerun the command to see how to repair the history.";
+  return failure;
 }
 
 ApplyResult ToolOperation::failed(StepGuard guard, const std::string& cause, CodedMessage coded, bool started) {

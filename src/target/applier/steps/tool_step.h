@@ -19,6 +19,7 @@ class ToolOperation final : public NonTransactionalOperation {
   Result<int> run_tool();
   bool may_continue();
   ApplyResult interrupted();
+  ApplyResult killed(const std::string& cause, int code);
   // Ends the mark. `started`: the tool was asked to migrate.
   ApplyResult failed(StepGuard guard, const std::string& cause, CodedMessage coded, bool started);
 
