@@ -375,6 +375,7 @@ std::optional<Migration> without_enum_transactions(const Migration& migration, c
   const std::vector<Analysis> analyses = analyses_of(Dialect::kPostgres, *statements, before, migration.schema);
   Migration result = migration;
   std::vector<Restated> block;
+  bool in_block = false;  // a COMMIT without BEGIN makes new enum values usable, and must stay
   // From the end, so that the offsets stay valid. The line breaks remain, for the places in messages.
   for (std::size_t i = statements->size(); i-- > 0;) {
     const Statement& statement = (*statements)[i];
@@ -383,13 +384,14 @@ std::optional<Migration> without_enum_transactions(const Migration& migration, c
       block.insert(block.begin(), {statement, analyses[i], {}, std::nullopt});
       continue;
     }
-    if (!analyses[i].plain_wrapper || (action.is<op::Begin>() && !first_replacement(before, block)))
-      return std::nullopt;
+    if (!analyses[i].plain_wrapper || action.is<op::Begin>() != in_block) return std::nullopt;
+    if (in_block && !first_replacement(before, block)) return std::nullopt;
+    in_block = !in_block;
     block.clear();
     const bool has_semicolon = result.up.text.substr(statement.offset + statement.text.size(), 1) == ";";
     result.up.text.erase(statement.offset, statement.text.size() + (has_semicolon ? 1 : 0));
   }
-  return result;
+  return in_block ? std::nullopt : std::optional(std::move(result));
 }
 
 }  // namespace syzygy::migration
