@@ -29,7 +29,6 @@ bool blocks_queries(const op::AlterRelation& change) {
 enum class Below : std::uint8_t { kNo, kPerhaps, kAlways };
 
 class PostgresLocks {
-  using enum LockMode;
   using Partners = TableLock::Partners;
 
  public:
@@ -50,70 +49,73 @@ class PostgresLocks {
     add_references();
   }
   void operator()(const OneOf<op::CreateChildTable> auto&) {
-    lock(action_.other, kShareUpdateExclusive, Below::kNo, !action_.if_exists);
+    lock(action_.other, LockMode::kShareUpdateExclusive, Below::kNo, !action_.if_exists);
     add_references();
   }
   void operator()(const OneOf<op::CreatePartition> auto&) {
-    lock(action_.other, kAccessExclusive, Below::kNo, !action_.if_exists).with_default_one = true;
+    lock(action_.other, LockMode::kAccessExclusive, Below::kNo, !action_.if_exists).with_default_one = true;
     add_references();
   }
   void operator()(const OneOf<op::CreateView> auto& view) {
-    if (view.or_replace) lock_table(kAccessExclusive, Below::kNo);
+    if (view.or_replace) lock_table(LockMode::kAccessExclusive, Below::kNo);
   }
-  void operator()(const OneOf<op::CreateIndex> auto&) { lock_table(unless_concurrent(kShare), Below::kAlways); }
+  void operator()(const OneOf<op::CreateIndex> auto&) {
+    lock_table(unless_concurrent(LockMode::kShare), Below::kAlways);
+  }
   void operator()(const OneOf<op::CreateTrigger> auto& trigger) {
-    lock_table(kShareRowExclusive, trigger.for_each_row ? Below::kPerhaps : Below::kNo);
+    lock_table(LockMode::kShareRowExclusive, trigger.for_each_row ? Below::kPerhaps : Below::kNo);
   }
 
   // --- dropping and renaming
 
   void operator()(const OneOf<op::Drop> auto&) { drop(); }
   void operator()(const OneOf<op::DropOwned> auto& drop) {
-    lock_dependents({ObjectKind::kRole, "", drop.role}, kAccessExclusive);
+    lock_dependents({ObjectKind::kRole, "", drop.role}, LockMode::kAccessExclusive);
   }
   void operator()(const OneOf<op::ReassignOwned> auto& reassign) {
-    for (const std::string& role : reassign.roles) lock_dependents({ObjectKind::kRole, "", role}, kAccessExclusive);
+    for (const std::string& role : reassign.roles)
+      lock_dependents({ObjectKind::kRole, "", role}, LockMode::kAccessExclusive);
   }
   void operator()(const OneOf<op::RenameObject> auto&) {
     const ObjectKind kind = action_.object.kind;
     if (kind == ObjectKind::kIndex) return;  // it leaves the table alone
-    lock_table(kAccessExclusive, kind == ObjectKind::kTrigger ? Below::kPerhaps : Below::kNo);
+    lock_table(LockMode::kAccessExclusive, kind == ObjectKind::kTrigger ? Below::kPerhaps : Below::kNo);
   }
   void operator()(const OneOf<op::RenameColumn, op::RenameConstraint> auto&) {
-    lock_table(kAccessExclusive, Below::kPerhaps);
+    lock_table(LockMode::kAccessExclusive, Below::kPerhaps);
   }
 
   // --- columns and constraints
 
   void operator()(const OneOf<op::AddColumn> auto&) {
     const bool exists = action_.if_exists && schema_.column(action_.object, action_.part) != nullptr;
-    lock_table(kAccessExclusive, exists ? Below::kNo : action_.if_exists ? Below::kPerhaps : Below::kAlways);
+    lock_table(LockMode::kAccessExclusive, exists ? Below::kNo : action_.if_exists ? Below::kPerhaps : Below::kAlways);
     add_references();
   }
   void operator()(const OneOf<op::DropColumn, op::AlterColumnType> auto&) {
     lock_with_partners(Partners::kOfColumn);
-    if (action_.cascade) lock_dependents(action_.object, kAccessExclusive).part = action_.part;
+    if (action_.cascade) lock_dependents(action_.object, LockMode::kAccessExclusive).part = action_.part;
   }
   void operator()(const OneOf<op::SetNotNull> auto&) {
     const KnownColumn* column = schema_.column(action_.object, action_.part);
-    lock_table(kAccessExclusive, column != nullptr && column->not_null ? Below::kNo : Below::kAlways);
+    lock_table(LockMode::kAccessExclusive, column != nullptr && column->not_null ? Below::kNo : Below::kAlways);
     check_domain();
   }
   void operator()(const OneOf<op::DropNotNull> auto&) {
     const KnownColumn* column = schema_.column(action_.object, action_.part);
     const bool changes_nothing = server_ >= 18 && column != nullptr && !column->not_null;
-    lock_table(kAccessExclusive, changes_nothing ? Below::kNo : Below::kAlways);
+    lock_table(LockMode::kAccessExclusive, changes_nothing ? Below::kNo : Below::kAlways);
   }
   void operator()(const OneOf<op::SetDefault, op::SetExpression, op::DropDefault> auto&) {
-    lock_table(kAccessExclusive, Below::kAlways);
+    lock_table(LockMode::kAccessExclusive, Below::kAlways);
   }
-  void operator()(const OneOf<op::AddIdentity> auto&) { lock_table(kAccessExclusive, Below::kPerhaps); }
+  void operator()(const OneOf<op::AddIdentity> auto&) { lock_table(LockMode::kAccessExclusive, Below::kPerhaps); }
   void operator()(const OneOf<op::AddConstraint> auto& added) { add_constraint(added); }
   void operator()(const OneOf<op::DropConstraint> auto&) {
     lock_with_partners(action_.cascade ? Partners::kAll : Partners::kOfConstraint).certain.partners &= !action_.cascade;
   }
   void operator()(const OneOf<op::ValidateConstraint> auto&) {
-    lock_table(kShareUpdateExclusive, Below::kPerhaps, false);
+    lock_table(LockMode::kShareUpdateExclusive, Below::kPerhaps, false);
     check_domain();
   }
 
@@ -121,44 +123,48 @@ class PostgresLocks {
 
   void operator()(const OneOf<op::AttachPartition> auto&) {
     if (action_.object.kind == ObjectKind::kIndex) {
-      lock(action_.other, kAccessExclusive, Below::kNo, false);  // the partition's index
+      lock(action_.other, LockMode::kAccessExclusive, Below::kNo, false);  // the partition's index
       return;
     }
-    lock_table(server_ >= 12 ? kShareUpdateExclusive : kAccessExclusive, Below::kNo, false).with_default_one = true;
-    lock(action_.other, kAccessExclusive, Below::kPerhaps, !action_.if_exists);
+    lock_table(server_ >= 12 ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive, Below::kNo, false)
+        .with_default_one = true;
+    lock(action_.other, LockMode::kAccessExclusive, Below::kPerhaps, !action_.if_exists);
   }
   void operator()(const OneOf<op::DetachPartition> auto&) {
-    lock_table(unless_concurrent(kAccessExclusive), Below::kNo).with_default_one = true;
-    if (!action_.concurrently) lock(action_.other, kAccessExclusive, Below::kPerhaps, !action_.if_exists);
+    lock_table(unless_concurrent(LockMode::kAccessExclusive), Below::kNo).with_default_one = true;
+    if (!action_.concurrently) lock(action_.other, LockMode::kAccessExclusive, Below::kPerhaps, !action_.if_exists);
   }
 
   // --- other changes of one relation
 
-  void operator()(const OneOf<op::SetSchema> auto&) { lock_table(kAccessExclusive, Below::kNo); }
+  void operator()(const OneOf<op::SetSchema> auto&) { lock_table(LockMode::kAccessExclusive, Below::kNo); }
   void operator()(const OneOf<op::Inherit, op::NoInherit, op::CreatePolicy, op::CreateRestrictivePolicy,
                               op::AlterPolicy, op::CreateRule, op::EnableRowSecurity, op::DisableRowSecurity> auto&) {
-    lock_table(kAccessExclusive, Below::kNo, action_.is<op::CreatePolicy, op::NoInherit>());
+    lock_table(LockMode::kAccessExclusive, Below::kNo, action_.is<op::CreatePolicy, op::NoInherit>());
   }
   void operator()(const OneOf<op::AlterRelation> auto& change) { alter(change); }
-  void operator()(const OneOf<op::AlterSequence> auto&) { lock(action_.other, kShareRowExclusive, Below::kNo, false); }
+  void operator()(const OneOf<op::AlterSequence> auto&) {
+    lock(action_.other, LockMode::kShareRowExclusive, Below::kNo, false);
+  }
   void operator()(const OneOf<op::ToggleTriggers> auto& toggle) {
-    lock_table(toggle.of_rule ? kAccessExclusive : kShareRowExclusive, toggle.of_rule ? Below::kNo : Below::kPerhaps,
-               false);
+    lock_table(toggle.of_rule ? LockMode::kAccessExclusive : LockMode::kShareRowExclusive,
+               toggle.of_rule ? Below::kNo : Below::kPerhaps, false);
   }
 
   // --- rows and maintenance
 
   void operator()(const OneOf<op::Truncate> auto&) {
-    lock_table(kAccessExclusive, Below::kAlways).partners = action_.cascade ? Partners::kReferencing : Partners::kNone;
+    lock_table(LockMode::kAccessExclusive, Below::kAlways).partners =
+        action_.cascade ? Partners::kReferencing : Partners::kNone;
   }
   void operator()(const OneOf<op::Reindex> auto&) {
-    lock_table(unless_concurrent(kShare), Below::kPerhaps, false).with_indexes = !action_.concurrently;
+    lock_table(unless_concurrent(LockMode::kShare), Below::kPerhaps, false).with_indexes = !action_.concurrently;
   }
   void operator()(const OneOf<op::VacuumFull, op::Cluster> auto&) {
-    lock_table(kAccessExclusive, Below::kPerhaps, false);
+    lock_table(LockMode::kAccessExclusive, Below::kPerhaps, false);
   }
   void operator()(const OneOf<op::Refresh> auto&) {
-    lock_table(action_.concurrently ? kExclusive : kAccessExclusive, Below::kNo, false);
+    lock_table(action_.concurrently ? LockMode::kExclusive : LockMode::kAccessExclusive, Below::kNo, false);
   }
   void operator()(const OneOf<op::Lock> auto& requested) {
     if (!is_blocking(requested.mode)) return;
@@ -177,7 +183,7 @@ class PostgresLocks {
 
  private:
   [[nodiscard]] LockMode unless_concurrent(LockMode mode) const {
-    return action_.concurrently ? kShareUpdateExclusive : mode;
+    return action_.concurrently ? LockMode::kShareUpdateExclusive : mode;
   }
 
   // The reference is valid until the next lock is added. Only a relation can be locked.
@@ -196,7 +202,7 @@ class PostgresLocks {
   }
 
   TableLock& lock_with_partners(Partners partners) {
-    TableLock& added = lock_table(kAccessExclusive, Below::kAlways);
+    TableLock& added = lock_table(LockMode::kAccessExclusive, Below::kAlways);
     added.partners = partners;
     added.part = action_.part;
     added.certain.partners = added.certain.table;
@@ -230,25 +236,25 @@ class PostgresLocks {
   void add_references() {
     for (const Action& part : parts_of(action_)) {
       if (part.is<op::AddConstraint>() && !same_object(part.other, action_.object)) {
-        lock(part.other, kShareRowExclusive, Below::kPerhaps, !action_.if_exists);
+        lock(part.other, LockMode::kShareRowExclusive, Below::kPerhaps, !action_.if_exists);
       }
     }
   }
 
   void add_constraint(const op::AddConstraint& added) {
     if (added.kind == ConstraintKind::kForeignKey) {
-      lock_table(kShareRowExclusive, Below::kAlways);
-      lock(action_.other, kShareRowExclusive, Below::kPerhaps, true);
+      lock_table(LockMode::kShareRowExclusive, Below::kAlways);
+      lock(action_.other, LockMode::kShareRowExclusive, Below::kPerhaps, true);
       return;
     }
     // The index of a key takes a weaker lock on partitions.
-    lock_table(kAccessExclusive, added.kind == ConstraintKind::kCheck ? Below::kAlways : Below::kPerhaps);
+    lock_table(LockMode::kAccessExclusive, added.kind == ConstraintKind::kCheck ? Below::kAlways : Below::kPerhaps);
     if (!added.not_valid) check_domain();
   }
 
   // A domain's new constraint is checked in every table that uses it.
   void check_domain() {
-    if (action_.object.kind == ObjectKind::kDomain) lock_dependents(action_.object, kShare);
+    if (action_.object.kind == ObjectKind::kDomain) lock_dependents(action_.object, LockMode::kShare);
   }
 
   void drop() {
@@ -256,13 +262,14 @@ class PostgresLocks {
     if (kind == ObjectKind::kTable) {
       lock_with_partners(Partners::kAll);
     } else if (kind == ObjectKind::kIndex) {
-      lock_table(unless_concurrent(kAccessExclusive), Below::kAlways);
+      lock_table(unless_concurrent(LockMode::kAccessExclusive), Below::kAlways);
     } else {
-      lock_table(kAccessExclusive, kind == ObjectKind::kTrigger ? Below::kPerhaps : Below::kNo, !action_.if_exists);
+      lock_table(LockMode::kAccessExclusive, kind == ObjectKind::kTrigger ? Below::kPerhaps : Below::kNo,
+                 !action_.if_exists);
     }
     // A partition is dropped under a lock on its parent.
     if (kind == ObjectKind::kTable || action_.cascade)
-      lock_dependents(action_.object, kAccessExclusive).with_default_one = true;
+      lock_dependents(action_.object, LockMode::kAccessExclusive).with_default_one = true;
   }
 
   void alter(const op::AlterRelation& change) {
@@ -271,7 +278,7 @@ class PostgresLocks {
     if (!blocks_queries(change)) return;
     const bool recurses = change.property == Property::kColumnStorage || change.property == Property::kConstraint ||
                           change.property == Property::kIdentity;
-    lock_table(kAccessExclusive, recurses ? Below::kPerhaps : Below::kNo, !is_index);
+    lock_table(LockMode::kAccessExclusive, recurses ? Below::kPerhaps : Below::kNo, !is_index);
   }
 
   const Action& action_;

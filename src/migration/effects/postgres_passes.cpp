@@ -10,7 +10,7 @@ namespace syzygy::migration {
 namespace {
 
 class PostgresPasses {
-  using enum FullPass::Cause;
+  using Cause = FullPass::Cause;
 
  public:
   PostgresPasses(const Situation& situation, Effects& effects)
@@ -30,17 +30,17 @@ class PostgresPasses {
   void operator()(const OneOf<op::AddConstraint> auto& constraint) { add_constraint(constraint); }
   void operator()(const OneOf<op::AlterRelation> auto& change) { alter(change); }
   void operator()(const OneOf<op::SetNotNull> auto&) { require_not_null(action_.part); }
-  void operator()(const OneOf<op::SetExpression> auto&) { pass(kGenerated); }
-  void operator()(const OneOf<op::Reindex> auto&) { pass(kIndex); }
-  void operator()(const OneOf<op::VacuumFull, op::Cluster> auto&) { pass(kStorage); }
-  void operator()(const OneOf<op::Refresh> auto&) { pass(action_.concurrently ? kComparison : kStorage); }
+  void operator()(const OneOf<op::SetExpression> auto&) { pass(Cause::kGenerated); }
+  void operator()(const OneOf<op::Reindex> auto&) { pass(Cause::kIndex); }
+  void operator()(const OneOf<op::VacuumFull, op::Cluster> auto&) { pass(Cause::kStorage); }
+  void operator()(const OneOf<op::Refresh> auto&) { pass(action_.concurrently ? Cause::kComparison : Cause::kStorage); }
   void operator()(const OneOf<op::AlterColumnType> auto&) {
     const TypeWork work = type_work(schema_, action_, situation_.environment.utc);
-    if (work != TypeWork::kNone) pass(work == TypeWork::kRewrite ? kType : kTypeDependents);
+    if (work != TypeWork::kNone) pass(work == TypeWork::kRewrite ? Cause::kType : Cause::kTypeDependents);
   }
   void operator()(const OneOf<op::ValidateConstraint> auto&) {
     const KnownConstraint* known = schema_.constraint(action_.object, action_.part);
-    if (known == nullptr || !known->valid) pass(kValidation);
+    if (known == nullptr || !known->valid) pass(Cause::kValidation);
   }
   void operator()(const OneOf<op::AttachPartition> auto&) {
     if (action_.object.kind != ObjectKind::kTable) return;
@@ -65,7 +65,7 @@ class PostgresPasses {
           op::ToggleTriggers, op::CreateRule, op::AlterPolicy, op::ChangeEventTrigger, op::Unknown> auto&) {}
 
  private:
-  void pass(FullPass::Cause cause) { effects_.passes.push_back({action_.table(), cause}); }
+  void pass(Cause cause) { effects_.passes.push_back({action_.table(), cause}); }
 
   // A partitioned table has no rows of its own.
   [[nodiscard]] bool is_partitioned() const {
@@ -82,22 +82,23 @@ class PostgresPasses {
 
   void create_index(const op::CreateIndex& index) {
     if (is_only_on_parent() || (action_.if_exists && schema_.index(action_.object) != nullptr)) return;
-    if (!all_partitions([&](const KnownTable* one) { return schema_.has_index_like(*one, index); })) pass(kIndex);
+    if (!all_partitions([&](const KnownTable* one) { return schema_.has_index_like(*one, index); }))
+      pass(Cause::kIndex);
   }
 
   void add_column(const op::AddColumn& column) {
     if (action_.if_exists && schema_.column(action_.object, action_.part) != nullptr) return;
-    if (column.generated) pass(kGenerated);
-    if (column.identity) pass(kIdentity);
-    if (column.serial) pass(kSerial);
-    if (schema_.is_constrained_domain(column.type)) pass(kDomain);
-    if (is_computed_for_each_row(column)) pass(kDefault);
+    if (column.generated) pass(Cause::kGenerated);
+    if (column.identity) pass(Cause::kIdentity);
+    if (column.serial) pass(Cause::kSerial);
+    if (schema_.is_constrained_domain(column.type)) pass(Cause::kDomain);
+    if (is_computed_for_each_row(column)) pass(Cause::kDefault);
     for (const Action& part : column.parts) {
       const ConstraintKind kind = constraint_kind(part);
-      if (kind == ConstraintKind::kCheck) pass(kCheck);
-      if (kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey) pass(kIndex);
+      if (kind == ConstraintKind::kCheck) pass(Cause::kCheck);
+      if (kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey) pass(Cause::kIndex);
       // Even under DEFAULT NULL.
-      if (kind == ConstraintKind::kForeignKey && has_own_default(column)) pass(kForeignKey);
+      if (kind == ConstraintKind::kForeignKey && has_own_default(column)) pass(Cause::kForeignKey);
     }
   }
 
@@ -127,9 +128,9 @@ class PostgresPasses {
 
   void add_constraint(const op::AddConstraint& added) {
     if (added.not_valid) return;
-    if (added.kind == ConstraintKind::kCheck) return pass(kCheck);
+    if (added.kind == ConstraintKind::kCheck) return pass(Cause::kCheck);
     if (added.kind == ConstraintKind::kForeignKey) return add_foreign_key(added);
-    if (added.using_index.empty() && !is_only_on_parent()) return pass(kIndex);
+    if (added.using_index.empty() && !is_only_on_parent()) return pass(Cause::kIndex);
     const KnownIndex* index = added.kind == ConstraintKind::kPrimaryKey ? schema_.index_taken_by(action_) : nullptr;
     if (index == nullptr) return;
     for (const std::string& column : index->columns) require_not_null(column);
@@ -142,13 +143,13 @@ class PostgresPasses {
              one.cascade == key.has_action && one.deferrable == key.deferrable;
     };
     if (!all_partitions([&](const KnownTable* one) { return std::ranges::any_of(one->constraints, is_it); }))
-      pass(kForeignKey);
+      pass(Cause::kForeignKey);
   }
 
   void require_not_null(const std::string& name) {
     const KnownColumn* column = schema_.column(action_.object, name);
     if (column != nullptr && column->not_null) return;
-    if (situation_.environment.server < 12 || !schema_.is_proved_not_null(action_.object, name)) pass(kNotNull);
+    if (situation_.environment.server < 12 || !schema_.is_proved_not_null(action_.object, name)) pass(Cause::kNotNull);
   }
 
   void alter(const op::AlterRelation& change) {
@@ -157,7 +158,7 @@ class PostgresPasses {
     if (is_partitioned()) return;
     if (property == Property::kTablespace || property == Property::kLogged || property == Property::kUnlogged ||
         property == Property::kAccessMethod)
-      pass(kStorage);
+      pass(Cause::kStorage);
   }
 
   void check_default_partition(const ObjectName& parent) {
@@ -174,7 +175,7 @@ class PostgresPasses {
     const bool is_proved = parent != nullptr && !parent->placed_by.empty()
                                ? schema_.check_on(partition, parent->placed_by.front()) != nullptr
                                : table != nullptr && std::ranges::any_of(table->constraints, is_valid_check);
-    if (!is_proved) effects_.passes.push_back({partition, kPartitionBounds});
+    if (!is_proved) effects_.passes.push_back({partition, Cause::kPartitionBounds});
   }
 
   const Situation& situation_;
