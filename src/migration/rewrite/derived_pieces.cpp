@@ -35,7 +35,7 @@ std::string changed_inputs(const std::vector<std::string>& inputs, std::string_v
 
 // Runs before the table's own triggers, for a statement that may name the column.
 std::string note_named_column(const Derivation& derivation, const Bridge& bridge, bool marks_omission) {
-  const std::string update =
+  std::string update =
       fmt::format("    IF TG_OP = 'UPDATE' AND NEW.{0} IS DISTINCT FROM 'e' THEN NEW.{0} := TG_ARGV[0]; END IF;\n",
                   derivation.state);
   if (!marks_omission) return update;
