@@ -34,6 +34,8 @@ CREATE TABLE teams (id int PRIMARY KEY, org int);
 CREATE TABLE users (id int PRIMARY KEY, email text, cents int, feeling mood, bio text NOT NULL, team int,
   CONSTRAINT users_team FOREIGN KEY (team) REFERENCES teams ON DELETE CASCADE);
 GRANT SELECT, INSERT ON users TO app;
+CREATE TABLE posts (id int, title text);
+CREATE VIEW feed AS SELECT p.*, 1 AS rank FROM posts p JOIN teams USING (id);
 CREATE FUNCTION page(day date, size int) RETURNS int LANGUAGE sql AS 'SELECT 1';
 CREATE FUNCTION add_partition(name text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN EXECUTE 'CREATE TABLE ' || name; END $$;
 )sql";
@@ -86,6 +88,27 @@ std::set<std::string> findings_of(const std::string& sql) {
 }
 
 constexpr const char* kCleanup = "DELETE FROM teams WHERE org IS NULL; ALTER TABLE teams ALTER org SET NOT NULL;";
+
+TEST(Context, ARecreatedViewRunsWhereItsColumnsServeBothReleases) {
+  const auto stage_with = [](const std::string& query, const std::string& between = "") {
+    return stage_of("DROP VIEW feed; " + between + "CREATE VIEW feed AS " + query);
+  };
+  EXPECT_EQ(stage_with("SELECT *, 2 AS rank FROM posts"), kPre);
+  EXPECT_EQ(stage_with("SELECT id::bigint, title, 2 AS rank FROM posts"), kPre);
+  EXPECT_EQ(stage_with("SELECT *, 2 AS rank FROM posts", "ALTER TABLE posts ADD body text;"), kPre);
+  EXPECT_EQ(stage_with("SELECT *, 2 AS rank FROM posts", "ALTER TABLE posts DROP title;"), kPost);
+  EXPECT_EQ(stage_with("SELECT * FROM posts UNION SELECT 1, ''"), kPost);
+  EXPECT_EQ(stage_with("WITH teams AS (SELECT *, 2 AS rank FROM posts) SELECT teams.* FROM users, teams"), kPre);
+  EXPECT_EQ(stage_with("SELECT j.* FROM (posts CROSS JOIN (SELECT 2 AS rank) AS r) AS j"), kPre);
+  for (const char* query :
+       {"SELECT teams.* FROM teams, posts", "SELECT * FROM elsewhere", "SELECT * FROM posts AS p (n)",
+        "SELECT * FROM posts, generate_series(1, 2) AS rank", "SELECT *, 1 + 1 FROM posts"}) {
+    EXPECT_EQ(stage_with(query), kUnknown) << query;
+  }
+  EXPECT_EQ(stage_of("DROP VIEW feed CASCADE; CREATE VIEW feed AS SELECT *, 2 AS rank FROM posts"), kUnknown);
+  // Released clients cannot infer it, and the plan hash must equal theirs.
+  EXPECT_EQ(planned("DROP VIEW feed; CREATE VIEW feed AS SELECT *, 2 AS rank FROM posts").step.stage, kUnknown);
+}
 
 TEST(Cleanup, FollowsTheConstraintThatItPrepares) {
   for (const char* sql :

@@ -433,6 +433,71 @@ TEST(Recipes, IfExistsIsHonoured) {
               pre_deploy("ADD COLUMN a "));
 }
 
+constexpr const char* kViewedTable = R"sql(CREATE TABLE t (id int, a int DEFAULT 1, b int NOT NULL);
+CREATE VIEW v AS SELECT * FROM t; CREATE VIEW w AS SELECT id FROM v;)sql";
+
+std::vector<std::string> files_around_views(const std::string& change, const SplitOptions& options = {}) {
+  return files_of(
+      kViewedTable,
+      "DROP VIEW w; DROP VIEW v; " + change + "; CREATE VIEW v AS SELECT * FROM t; CREATE VIEW w AS SELECT id FROM v",
+      options);
+}
+
+auto with_both_views(const std::string& text) {
+  return AllOf(HasSubstr("DROP VIEW w"), HasSubstr("DROP VIEW v"), HasSubstr(text), HasSubstr("CREATE VIEW v"),
+               HasSubstr("CREATE VIEW w"));
+}
+
+TEST(RecreatedViews, ChangeInTheTransactionThatSwapsTheirColumn) {
+  const auto wider =
+      files_around_views("ALTER TABLE t ALTER a DROP DEFAULT, ALTER a TYPE bigint, ALTER a SET DEFAULT 2");
+  EXPECT_THAT(wider.front(), pre_deploy("relname::text = ANY (ARRAY['v', 'w']"));
+  EXPECT_THAT(wider.back(), AllOf(pre_deploy("DROP DEFAULT"), with_both_views("RENAME COLUMN a_syzygy_new")));
+  EXPECT_THAT(files_around_views("ALTER TABLE t ALTER b TYPE text", answering(Stage::kPostDeploy)).back(),
+              AllOf(StartsWith("post_deploy"), with_both_views("RENAME COLUMN b_syzygy_new")));
+}
+
+TEST(RecreatedViews, LoseAColumnAfterTheDeployment) {
+  EXPECT_THAT(files_around_views("ALTER TABLE t DROP b"),
+              ElementsAre(pre_deploy("DROP NOT NULL"), AllOf(StartsWith("post_deploy"), with_both_views("DROP b"))));
+}
+
+TEST(RecreatedViews, GainAColumnBeforeTheDeployment) {
+  const std::string before = "CREATE TABLE t (id int, a int); CREATE VIEW v AS SELECT id FROM t WHERE a > 0";
+  EXPECT_THAT(files_of(before, "DROP VIEW v; ALTER TABLE t DROP a; CREATE VIEW v AS SELECT id, 1 AS n FROM t"),
+              ElementsAre(AllOf(pre_deploy("DROP VIEW"), HasSubstr("CREATE VIEW")), post_deploy("DROP a")));
+  // This one would get the column that awaits its drop.
+  EXPECT_THAT(files_of(before, "DROP VIEW v; ALTER TABLE t DROP a; CREATE VIEW v AS SELECT *, 1 AS n FROM t"),
+              refusal("would have to move after"));
+}
+
+TEST(RecreatedViews, AreAQuestionIfEachReleaseHasAColumnOfItsOwn) {
+  EXPECT_THAT(files_around_views("ALTER TABLE t DROP a, ADD c int"), refusal("drops view v and recreates it"));
+}
+
+constexpr const char* kEnumTable = "CREATE TYPE e AS ENUM ('a', 'b'); CREATE TABLE t (k e, n int NOT NULL, x int)";
+constexpr const char* kEnumReplacement = R"sql(CREATE TYPE e_new AS ENUM ('a');
+UPDATE t SET k = 'a' WHERE k = 'b';
+ALTER TABLE t ALTER k TYPE e_new USING k::text::e_new; DROP TYPE e; ALTER TYPE e_new RENAME TO e;)sql";
+
+TEST(ReplacedEnums, AreRecognisedAmongOtherChangesOfTheirTable) {
+  const auto files =
+      files_of(kEnumTable,
+               std::string(kEnumReplacement) + "ALTER TABLE t DROP x, ALTER n DROP NOT NULL, ALTER k SET DEFAULT 'a'",
+               answering(Stage::kPostDeploy));
+  EXPECT_THAT(files.front(), pre_deploy("n DROP NOT NULL"));
+  EXPECT_THAT(files.back(), AllOf(post_deploy("RENAME COLUMN k_syzygy_new"), HasSubstr("SET DEFAULT 'a'")));
+}
+
+TEST(ReplacedEnums, AreRefusedWithAdviceIfThereIsADownMigration) {
+  Migration migration;
+  migration.up.text = kEnumReplacement;
+  migration.down.emplace().text = "ALTER TYPE e ADD VALUE 'b'";
+  const auto split = split_migration(migration, schema_after(kEnumTable), answering(Stage::kPostDeploy));
+  ASSERT_FALSE(split);
+  EXPECT_THAT(split.error().message, HasSubstr("remove the down migration, rerun this command"));
+}
+
 TEST(Recipes, UnnamedObjectsGetTheServersNames) {
   const std::string table = "CREATE TABLE t (a int CHECK (a > 0), b int); CREATE INDEX ON t (a)";
   EXPECT_THAT(files_of(table, "ALTER TABLE t ADD CHECK (a < 9)").back(), HasSubstr("TO t_a_check1;"));

@@ -131,8 +131,8 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
               HasSubstr("would read table t"));
   EXPECT_THAT(split_of("", "DROP TABLE t; GRANT SELECT ON ALL TABLES IN SCHEMA public TO r"),
               HasSubstr("access would be wider"));
-  const std::string view = "CREATE VIEW v AS SELECT a FROM t";
-  EXPECT_THAT(split_of(view, "DROP VIEW v; ALTER TABLE t ALTER a TYPE bigint;" + view),
+  const std::string view = "CREATE MATERIALIZED VIEW v AS SELECT a FROM t";
+  EXPECT_THAT(split_of(view, "DROP MATERIALIZED VIEW v; ALTER TABLE t ALTER a TYPE bigint;" + view),
               HasSubstr("the view would be missing"));
   EXPECT_THAT(split_of("CREATE TYPE e AS ENUM ('a'); ALTER TABLE t ADD k e",
                        "ALTER TYPE e RENAME TO f; CREATE TYPE e AS ENUM ('a', 'b'); ALTER TABLE t ALTER k TYPE e USING "

@@ -259,6 +259,14 @@ Result<void> check_renamed_types(const SplitDraft& draft) {
   return {};
 }
 
+// A recreated view has no stage of its own, but it binds to the columns that exist when it is created.
+bool may_bind_to_old_columns(const Piece& earlier, const Piece& later) {
+  return later.analysis.actions.front().is<op::View>() &&
+         std::ranges::any_of(earlier.analysis.actions, [](const Action& action) {
+           return action.is<op::DropColumn, op::RenameColumn, op::AlterColumnType, op::Drop>();
+         });
+}
+
 // Checks the pieces that would move after a later statement.
 Result<void> check_order(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
@@ -266,7 +274,8 @@ Result<void> check_order(const SplitDraft& draft) {
     if (earlier.stage != Stage::kPostDeploy || earlier.repeats || (earlier.neutral && !made_room_for(draft.pieces, i)))
       continue;
     for (const Piece& later : draft.pieces) {
-      if (later.neutral || later.command <= earlier.command || later.stage != Stage::kPreDeploy) continue;
+      if (later.command <= earlier.command || later.stage != Stage::kPreDeploy) continue;
+      if (later.neutral && !may_bind_to_old_columns(earlier, later)) continue;
       const std::string why = why_not_after(earlier, later, draft.schema);
       if (why.empty()) continue;
       if (earlier.statement == later.statement) {

@@ -35,6 +35,7 @@ struct EnumReplacement {
   Labels new_values;
   std::vector<EnumColumn> columns;
   std::set<std::size_t> statements;
+  std::size_t first_change = 0;  // the first of those that does more than create the new type
 };
 
 Labels labels_where(const Labels& labels, const Labels& others, bool shared) {
@@ -81,21 +82,27 @@ class EnumReader {
     const Labels* values = before_.parts_of(found_.type);
     if (values == nullptr || values->empty()) return std::nullopt;
     found_.old_values = *values;
+    found_.first_change = statements_.size();
     for (const Restated& one : statements_) note_names(one.analysis.actions.front());
     for (std::size_t i = 0; i < statements_.size(); ++i) {
       const std::vector<Action>& actions = statements_[i].analysis.actions;
+      if (is_complete() && actions.size() > 1) continue;  // it may set a default beside other changes
       const auto taken = std::ranges::count_if(actions, [&](const Action& action) { return take(action, i); });
       if (taken == 0) continue;
       if (taken != std::ssize(actions) || statements_[i].analysis.is_block) return std::nullopt;
+      if (!actions.front().is<op::CreateEnum>()) found_.first_change = std::min(found_.first_change, i);
       found_.statements.insert(i);
     }
-    const auto is_converted = [](const EnumColumn& column) { return column.converted_by.has_value(); };
-    const bool complete = drops_ == 1 && creates_ == 1 && !found_.new_values.empty() && !found_.columns.empty() &&
-                          std::ranges::all_of(found_.columns, is_converted);
-    return complete && is_undisturbed() ? std::optional(std::move(found_)) : std::nullopt;
+    return is_complete() && is_undisturbed() ? std::optional(std::move(found_)) : std::nullopt;
   }
 
  private:
+  [[nodiscard]] bool is_complete() const {
+    const auto is_converted = [](const EnumColumn& column) { return column.converted_by.has_value(); };
+    return drops_ == 1 && creates_ == 1 && !found_.new_values.empty() && !found_.columns.empty() &&
+           std::ranges::all_of(found_.columns, is_converted);
+  }
+
   void note_names(const Action& action) {
     if (!action.is<op::RenameObject>() || action.object.kind != ObjectKind::kType) return;
     if (same_object(action.object, found_.type)) found_.retired = name_after(action);
@@ -155,7 +162,7 @@ class EnumReader {
     for (std::size_t i = 0; i < *found_.statements.rbegin(); ++i) {
       if (found_.statements.contains(i)) continue;
       const Analysis& other = statements_[i].analysis;
-      const bool within = i > *found_.statements.begin();
+      const bool within = i > found_.first_change;
       const auto is_its = [&](const ObjectName& name) {
         const auto has_table = [&](const EnumColumn& column) { return same_object(column.table, name); };
         return is_its_type(name) || (within && std::ranges::any_of(found_.columns, has_table));
@@ -241,7 +248,7 @@ class EnumWriter {
                return same_object(column.table, action.object);
              });
     };
-    const auto earlier = std::span(statements_).first(*its_.statements.begin());
+    const auto earlier = std::span(statements_).first(its_.first_change);
     return !added_.empty() || is_mapped() || std::ranges::any_of(earlier, [&](const Restated& one) {
       return std::ranges::any_of(one.analysis.actions, cleans);
     });

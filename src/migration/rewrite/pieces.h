@@ -191,6 +191,7 @@ class Rewriter {
                                          const std::string& value) const;
   [[nodiscard]] bool becomes_not_null(const Action& action) const;
   [[nodiscard]] bool copies_after_deployment(const Action& action) const;
+  [[nodiscard]] std::vector<std::string> recreated_views() const;
   void note_swap(const Action& action, Stage stage);
   // follower_pieces.cpp
   const Dependents& initial_dependents();

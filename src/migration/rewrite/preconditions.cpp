@@ -102,6 +102,9 @@ constexpr const char* kExceptHandled = R"(
         AND NOT EXISTS (SELECT FROM pg_constraint WHERE classid = 'pg_constraint'::regclass AND oid = objid AND conname::text = ANY ({names}))
         AND NOT EXISTS (SELECT FROM pg_class WHERE classid = 'pg_class'::regclass AND oid = objid
           AND relkind = 'i' AND (relname::text = ANY ({names}) OR relname ~ '^syzygy_')))";
+constexpr const char* kExceptViews = R"(
+        AND NOT EXISTS (SELECT FROM pg_rewrite JOIN pg_class ON pg_class.oid = ev_class
+          WHERE classid = 'pg_rewrite'::regclass AND pg_rewrite.oid = objid AND relname::text = ANY ({names})))";
 constexpr const char* kExceptSequence = R"(
         AND NOT EXISTS (SELECT FROM pg_sequence WHERE classid = 'pg_class'::regclass AND seqrelid = objid))";
 constexpr const char* kForeignGrantor =
@@ -153,6 +156,8 @@ std::string dependents_query(const Preconditions& preconditions, const std::stri
                                   fmt::arg("own", as_sql_text(own_constraint)));
   if (!preconditions.handled.empty())
     query += fmt::format(fmt::runtime(kExceptHandled), fmt::arg("names", text_array(preconditions.handled)));
+  if (!preconditions.recreated_views.empty())
+    query += fmt::format(fmt::runtime(kExceptViews), fmt::arg("names", text_array(preconditions.recreated_views)));
   return query + (preconditions.moves_sequence ? kExceptSequence : "");
 }
 

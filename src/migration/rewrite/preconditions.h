@@ -32,6 +32,7 @@ struct Preconditions {
   // The indexes and constraints on the column that the migration moves to the copy, or drops. Any other one stops it.
   std::vector<std::string> handled = {};
   bool moves_sequence = false;
+  std::vector<std::string> recreated_views = {};  // dropped before the swap, and created again after it
 };
 
 // The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.

@@ -4,6 +4,8 @@
 #include <optional>
 #include <span>
 
+#include "migration/rules/messages.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -53,10 +55,21 @@ bool commute(const Piece& earlier, const Piece& later) {
          });
 }
 
-bool is_indifferent_to_types(const Action& action) {
-  const ObjectKind object = action.object.kind;
-  if (action.is<op::Drop>()) return object == ObjectKind::kView || object == ObjectKind::kIndex;
-  return action.is<op::SetNotNull, op::DropDefault, op::AddConstraint, op::ValidateConstraint, op::DropConstraint>();
+bool is_indifferent_to_types(const Piece& piece) {
+  return std::ranges::all_of(piece.analysis.actions, [&](const Action& action) {
+    if (drops(action, ObjectKind::kView)) return !piece.delayed;
+    return drops(action, ObjectKind::kIndex) ||
+           action.is<op::SetNotNull, op::DropDefault, op::AddConstraint, op::ValidateConstraint, op::DropConstraint>();
+  });
+}
+
+// What succeeds with a column's NOT NULL also succeeds without it. Only the column's own swap expects to find it.
+bool is_indifferent_to_nulls(const Piece& earlier, const Piece& later) {
+  const Action& first = earlier.analysis.actions.front();
+  const bool only_writes = std::ranges::all_of(earlier.analysis.actions, &Action::is<op::Write>);
+  return (only_writes || earlier.swaps) && std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
+           return action.is<op::DropNotNull>() && (only_writes || action.part != first.part);
+         });
 }
 
 // A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
@@ -125,6 +138,24 @@ void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
       piece.neutral = false;
       piece.delayed = &piece < &swap;
     }
+  }
+}
+
+// A view that is recreated around a type change exists until the swap, and again when the swap commits.
+void keep_views_with_swaps(std::vector<Piece>& pieces) {
+  for (auto drop = pieces.end(); drop != pieces.begin();) {
+    const std::vector<Action>& dropped = (--drop)->analysis.actions;
+    if (!std::ranges::all_of(dropped, [](const Action& action) { return drops(action, ObjectKind::kView); })) continue;
+    const auto again = std::find_if(
+        drop + 1, pieces.end(), [&](const Piece& piece) { return does_to<op::CreateView>(piece, dropped.front()); });
+    // The DROP of another view counts too, if this one reads it.
+    const auto user = std::find_if(drop + 1, again, [&](const Piece& piece) {
+      return (piece.swaps || piece.delayed) && must_precede(*drop, piece);
+    });
+    if (again == pieces.end() || user == again) continue;
+    drop->delayed = true;
+    if (drop->neutral) drop->stage = user->stage;
+    drop->neutral = false;
   }
 }
 
@@ -287,16 +318,16 @@ void follow_earlier_pieces(std::vector<Piece>& pieces) {
   }
 }
 
-// Puts each delayed piece in the round of the piece that follows it. Returns whether any moved.
+// Puts each delayed piece in the round of the piece that move_delayed() put it before. Returns whether any moved.
 bool delay_to_users(std::vector<Piece>& pieces) {
   bool moved = false;
-  for (std::size_t i = pieces.size(); i-- > 1;) {
-    Piece& piece = pieces[i - 1];
-    const Piece& user = pieces[i];
-    if (!piece.delayed || piece.round >= user.round || user.stage != piece.stage || user.setting || user.scans)
-      continue;
-    if (!must_precede(piece, user)) continue;
-    piece.round = user.round;
+  for (auto piece = pieces.end(); piece != pieces.begin();) {
+    if (!(--piece)->delayed) continue;
+    const auto user = std::find_if(piece + 1, pieces.end(),
+                                   [&](const Piece& later) { return !later.delayed || must_precede(*piece, later); });
+    if (user == pieces.end() || piece->round >= user->round || user->stage != piece->stage) continue;
+    if (user->setting || user->scans || !must_precede(*piece, *user)) continue;
+    piece->round = user->round;
     moved = true;
   }
   return moved;
@@ -328,9 +359,9 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
       second.get<op::CreateRoutine>().returns.contains("trigger") && before.exists(second.object)) {
     return "the trigger could call the new definition of " + describe(second.object);
   }
-  if (commute(earlier, later)) return {};
+  if (commute(earlier, later) || is_indifferent_to_nulls(earlier, later)) return {};
   // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
-  if (later.swaps && std::ranges::all_of(earlier.analysis.actions, is_indifferent_to_types)) return {};
+  if (later.swaps && is_indifferent_to_types(earlier)) return {};
   if (std::ranges::all_of(later.analysis.actions, defines_routine)) {
     if (earlier.retires_overload) return {};
     if (std::ranges::all_of(earlier.analysis.actions, removes_name)) {
@@ -365,6 +396,7 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
   mark_replaced_keys(pieces, before);
   mark_retired_overloads(pieces, before);
   keep_defaults_with_swaps(pieces);
+  keep_views_with_swaps(pieces);
   keep_drops_with_replacements(pieces);
   place_neutral(pieces);
 }

@@ -78,7 +78,8 @@ class Splitter {
     if (auto apart = check_columns(draft_); !apart) return std::unexpected(apart.error());
     for (Piece& piece : draft_.pieces) {
       // Without its text a statement needs all columns, so a COMMENT follows any change to its table.
-      const bool follows = piece.neutral && draft_.options.dialect == Dialect::kPostgres;
+      const bool follows = piece.neutral && draft_.options.dialect == Dialect::kPostgres &&
+                           !piece.analysis.actions.front().is<op::View>();
       const Statement written{.text = follows ? "" : piece.sql, .offset = 0, .place = {}, .comments = {}};
       piece.footprint = footprint_of(draft_.options.dialect, {written}, {piece.analysis}, draft_.directory);
     }
@@ -378,6 +379,20 @@ Result<SplitResult> split_transactions(const Migration& migration, const Schema&
   return whole ? Splitter(*whole, before, options).split() : split_between_transactions(migration, before, options);
 }
 
+Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
+  return has_own_transactions(options.dialect, migration.up) ? split_transactions(migration, before, options)
+                                                             : Splitter(migration, before, options).split();
+}
+
+// Some recipes replace the author's statements, with which those of a down migration could then not be matched.
+bool is_refused_for_its_down(const Error& refusal, Migration migration, const Schema& before,
+                             const SplitOptions& options) {
+  if (refusal.reason == "SPLIT_DOWN" || !has_down_statements(migration)) return false;
+  migration.down.reset();
+  const auto without = split_statements_of(migration, before, options);
+  return without || (without.error().reason == "SPLIT_STAGE_NEEDED" && without.error().reason != refusal.reason);
+}
+
 }  // namespace
 
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options) {
@@ -401,9 +416,14 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
     result.why_not = "a backfill already runs in batches";
     return result;
   }
-  auto split = has_own_transactions(options.dialect, migration.up) ? split_transactions(migration, before, options)
-                                                                   : Splitter(migration, before, options).split();
-  if (split) split->answer = authors_stage(migration, options);
+  auto split = split_statements_of(migration, before, options);
+  if (split) {
+    split->answer = authors_stage(migration, options);
+  } else if (is_refused_for_its_down(split.error(), migration, before, options)) {
+    split.error().message +=
+        "\nSplit has a recipe for this migration, but cannot divide its down migration among the resulting files. To "
+        "use the recipe, remove the down migration, rerun this command, and then write one for each file";
+  }
   return split;
 }
 

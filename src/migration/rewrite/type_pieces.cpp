@@ -196,6 +196,23 @@ bool Rewriter::copies_after_deployment(const Action& action) const {
                      [&](const Analysis& earlier) { return std::ranges::any_of(earlier.actions, changes_rows); });
 }
 
+// Those that the migration has dropped by now, and creates again.
+std::vector<std::string> Rewriter::recreated_views() const {
+  const auto was_dropped = [&](const ObjectName& view) {
+    const auto drops_it = [&](const Action& action) {
+      return action.is<op::Drop>() && same_object(action.object, view);
+    };
+    return std::any_of(migration_.data(), analysis_,
+                       [&](const Analysis& earlier) { return std::ranges::any_of(earlier.actions, drops_it); });
+  };
+  std::vector<std::string> names;
+  for (const Analysis& later : std::span(analysis_, migration_.data() + migration_.size())) {
+    const Action& action = later.actions.front();
+    if (action.is<op::CreateView>() && was_dropped(action.object)) names.push_back(action.object.name);
+  }
+  return names;
+}
+
 void Rewriter::note_swap(const Action& action, Stage stage) {
   notes_.push_back(
       place_ + ": " + described(action) + " becomes the last column of the table, and " +
@@ -231,7 +248,8 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
       .conversion = analyze_conversion(schema_, action.object, value, action.get<op::AlterColumnType>().type),
       .not_null = known != nullptr && known->not_null && (late || initial == nullptr || initial->not_null),
       .handled = followers->names,
-      .moves_sequence = followers->has_sequence};
+      .moves_sequence = followers->has_sequence,
+      .recreated_views = recreated_views()};
   const auto guard = check_conversion(action, preconditions);
   if (!guard) return std::unexpected(guard.error());
   // The questions come last, because no answer overcomes the refusals above.

@@ -29,6 +29,12 @@ void check_late_relation(const Action& action, const Subject& subject, Report& r
               .holds_after = [relation](const Schema& after) { return after.exists(relation); }});
 }
 
+void check_late_view_column(const Action& action, const Subject& subject, Report& report) {
+  const std::optional<ViewChange> change = subject.schema.view_change(action);
+  if (!change || change->gained.empty() || subject.done.find<op::Drop>(action.object, "") == nullptr) return;
+  report.add("adds column " + change->gained.front() + " to " + describe(action.object) + kLackedUntilThen);
+}
+
 void check_late_nullability(const Action& action, const Subject& subject, Report& report) {
   const KnownColumn* known = subject.schema.column(action.object, action.part);
   if (known == nullptr || !known->not_null) return;
@@ -43,6 +49,7 @@ void check_late_nullability(const Action& action, const Subject& subject, Report
 void check_late_addition(const Action& action, const Subject& subject, Report& report) {
   if (action.is<op::AddColumn>()) check_late_column(action, subject, report);
   if (creates_new(action)) check_late_relation(action, subject, report);
+  if (action.is<op::View>()) check_late_view_column(action, subject, report);
   if (action.is<op::DropNotNull>()) check_late_nullability(action, subject, report);
   if (action.is<op::AddEnumValue>()) {
     report.add("adds value " + action.part + " to " + describe(action.object) + kLackedUntilThen);
@@ -66,7 +73,12 @@ const Rule kLateAddition{
 ALTER TABLE orders ADD COLUMN channel text;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage post_deploy
 ALTER TABLE orders ADD COLUMN channel text)sql",
-               .seen = "UPDATE orders SET channel = 'web'"}},
+               .seen = "UPDATE orders SET channel = 'web'"},
+              {.sql = R"sql(-- syzygy:stage post_deploy
+DROP VIEW customer_names;
+CREATE VIEW customer_names AS SELECT *, 1 AS level FROM customers)sql",
+               .seen = "SELECT count(*) = 1 FROM pg_attribute WHERE attrelid = 'customer_names'::regclass AND attname "
+                       "= 'level'"}},
     .silent = {{.sql = "ALTER TABLE orders ADD COLUMN channel text"}, {.sql = R"sql(-- syzygy:stage post_deploy
 CREATE TABLE work (id bigint);
 DROP TABLE work)sql"}},

@@ -216,6 +216,7 @@ void Schema::redefine(Known& old, const Action& action) {
   } else {
     const auto* const members = members_of(action);
     old.parts = members != nullptr ? *members : std::vector<std::string>();
+    if (const auto* const view = action.as<op::View>()) old.selected = expand(view->selection);
   }
 }
 
@@ -452,6 +453,7 @@ void Schema::rename_part(const Action& action) {
   const std::string& new_name = new_name_of(action);
   if (const auto known = objects_.find(key_of(action.object)); known != objects_.end()) {  // of an enum, of a view
     std::ranges::replace(known->second.parts, action.part, new_name);
+    if (known->second.selected.erase(action.part) > 0) known->second.selected.insert(new_name);
   }
   const auto found = tables_.find(key_of(action.object));
   if (found == tables_.end()) return;

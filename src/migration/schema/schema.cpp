@@ -2,6 +2,7 @@
 #include "migration/schema/schema.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "migration/sql/conditions.h"
 
@@ -248,6 +249,34 @@ const std::vector<Action>* Schema::body_of(const ObjectName& routine) const {
 const std::vector<std::string>* Schema::parts_of(const ObjectName& object) const {
   const Known* known = find(key_of(object));
   return known != nullptr && !known->parts.empty() ? &known->parts : nullptr;
+}
+
+std::set<std::string> Schema::expand(const op::Selection& selection) const {
+  std::set<std::string> columns(selection.named.begin(), selection.named.end());
+  for (const ObjectName& relation : selection.all_of) {
+    const Known* view = find(key_of(relation));
+    if (view != nullptr && !view->selected.empty()) {
+      columns.insert(view->selected.begin(), view->selected.end());
+    } else if (const KnownTable* whole = table(relation)) {
+      for (const auto& [name, column] : whole->columns) columns.insert(name);
+    } else {
+      return {};
+    }
+  }
+  return columns;
+}
+
+std::optional<ViewChange> Schema::view_change(const Action& created) const {
+  const auto* const view = created.as<op::View>();
+  const auto old = view != nullptr ? objects_.find(key_of(created.object)) : objects_.end();
+  if (old == objects_.end() || !old->second.gone) return std::nullopt;
+  const std::set<std::string>& before = old->second.selected;
+  const std::set<std::string> after = expand(view->selection);
+  if (before.empty() || after.empty()) return std::nullopt;
+  ViewChange change;
+  std::ranges::set_difference(after, before, std::back_inserter(change.gained));
+  std::ranges::set_difference(before, after, std::back_inserter(change.lost));
+  return change;
 }
 
 const std::vector<ObjectName>* Schema::read_by(const ObjectName& view) const {

@@ -34,6 +34,12 @@ enum class Use : std::uint8_t {
   kTemporary,   // visible only to this session
 };
 
+// The columns in which a view differs from the previous one of its name, sorted.
+struct ViewChange {
+  std::vector<std::string> gained;
+  std::vector<std::string> lost;
+};
+
 class Schema {
  public:
   // Starts a migration. Its objects count as new until a migration of another plan or stage starts. Migrations with the
@@ -108,6 +114,8 @@ class Schema {
   [[nodiscard]] bool is_revoked(const Action& revoke) const;
   // The columns of a view, the values of an enum; nullptr: not known.
   [[nodiscard]] const std::vector<std::string>* parts_of(const ObjectName& object) const;
+  // For an action that creates a view under the name of a dropped one; nullopt if the columns of either are not known.
+  [[nodiscard]] std::optional<ViewChange> view_change(const Action& created) const;
 
   [[nodiscard]] const Privileges& privileges() const { return privileges_; }
   // Whether a migration has granted privileges on the relation by name, or given it a unique index, since its creation.
@@ -164,7 +172,8 @@ class Schema {
     std::size_t replaced_in = 0;
     std::vector<Action> body = {};
     std::vector<std::string> parts = {};
-    std::string type = {};  // a domain's base type
+    std::set<std::string> selected = {};  // a view's columns, with each * expanded; empty if they are not known
+    std::string type = {};                // a domain's base type
     std::vector<ObjectName> reads = {};
   };
 
@@ -172,6 +181,7 @@ class Schema {
   static std::string detail_of(const Action& action);
   [[nodiscard]] const Known* find(const std::string& key) const;
   [[nodiscard]] Use use_of(const std::string& key) const;
+  [[nodiscard]] std::set<std::string> expand(const op::Selection& selection) const;  // empty if that is not possible
   KnownTable& touch(const ObjectName& name);  // registers the table as at least partly known
   void change(const Action& action);
   void create(const Action& action);

@@ -60,6 +60,9 @@ class Path {
       if (action.part.empty()) move(action);
     }
     look_for_type(action);
+    if (auto* const view = action.as<op::View>()) {
+      for (ObjectName& relation : view->selection.all_of) look_for(relation);
+    }
     auto* const whole = action.as<op::Parts>();
     if (whole == nullptr) return;
     for (Action& part : whole->parts) {

@@ -6,6 +6,6 @@ syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
   batched_statement.cpp references.cpp
   generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
   postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
-  postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp
+  postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
   split_output.cpp own_conditions.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite::SQLite3)

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "migration/sql/lock_mode.h"
+#include "migration/sql/object_name.h"
 
 namespace syzygy::migration {
 
@@ -135,8 +136,17 @@ struct SelectInto : CreateTable, Query {
   bool operator==(const SelectInto&) const = default;
 };
 
+// The columns of a query's result, in no particular order. Empty if they are not known.
+struct Selection {
+  std::vector<std::string> named;
+  std::vector<ObjectName> all_of;  // the relations that a * stands for
+
+  bool operator==(const Selection&) const = default;
+};
+
 struct View : Create {
-  std::vector<std::string> columns;  // empty if the text does not determine them, or nothing can read them yet
+  std::vector<std::string> columns;  // empty if the text does not list them, or nothing can read them yet
+  Selection selection;               // also where the query has a *
 
   bool operator==(const View&) const = default;
 };

@@ -171,10 +171,18 @@ class Classifier {
       classified.changes_rows = verdict == Verdict::kAmbiguous && changes_only_rows(action);
       classified.restricts = restricts(action, verdict);
     }
+    if (classified.recreated) note_recreated_view(action, classified);
     if (witness_) witness_(action, action, statement_, classified);
     schema_.apply(action);
     if (constraint_kind(action) != ConstraintKind::kNone && classified.use == Use::kInUse) note_relied_on(action);
     return classified;
+  }
+
+  // What a * stands for is known only at the CREATE, after the statements that follow the DROP.
+  void note_recreated_view(const Action& action, ClassifiedAction& classified) {
+    if (action.is<op::Drop>() && !action.cascade && lost_with(action.object).empty())
+      recreations_.insert(lookahead_.restored_by(action));
+    if (recreations_.contains(&action)) classified.view_change = schema_.view_change(action);
   }
 
   // The transaction that drops a routine creates one that old code can call in the same way. Its dependents and
@@ -663,6 +671,7 @@ class Classifier {
   std::set<std::string> left_null_;        // new columns that satisfy a constraint only while NULL
   std::set<std::string> renamed_;          // columns, by table and new name
   std::set<std::string> kept_;             // constraints that old code satisfies, by table and name
+  std::set<const Action*> recreations_;    // that restore all of a dropped object, as far as its DROP shows
 };
 
 }  // namespace

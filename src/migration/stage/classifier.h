@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,8 @@ struct ClassifiedAction {
   bool changes_rows = false;  // it is ambiguous only because it changes rows in use, and fills no new column
   bool restricts = false;     // a constraint, unique index or NOT NULL that old code may violate
   bool prepared = false;      // a restriction that follows its cleanup; only read_in_context() sets it
+  // Of a view that its transaction has dropped, if nothing else was lost with it.
+  std::optional<ViewChange> view_change = {};
 };
 
 struct ClassifiedStatement {

@@ -75,7 +75,11 @@ class ContextReader {
     const ClassifiedAction& classified = alone(at);
     const Verdict verdict = classified.classification.verdict;
     if (classified.restricts) note_restriction(at);
-    if (classified.given_back && action.is<op::Drop>()) {
+    if (classified.view_change) {
+      recreated_views_.insert_or_assign(key_of(action.object), &*classified.view_change);
+    } else if (action.is<op::Drop>() && recreated_views_.contains(key_of(action.object))) {
+      look_at_dropped_view(at);
+    } else if (classified.given_back && action.is<op::Drop>()) {
       settle(at, Verdict::kPreDeploy, "replaces " + describe(action.object) + " with one that accepts the same calls");
     } else if (classified.given_back) {
       settle(at, Verdict::kNeutral, "revokes privileges that its transaction grants again");
@@ -144,6 +148,20 @@ class ContextReader {
     for (const ObjectName& name : migration_[at.statement].names) read_by_data_.insert(key_of(name));
   }
 
+  // Each release needs its own columns, so the view with more of them serves both.
+  void look_at_dropped_view(At at) {
+    const ObjectName& view = action_at(at).object;
+    const ViewChange& change = *recreated_views_.extract(key_of(view)).mapped();
+    const std::string recreates = "recreates " + describe(view);
+    if (change.gained.empty() && change.lost.empty()) {
+      settle(at, Verdict::kNeutral, recreates + " with the same columns");
+    } else if (change.lost.empty()) {
+      settle(at, Verdict::kPreDeploy, recreates + " with the new column " + change.gained.front());
+    } else if (change.gained.empty()) {
+      settle(at, Verdict::kPostDeploy, recreates + " without column " + change.lost.front());
+    }
+  }
+
   void look_at_call(At at) {
     const ObjectName& function = action_at(at).object;
     const auto given = rules_.functions.find(function_key(function));
@@ -159,8 +177,9 @@ class ContextReader {
   // What the later actions do.
   std::map<std::string, std::vector<At>> restricted_;  // by table and column, the nearest last
   std::map<std::string, At> added_keys_;               // foreign keys that old code satisfies, by table and name
-  std::set<std::string> read_by_data_;                 // the objects that data changes name
-  std::optional<std::size_t> named_statement_;         // the last one whose names were added
+  std::map<std::string, const ViewChange*> recreated_views_;
+  std::set<std::string> read_by_data_;          // the objects that data changes name
+  std::optional<std::size_t> named_statement_;  // the last one whose names were added
 };
 
 }  // namespace
@@ -171,7 +190,14 @@ std::optional<InContext> read_in_context(const std::vector<Analysis>& migration,
     return std::ranges::any_of(classified,
                                [&](const ClassifiedStatement& one) { return one.whole.verdict == verdict; });
   };
-  if (!has(Verdict::kAmbiguous) && !(has(Verdict::kPreDeploy) && has(Verdict::kPostDeploy))) return std::nullopt;
+  const auto extends_view = [](const ClassifiedStatement& one) {
+    return std::ranges::any_of(one.actions, [](const ClassifiedAction& action) {
+      return action.view_change && !action.view_change->gained.empty();
+    });
+  };
+  const bool has_both =
+      has(Verdict::kPostDeploy) && (has(Verdict::kPreDeploy) || std::ranges::any_of(classified, extends_view));
+  if (!has(Verdict::kAmbiguous) && !has_both) return std::nullopt;
   return ContextReader(migration, classified, rules).read();
 }
 

@@ -1,8 +1,8 @@
 // context.h - a second reading of a migration whose statements, taken one by one, do not agree on a stage.
 //
 // It uses what the statements mean together (a cleanup follows the constraint that it prepares) and the project's
-// settings for data changes and functions. A migration whose statements agree is never read again, so nothing here can
-// change an inferred stage. Pure.
+// settings for data changes and functions. decide_stage() never reads a migration again whose statements agree, so
+// nothing here can change an inferred stage. Pure.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ struct InContext {
   bool by_setting = false;                      // StageRules::data or StageRules::functions decided a statement
 };
 
-// Nullopt if the statements agree on a stage, or the context adds nothing. REQUIRES: `classified` is the result of
+// Nullopt if the statements suit one stage, or the context adds nothing. REQUIRES: `classified` is the result of
 // classify() for `migration`.
 std::optional<InContext> read_in_context(const std::vector<Analysis>& migration,
                                          const std::vector<ClassifiedStatement>& classified, const StageRules& rules);

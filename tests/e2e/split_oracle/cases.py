@@ -6,7 +6,7 @@ from random import Random
 
 from .changes import Change, generate_change
 from .datatypes import DEFINITIONS
-from .tables import APPLICATION, OWNER, PARENTS, UNRELATED, generate_table
+from .tables import APPLICATION, OVERVIEW, OWNER, PARENTS, UNRELATED, generate_table
 
 _PARENTS = [
     f"CREATE TABLE {PARENTS} (id int PRIMARY KEY)",
@@ -57,7 +57,8 @@ def generate_case(seed: int, number: int) -> Case:
         # The author's CASCADE may reach anything on the table, so later changes of that table wait for it.
         same_table = rng.random() < 0.6 and "positional_function" not in table.features and "CASCADE" not in change.sql
         # While a view may stand for the table's new name, that name cannot take a column.
-        same_table = same_table and not change.new_table_name
+        # A view that is yet to be recreated with a * would get the column.
+        same_table = same_table and not change.new_table_name and OVERVIEW not in change.sql
         prelude += [] if same_table else [f"CREATE TABLE {UNRELATED} (id int)"]
         next_release = f"ALTER TABLE {table.beside(table.name) if same_table else UNRELATED} ADD COLUMN motto text;\n"
     return Case(

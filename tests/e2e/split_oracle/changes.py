@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from random import Random
 
 from .datatypes import INTEGER, TYPES
-from .dependents import add_dependents, add_enum_column, add_referring_tables, number_key
-from .tables import Column, Table, quote
+from .dependents import add_dependents, add_enum_column, add_referring_tables, create_overview, number_key
+from .tables import OVERVIEW, Column, Table, quote
 
 # What `split` must accept on an ordinary table.
 _EVERYDAY = (
@@ -20,6 +20,9 @@ _EVERYDAY = (
     "drop_column",
     "type_key",
     "add_primary_key",
+    "recreate_view_add_constant",
+    "recreate_view_drop_column",
+    "recreate_view_type_widen",
 )
 
 
@@ -132,7 +135,8 @@ def generate_change(rng: Random, table: Table) -> Change:
     used: set[Callable[[Random, Table], Edit | None]] = set()
     while len(edits) < wanted:
         generator = rng.choices(list(_WEIGHTS), list(_WEIGHTS.values()))[0]
-        edit = None if generator in used and generator is not _retype else generator(rng, table)
+        is_excluded = (generator in used and generator is not _retype) or (generator is _recreate_view and wanted > 1)
+        edit = None if is_excluded else generator(rng, table)
         if edit and not any(column is other for earlier in edits for other in earlier.columns for column in edit.columns):
             edits.append(edit)
             used.add(generator)
@@ -247,12 +251,34 @@ def _replace_enum(rng: Random, table: Table) -> Edit | None:
     ]
     retiring = ["ALTER TYPE mood RENAME TO mood_old", f"CREATE TYPE mood {create}", *drop_default]
     retiring += [f"{alter} TYPE mood USING {value}::mood", *set_default, "DROP TYPE mood_old"]
-    statements = rng.choice((["BEGIN", *prisma, "COMMIT"], prisma, retiring, *[drizzle] * (kind != "map")))
+    subcommands = [*drop_default, prisma[len(drop_default) + 1], *(f"{alter} SET DEFAULT {column.default}" for _ in drop_default)]
+    at_once = f"ALTER TABLE {table.sql} " + ", ".join(one.removeprefix(f"ALTER TABLE {table.sql} ") for one in subcommands)
+    by_hand = [prisma[0], at_once, "DROP TYPE mood", "ALTER TYPE mood_new RENAME TO mood"]
+    statements = rng.choice((["BEGIN", *prisma, "COMMIT"], prisma, retiring, by_hand, *[drizzle] * (kind != "map")))
     edit = Edit(f"replace_enum_{kind}", statements=statements, columns=[column])
     if kind == "clean":
-        edit.statements = [f"UPDATE {table.sql} SET {column.sql} = 'sad' WHERE {column.sql} = 'calm'", *statements]
+        statements.insert(int(statements is by_hand), f"UPDATE {table.sql} SET {column.sql} = 'sad' WHERE {column.sql} = 'calm'")
         edit.needs_new_code = True
     edit.extended, edit.retyped = (column.name, "") if kind == "extend" else ("", column.name)
+    return edit
+
+
+def _recreate_view(rng: Random, table: Table) -> Edit | None:
+    """PostgreSQL makes the author do that around most changes of a column."""
+    if table.features:
+        return None
+    edit = rng.choice((_retype, _retype, _add_constant, _drop_column, _set_default))(rng, table)
+    if edit is None or "CASCADE" in edit.subcommands[0]:
+        return None
+    old = ["id", *(column.sql for column in table.columns)]
+    new = [*old, *["added"] * edit.kind.startswith("add")]
+    if edit.kind == "drop_column":
+        new.remove(edit.columns[0].sql)
+    computed = ["qty * 2 AS twice"] * (rng.random() < 0.2)
+    table.statements.append(create_overview(rng, table, old, rng.random() < 0.5))
+    again = create_overview(rng, table, new + computed, not computed and rng.random() < 0.6)
+    edit.statements = [f"DROP VIEW {rng.choice(('', 'IF EXISTS '))}{OVERVIEW}", render(table, edit).removesuffix(";\n"), again]
+    edit.kind, edit.subcommands = f"recreate_view_{edit.kind}{'_extended' * len(computed)}", []
     return edit
 
 
@@ -539,6 +565,7 @@ _WEIGHTS: dict[Callable[[Random, Table], Edit | None], int] = {
     _retype: 32,
     _widen_key: 8,
     _replace_enum: 8,
+    _recreate_view: 20,
     _merge_columns: 1,
     _rename_column: 13,
     _rename_table: 3,

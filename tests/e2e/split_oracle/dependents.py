@@ -3,7 +3,7 @@
 from random import Random
 
 from .datatypes import DataType
-from .tables import APPLICATION, READER, REFERRING, Column, Table, literal
+from .tables import APPLICATION, OVERVIEW, READER, REFERRING, Column, Table, literal
 
 _MOOD = DataType("mood", ("'sad'", "'glad'"), outliers=("'calm'",))  # which a replacement may remove
 
@@ -68,6 +68,19 @@ def add_referring_tables(rng: Random, table: Table) -> dict[str, str]:
         ]
     table.referring = list(keys)
     return keys
+
+
+def create_overview(rng: Random, table: Table, columns: list[str], with_stars: bool) -> str:
+    """A view of these columns of the table. `with_stars` requires that they are all of them."""
+    inner = f"SELECT {'*' if with_stars else ', '.join(columns)} FROM {table.sql}"
+    query = rng.choice(
+        (
+            inner,
+            f"WITH found AS ({inner}) SELECT f.* FROM found AS f LEFT JOIN pg_am ON false",
+            f"SELECT * FROM ({inner}) AS a UNION ALL SELECT * FROM ({inner}) AS b WHERE false",
+        )
+    )
+    return f"CREATE VIEW {OVERVIEW} AS {query}"
 
 
 def add_enum_column(rng: Random, table: Table) -> Column:

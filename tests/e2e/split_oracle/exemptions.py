@@ -48,7 +48,10 @@ def widened_sequences(change: Change, release: Release, reference: Database) -> 
 
 
 def comparable(change: Change, catalog: Catalog) -> Catalog:
-    """An index or CHECK follows a converted column as its author wrote it, without the casts that PostgreSQL added for the old type."""
+    """An index or CHECK follows a converted column as its author wrote it, without the casts that PostgreSQL added for the old type.
+    The shape of SELECT *: in a view, it has the converted column last."""
+    if any(edit.retyped for edit in change.edits):
+        catalog = {key: " ".join(sorted(re.split(r"[\s,]+", value))) if key[0] == "view" else value for key, value in catalog.items()}
     if all(edit.widens or not edit.retyped for edit in change.edits):
         return catalog
     casts = re.compile(r"::(double precision|character varying|\w+)|[()']")
@@ -74,7 +77,7 @@ def always_named(change: Change, release: Release, is_new: bool) -> list[str]:
     drop. The other release must get its own default."""
 
     def meets_other_default(edit: Edit) -> bool:
-        is_set = any("SET DEFAULT" in subcommand for subcommand in edit.subcommands)
+        is_set = any("SET DEFAULT" in sql for sql in (*edit.subcommands, *edit.statements))
         return release.waived or bool(edit.retyped) or is_new != is_set
 
     return [edit.new_default for edit in change.edits if edit.new_default and meets_other_default(edit)]

@@ -4,6 +4,7 @@ from .changes import Change
 from .results import Violation
 from .servers import Database
 from .snapshot import FIRST_USER_OID, query
+from .tables import OVERVIEW
 
 _SEQUENCES = "SELECT sequencename AS name, last_value FROM pg_sequences WHERE schemaname <> 'syzygy'"
 _ENFORCED = f"""
@@ -16,6 +17,7 @@ SELECT attname, attnum, EXISTS (SELECT FROM pg_statistic WHERE starelid = attrel
   FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE attrelid = {oid} AND attnum > 0 AND relkind = 'r'
     AND EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND attnum = ANY (indkey) AND indisvalid)
 """
+_VIEW_COLUMNS = f"SELECT attname FROM pg_attribute WHERE attrelid = to_regclass('{OVERVIEW}')"
 
 
 class Invariants:
@@ -25,7 +27,13 @@ class Invariants:
         self._enforced = self._read_enforced() if all(edit.retyped and "DROP COLUMN" not in change.sql for edit in change.edits) else set()
         self._indexed = {row["attname"]: row["attnum"] for row in query(self._client, self._indexed_query)}
         self._sequences: dict[str | None, str | None] = {}
+        self._old_view = self._read_view() if OVERVIEW in change.sql else set()
+        self._views: list[set[str | None]] = [self._old_view]  # its columns at each commit
+        self._deployed_at = 0  # in _views
         self.after_traffic()
+
+    def _read_view(self) -> set[str | None]:
+        return {row["attname"] for row in query(self._client, _VIEW_COLUMNS)}
 
     def _read_enforced(self) -> set[str | None]:
         return {row["name"] for row in query(self._client, _ENFORCED)}
@@ -42,6 +50,20 @@ class Invariants:
         for name, position in self._read_sequences().items():
             if position != self._sequences.get(name, position):
                 raise Violation("a sequence moves", f"{name} is at {position}, was at {self._sequences[name]}")
+        if self._old_view:
+            self._views.append(self._read_view())
+            if not self._views[-1]:
+                raise Violation("a view is missing at a commit", OVERVIEW)
+
+    def note_deployment(self) -> None:
+        self._deployed_at = len(self._views) - 1
+
+    def check_view(self) -> None:
+        """At the end. Each release must have had its columns of a recreated view for as long as it ran."""
+        needs = (("old", self._old_view, self._views[: self._deployed_at + 1]), ("new", self._views[-1], self._views[self._deployed_at :]))
+        for release, columns, views in needs:
+            if missing := {name for view in views for name in columns - view}:
+                raise Violation(f"{release} code lacks a view's column", ", ".join(sorted(map(str, missing))))
 
     def check_copies(self) -> None:
         """Once queries use the copy of an indexed column, it needs an index and statistics."""

@@ -1,7 +1,7 @@
 """What the author and CI do with a migration: `syzygy split` and `syzygy check`."""
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ..support.site import Ended
 from .cases import Case
@@ -11,6 +11,7 @@ from .workspace import CHANGE_FILE, NEXT_FILE, SETUP_FILE, Files, Workspace
 
 REFUSED = 65
 _STAGES = ("post_deploy", "pre_deploy")
+_RACE_ONLY = "or retries, pass --stage pre_deploy"
 
 
 @dataclass(frozen=True)
@@ -25,13 +26,14 @@ class Release:
     pre_deploy: list[File]
     post_deploy: list[File]
     flags: list[str] | None  # of `split`; None if the migration ships without it
+    accepts_race: bool = False  # --stage answers only the question about simultaneous upserts, which races.py tests
 
     def has_flag(self, word: str) -> bool:
         return word in (self.flags or [])
 
     @property
     def waived(self) -> bool:
-        return self.has_flag("--stage")
+        return self.has_flag("--stage") and not self.accepts_race
 
 
 def prepare_release(workspace: Workspace, case: Case, database: str, trace: Trace) -> Release | Refusal:
@@ -43,17 +45,19 @@ def prepare_release(workspace: Workspace, case: Case, database: str, trace: Trac
     flags += ["--stage", "post_deploy"] if case.volunteers_stage else []
     defaults = [edit.default_flag for edit in case.change.edits if edit.default_flag]
     offers = [["--default", f"{definition.split()[0]}={value}"] for definition, value in defaults]
+    accepts_race = False
     while True:
         ended, files = workspace.split(original, *(["--database", database] if database else []), *flags)
         trace(f"==== {' '.join(['syzygy split', *flags])}: exit {ended.code}\n{ended.err.strip()}")
         if not (more := answer(ended, flags, offers, case.stage)):
             break
         flags += more
+        accepts_race |= more[0] == "--stage" and case.change.kind in ("type_key", "type_widen") and _RACE_ONLY in ended.err
     if refusal := refusal_of_split(ended):
         if files != original:
             raise Violation("split fails", "it refused, but changed the files")
         return refusal
-    return accepted(_check(workspace, case, files, flags, trace))
+    return replace(accepted(_check(workspace, case, files, flags, trace)), accepts_race=accepts_race)
 
 
 def answer(split: Ended, flags: list[str], offers: list[list[str]], preferred_stage: str) -> list[str]:

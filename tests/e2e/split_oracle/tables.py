@@ -12,6 +12,7 @@ AUDIT_TABLE = "audit_log"  # written by a trigger on each UPDATE
 PARENTS, ARCHIVE, UNRELATED = "parents", "archive", "teams"
 REFERRING = ("lines", "remarks")  # have a foreign key to the table
 SIDE_TABLES = (AUDIT_TABLE, PARENTS, ARCHIVE, UNRELATED, *REFERRING)
+OVERVIEW = "overview"  # a view that a change drops and recreates
 REVISION = "revision"  # incremented by a trigger on each UPDATE
 
 _NAMES = ("amount", "label", "payload", "state", "weight")

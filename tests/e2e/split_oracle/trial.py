@@ -102,6 +102,7 @@ class _Trial:
         traffic = self._traffic
         self._trace("\n==== the deployment")
         self._invariants.check_copies()
+        self._invariants.note_deployment()
         if not self._release.waived:
             traffic.old_code(Action.READ)
             self._result.both_releases_ran = traffic.deploy()
@@ -163,6 +164,8 @@ class _Trial:
                 return
             tolerance = replace(tolerance, volatile=frozenset(self._volatile_columns()))
         self._invariants.check_copies()
+        if not self._release.waived:
+            self._invariants.check_view()
         for statement in exemptions.widened_sequences(self._change, self._release, reference):
             reference.apply(self._case.migrator, statement)
         if self._next_release_applied:

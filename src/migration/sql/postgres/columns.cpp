@@ -135,13 +135,6 @@ void read_column_constraint(const JsonValue& constraint, Action& action) {
   if (column.constraint == ConstraintKind::kNone || is_key) column.constraint = added.kind;
 }
 
-// The name that the server gives a result column without AS; empty if unknown.
-std::string own_name(const JsonValue& expression) {
-  const JsonValue& names = expression.contains("FuncCall") ? list(child(expression, "FuncCall"), "funcname")
-                                                           : list(child(expression, "ColumnRef"), "fields");
-  return names.empty() ? std::string() : string_of(names.back());
-}
-
 }  // namespace
 
 bool is_null_constant(const JsonValue& expression) {
@@ -187,21 +180,6 @@ DefaultKind default_kind(const JsonValue& expression) {
   };
   expression.walk(look);
   return kind;
-}
-
-std::vector<std::string> columns_of(const JsonValue& query, const JsonValue& aliases) {
-  if (!aliases.empty()) return strings(aliases);
-  const JsonValue* select = &child(query, "SelectStmt");
-  while (select->contains("larg")) select = &child(*select, "larg");  // a UNION's first branch names the columns
-  std::vector<std::string> columns;
-  for (const auto& item : list(*select, "targetList")) {
-    const auto& target = child(item, "ResTarget");
-    std::string name = text(target, "name");
-    if (name.empty()) name = own_name(child(target, "val"));
-    if (name.empty()) return {};
-    columns.push_back(std::move(name));
-  }
-  return columns;
 }
 
 std::string assigned_twice(const JsonValue& targets) {

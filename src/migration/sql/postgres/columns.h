@@ -13,8 +13,6 @@ namespace syzygy::migration::postgres {
 
 Action added_column(const ObjectName& table, const JsonValue& column);
 Action added_constraint(const ObjectName& object, const JsonValue& constraint);
-// The column names of a view's query; empty if its text does not determine them (SELECT *).
-std::vector<std::string> columns_of(const JsonValue& query, const JsonValue& aliases);
 std::string collation_of(const JsonValue& column);
 // For a USING that only casts the column to its new type, possibly through text: the intermediate types, in order
 // (op::AlterColumnType::casts). Nullopt if it does more.

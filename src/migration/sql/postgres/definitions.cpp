@@ -4,6 +4,7 @@
 
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
+#include "migration/sql/postgres/views.h"
 
 namespace syzygy::migration::postgres {
 namespace {
@@ -46,7 +47,7 @@ void read_alter_enum(const JsonValue& node, Analysis& analysis) {
 void read_view(const JsonValue& node, Analysis& analysis) {
   op::CreateView created;
   created.or_replace = flag(node, "replace");
-  created.columns = columns_of(child(node, "query"), list(node, "aliases"));
+  read_view_columns(child(node, "query"), list(node, "aliases"), created);
   created.repeated_column = given_twice(child(child(node, "query"), "SelectStmt"), list(node, "aliases"));
   const auto& name = child(node, "view");
   add(analysis, std::move(created), relation(name, ObjectKind::kView)).temporary = is_temporary(name);

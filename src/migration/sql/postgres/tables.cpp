@@ -7,6 +7,7 @@
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres/rows.h"
+#include "migration/sql/postgres/views.h"
 
 namespace syzygy::migration::postgres {
 namespace {
@@ -89,7 +90,7 @@ void read_create_table_as(const JsonValue& node, Analysis& analysis) {
   action.as<op::CreateTable>()->ends_at_commit = view(into, "onCommit") == "ONCOMMIT_DROP";
   if (action.object.kind == ObjectKind::kMaterializedView) {
     op::View stored;
-    if (!query.no_data) stored.columns = columns_of(child(node, "query"), list(into, "colNames"));
+    if (!query.no_data) read_view_columns(child(node, "query"), list(into, "colNames"), stored);
     action.operation = op::CreateMaterializedView{stored, query};
   }
   add_inner_changes(node, analysis);
