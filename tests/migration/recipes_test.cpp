@@ -475,6 +475,21 @@ TEST(RecreatedViews, AreAQuestionIfEachReleaseHasAColumnOfItsOwn) {
   EXPECT_THAT(files_around_views("ALTER TABLE t DROP a, ADD c int"), refusal("drops view v and recreates it"));
 }
 
+TEST(Renames, FollowTheConstraintsOnTheirNewName) {
+  const auto files = files_of("CREATE TABLE t (a int, n int)",
+                              "ALTER TABLE t RENAME a TO b; ALTER TABLE t ALTER n SET DEFAULT 1, ALTER b SET NOT NULL");
+  ASSERT_GT(files.size(), 2U) << files.front();
+  EXPECT_THAT(files, testing::Contains(post_deploy("CHECK (a IS NOT NULL)")));
+  EXPECT_THAT(files.back(), AllOf(post_deploy("RENAME a TO b"), HasSubstr("t_a_not_null TO t_b_not_null")));
+}
+
+TEST(UniqueIndexes, ChangePlacesUnlessAForeignKeyCouldUseEither) {
+  const std::string change =
+      "ALTER TABLE t ADD n int; CREATE UNIQUE INDEX i ON t (a); CREATE UNIQUE INDEX j ON t (a, n)";
+  EXPECT_THAT(files_of("CREATE TABLE t (a int)", change),
+              ElementsAre(pre_deploy("ADD n"), pre_deploy(" j "), post_deploy(" i ")));
+}
+
 constexpr const char* kEnumTable = "CREATE TYPE e AS ENUM ('a', 'b'); CREATE TABLE t (k e, n int NOT NULL, x int)";
 constexpr const char* kEnumReplacement = R"sql(CREATE TYPE e_new AS ENUM ('a');
 UPDATE t SET k = 'a' WHERE k = 'b';

@@ -5,9 +5,8 @@
 #include <set>
 #include <utility>
 
-#include "migration/rewrite/column_substitution.h"
 #include "migration/rewrite/enum_replacement.h"
-#include "migration/rules/messages.h"
+#include "migration/rewrite/postponed_renames.h"
 #include "migration/schema/search_path.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
@@ -26,13 +25,6 @@ std::vector<const Action*> actions_where(const Restatement& statements, const Ma
     }
   }
   return found;
-}
-
-void change_text(const SplitDraft& draft, Restated& statement, const std::string& text) {
-  Restated changed = restated_as(draft, statement, text);
-  changed.chunk.before = std::move(statement.chunk.before);
-  changed.chunk.after = std::move(statement.chunk.after);
-  statement = std::move(changed);
 }
 
 // --- Drizzle adds a foreign key in a block that ignores an existing one
@@ -102,111 +94,12 @@ bool keep_keys(const SplitDraft& draft, Restatement& statements) {
     if (command_count(one.statement.text) != actions.size()) return false;
     const std::size_t first = kept.size();
     for (const Action* action : actions) {
-      if (needless.contains(action)) continue;
-      // The deparser can lose the parentheses of a USING.
-      const std::size_t head = offset_of(Dialect::kPostgres, one.statement.text, one.analysis.actions.front());
-      const std::size_t begin = offset_of(Dialect::kPostgres, one.statement.text, *action);
-      const std::size_t end = clause_end(Dialect::kPostgres, one.statement.text, begin);
-      kept.push_back(
-          restated_as(draft, one, one.statement.text.substr(0, head) + one.statement.text.substr(begin, end - begin)));
+      if (!needless.contains(action)) kept.push_back(restated_alone(draft, one, *action));
     }
     if (first < kept.size()) kept[first].chunk.before = one.chunk.before;
   }
   statements = std::move(kept);
   return true;
-}
-
-// --- A renamed column keeps its old name until after the deployment, so what follows the rename must use that name
-
-bool mentions(std::string_view statement, const std::string& name) {
-  Lexer lexer(Dialect::kPostgres, statement);
-  while (const auto token = lexer.next_visible()) {
-    const bool word = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
-    if (word && name_of(Dialect::kPostgres, *token) == name) return true;
-  }
-  return false;
-}
-
-// Whether it can run before the rename as it is.
-bool commutes_with(const SplitDraft& draft, const Restated& later, const Restated& rename) {
-  const Action& renamed = rename.analysis.actions.front();
-  const auto names_no_column = [](const Action& action) {
-    return action.is<op::DropConstraint, op::RenameConstraint>() ||
-           (action.is<op::Drop, op::RenameObject>() && action.object.kind == ObjectKind::kIndex);
-  };
-  if (std::ranges::all_of(later.analysis.actions, names_no_column)) return true;
-  if (later.analysis.actions.front().is<op::RenameColumn>())
-    return !mentions(later.statement.text, renamed.part) && !mentions(later.statement.text, new_name_of(renamed));
-  const auto footprint = [&](const Restated& one) {
-    return footprint_of(Dialect::kPostgres, {one.statement}, {one.analysis}, draft.directory);
-  };
-  return why_in_order(footprint(rename), footprint(later)).empty();
-}
-
-// The statement as it would be written before the rename. The server derives the name of an unnamed index or
-// constraint from its columns, and since version 18 that of a NOT NULL.
-std::optional<std::string> with_old_name(const SplitDraft& draft, const Restated& later, const Action& rename) {
-  const Action& action = later.analysis.actions.front();
-  if (later.analysis.actions.size() != 1 || later.analysis.is_block || !same_object(action.table(), rename.object) ||
-      same_object(action.other, rename.object)) {
-    return std::nullopt;
-  }
-  const bool is_named_key = action.is<op::AddConstraint>() && !action.part.empty() &&
-                            constraint_kind(action) != ConstraintKind::kPrimaryKey &&
-                            constraint_kind(action) != ConstraintKind::kExclude;
-  if (!is_named_key && !action.is<op::CreateIndex, op::SetDefault, op::DropDefault, op::DropNotNull>())
-    return std::nullopt;
-  if (action.is<op::AddIdentity, op::SetExpression>()) return std::nullopt;
-  std::string text = later.statement.text;
-  if (action.is<op::CreateIndex>() && action.object.name.empty()) {
-    const std::string name = index_name_of(text, [&](const std::string& taken) {
-      return draft.schema.exists({ObjectKind::kIndex, action.on.schema, taken});
-    });
-    Lexer lexer(Dialect::kPostgres, later.statement.text);
-    auto token = lexer.next_visible();
-    while (token && !token->is("ON")) token = lexer.next_visible();
-    if (!token || name.empty()) return std::nullopt;
-    text.insert(token->offset, sql_name(name) + " ");
-  }
-  return substitute_column(text, new_name_of(rename), rename.part);
-}
-
-// Each down statement goes with the up statement that it reverts, which would then meet the old name.
-bool down_uses_new_name(const SplitDraft& draft, const Action& rename) {
-  if (!draft.migration.down) return false;
-  const auto down = read_half(Dialect::kPostgres, *draft.migration.down);
-  if (!down) return true;
-  for (std::size_t i = 0; i < down->statements.size(); ++i) {
-    if (!down->analyses[i].actions.front().is<op::Rename>() && mentions(down->statements[i].text, new_name_of(rename)))
-      return true;
-  }
-  return false;
-}
-
-// Moves statements[index] behind the last statement that it can pass and that needs it to.
-bool postpone_rename(const SplitDraft& draft, Restatement& statements, std::size_t index) {
-  const Restated rename = statements[index];
-  const Action& action = rename.analysis.actions.front();
-  if (!action.is<op::RenameColumn>() || rename.analysis.is_block) return false;
-  if (draft.schema.column(action.object, action.part) == nullptr || down_uses_new_name(draft, action)) return false;
-  if (draft.schema.find_table(action.object)->partitioned) return false;  // its partitions name their own indexes
-  std::size_t last = index;
-  for (std::size_t i = index + 1; i < statements.size(); ++i) {
-    if (commutes_with(draft, statements[i], rename)) continue;
-    const auto text = with_old_name(draft, statements[i], action);
-    if (!text) break;
-    change_text(draft, statements[i], *text);
-    last = i;
-  }
-  const auto first = statements.begin() + static_cast<std::ptrdiff_t>(index);
-  std::rotate(first, first + 1, statements.begin() + static_cast<std::ptrdiff_t>(last) + 1);
-  return last != index;
-}
-
-bool postpone_renames(const SplitDraft& draft, Restatement& statements) {
-  bool changed = false;
-  for (std::size_t i = statements.size(); i-- > 0;) changed = postpone_rename(draft, statements, i) || changed;
-  return changed;
 }
 
 void replace_statements(Half& half, Restatement statements) {
@@ -232,6 +125,26 @@ Restated restated_as(const SplitDraft& draft, const Restated& original, const st
           std::move(analyses.front()),
           {"", text + ";", "\n"},
           std::nullopt};
+}
+
+void change_text(const SplitDraft& draft, Restated& statement, const std::string& text) {
+  Restated changed = restated_as(draft, statement, text);
+  changed.chunk.before = std::move(statement.chunk.before);
+  changed.chunk.after = std::move(statement.chunk.after);
+  statement = std::move(changed);
+}
+
+std::pair<std::size_t, std::size_t> extent_of(const Restated& statement, const Action& subcommand) {
+  const std::size_t begin = offset_of(Dialect::kPostgres, statement.statement.text, subcommand);
+  return {begin, clause_end(Dialect::kPostgres, statement.statement.text, begin) - begin};
+}
+
+// The deparser could lose the parentheses of a USING.
+Restated restated_alone(const SplitDraft& draft, const Restated& original, const Action& subcommand) {
+  const std::string& text = original.statement.text;
+  const auto [begin, size] = extent_of(original, subcommand);
+  const std::size_t head = extent_of(original, original.analysis.actions.front()).first;
+  return restated_as(draft, original, text.substr(0, head) + text.substr(begin, size));
 }
 
 bool has_down_statements(const Migration& migration) {

@@ -4,8 +4,10 @@
 // later. Each new statement keeps the place of the one that it stands for. Pure; PostgreSQL only.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "migration/rewrite/draft.h"
@@ -21,6 +23,13 @@ struct Restated {
 
 // A statement in the place of `original`, without its comments.
 Restated restated_as(const SplitDraft& draft, const Restated& original, const std::string& text);
+
+// The same, for one subcommand of an ALTER TABLE.
+Restated restated_alone(const SplitDraft& draft, const Restated& original, const Action& subcommand);
+// The offset and size of that subcommand in the statement's text.
+std::pair<std::size_t, std::size_t> extent_of(const Restated& statement, const Action& subcommand);
+// Keeps the statement's comments.
+void change_text(const SplitDraft& draft, Restated& statement, const std::string& text);
 
 bool has_down_statements(const Migration& migration);
 

@@ -55,6 +55,12 @@ bool commute(const Piece& earlier, const Piece& later) {
          });
 }
 
+// The order of two unique indexes matters only to a foreign key, which binds to the oldest one on its columns.
+bool index_other_columns(const Action& earlier, const Action& later) {
+  return earlier.is<op::CreateIndex>() && later.is<op::CreateIndex>() && earlier.object.name != later.object.name &&
+         !std::ranges::is_permutation(columns_of(earlier), columns_of(later));
+}
+
 bool is_indifferent_to_types(const Piece& piece) {
   return std::ranges::all_of(piece.analysis.actions, [&](const Action& action) {
     if (drops(action, ObjectKind::kView)) return !piece.delayed;
@@ -359,7 +365,8 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
       second.get<op::CreateRoutine>().returns.contains("trigger") && before.exists(second.object)) {
     return "the trigger could call the new definition of " + describe(second.object);
   }
-  if (commute(earlier, later) || is_indifferent_to_nulls(earlier, later)) return {};
+  if (commute(earlier, later) || index_other_columns(first, second) || is_indifferent_to_nulls(earlier, later))
+    return {};
   // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
   if (later.swaps && is_indifferent_to_types(earlier)) return {};
   if (std::ranges::all_of(later.analysis.actions, defines_routine)) {

@@ -304,10 +304,16 @@ def _rename_column(rng: Random, table: Table) -> Edit:
         edit.kind = "rename_and_use"
         uses = (
             f"CREATE INDEX {rng.choice(('', 'by_new_name '))}ON {table.sql} (qty, {quote(name)})",
-            f"ALTER TABLE {table.sql} ADD CONSTRAINT fits CHECK ({column.type.check.format(c=quote(name))})",
-            f"ALTER TABLE {table.sql} ADD CONSTRAINT paired UNIQUE ({quote(name)}, id{', region' * table.partitioned})",
+            f"ALTER COLUMN {quote(name)} SET NOT NULL",
+            f"ADD CONSTRAINT fits CHECK ({column.type.check.format(c=quote(name))})",
+            f"ADD CONSTRAINT paired {'UNIQUE' if table.key else 'PRIMARY KEY'} ({quote(name)}, id{', region' * table.partitioned})",
         )
-        edit.statements += rng.sample(uses, rng.randint(1, 2))
+        chosen = rng.sample(uses, rng.randint(1, 3))
+        subcommands = [use for use in chosen if not use.startswith("CREATE")]
+        edit.statements += [use for use in chosen if use not in subcommands]
+        edit.statements += [
+            f"ALTER TABLE {table.sql} {one}" for one in ([", ".join(subcommands)] if rng.random() < 0.5 else subcommands) if one
+        ]
     return edit
 
 
