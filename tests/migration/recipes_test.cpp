@@ -483,6 +483,12 @@ TEST(Renames, FollowTheConstraintsOnTheirNewName) {
   EXPECT_THAT(files.back(), AllOf(post_deploy("RENAME a TO b"), HasSubstr("t_a_not_null TO t_b_not_null")));
 }
 
+TEST(Renames, PassTheSameRenameInAnotherTable) {
+  EXPECT_THAT(files_of("CREATE TABLE t (a int); CREATE TABLE u (a int)",
+                       "ALTER TABLE t RENAME a TO b; ALTER TABLE u RENAME a TO b; CREATE INDEX i ON t (b)"),
+              testing::Contains(pre_deploy("i ON t USING btree (a)")));
+}
+
 TEST(UniqueIndexes, ChangePlacesUnlessAForeignKeyCouldUseEither) {
   const std::string change =
       "ALTER TABLE t ADD n int; CREATE UNIQUE INDEX i ON t (a); CREATE UNIQUE INDEX j ON t (a, n)";

@@ -29,7 +29,8 @@ bool commutes_with(const SplitDraft& draft, const Restated& later, const Restate
            (action.is<op::Drop, op::RenameObject>() && action.object.kind == ObjectKind::kIndex);
   };
   if (later.piece || std::ranges::all_of(later.analysis.actions, names_no_column)) return true;
-  if (later.analysis.actions.front().is<op::RenameColumn>())
+  if (const Action& other = later.analysis.actions.front();
+      other.is<op::RenameColumn>() && same_object(other.object, renamed.object))
     return !mentions(later.statement.text, renamed.part) && !mentions(later.statement.text, new_name_of(renamed));
   const auto footprint = [&](const Restated& one) {
     return footprint_of(Dialect::kPostgres, {one.statement}, {one.analysis}, draft.directory);
