@@ -486,7 +486,7 @@ TEST(Renames, FollowTheConstraintsOnTheirNewName) {
 TEST(Renames, PassTheSameRenameInAnotherTable) {
   EXPECT_THAT(files_of("CREATE TABLE t (a int); CREATE TABLE u (a int)",
                        "ALTER TABLE t RENAME a TO b; ALTER TABLE u RENAME a TO b; CREATE INDEX i ON t (b)"),
-              testing::Contains(pre_deploy("i ON t USING btree (a)")));
+              testing::Contains(pre_deploy("CONCURRENTLY i ON t (a)")));
 }
 
 TEST(UniqueIndexes, ChangePlacesUnlessAForeignKeyCouldUseEither) {
