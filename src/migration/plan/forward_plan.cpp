@@ -1,0 +1,374 @@
+#include "migration/plan/forward_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "migration/plan/backfill_dependents.h"
+#include "migration/plan/privilege_changes.h"
+#include "migration/plan/stage_decider.h"
+#include "migration/plan/stage_question.h"
+
+namespace syzygy::migration::planning {
+namespace {
+
+class ForwardPlanner {
+ public:
+  ForwardPlanner(const std::vector<Migration>& migrations, const AppliedHistory& history, const PlanRequest& request,
+                 MigrationPlan& result)
+      : migrations_(migrations),
+        history_(history),
+        request_(request),
+        stage_(request.stage),
+        definitions_(request.dialect),
+        result_(result) {}
+
+  Result<void> plan(const std::vector<AppliedStep>& applied) {
+    note_backfills(applied);
+    const auto count = count_in_range();
+    if (!count) return std::unexpected(count.error());
+    auto placed = place_first(*count);
+    result_.plan.stage = stage_;
+    return placed;
+  }
+
+ private:
+  // How many of the directory's migrations --to covers.
+  [[nodiscard]] Result<std::size_t> count_in_range() const {
+    if (!request_.to) return migrations_.size();
+    const Migration* last = history_.order().find(*request_.to);
+    if (last == nullptr) last = history_.order().find(StepId{request_.to->value + std::string(kBaselineSuffix)});
+    if (last == nullptr) return unknown_step(migrations_, "--to", *request_.to);
+    std::size_t count = static_cast<std::size_t>(last - migrations_.data()) + 1;
+    // Flyway's B3__ also brings a database to version 3.
+    while (count < migrations_.size() && migrations_[count].baseline &&
+           same_id(migrations_[count].id, StepId{last->id.value + std::string(kBaselineSuffix)})) {
+      ++count;
+    }
+    return count;
+  }
+
+  void note_backfills(const std::vector<AppliedStep>& applied) {
+    if (!request_.backfills) return;
+    may_wait_ = may_wait_for_backfill(migrations_, applied, *request_.backfills);
+    if (may_wait_) read_definitions(applied);
+    for (const IncompleteBackfill& backfill : *request_.backfills) {
+      const StepId& id = backfill.step.id;
+      if (!backfill.background || (backfill.cancelled && history_.order().find(id) == nullptr)) continue;
+      dependents_.add(id, backfill.statement, backfill.key, definitions_);
+      last_queued_ = id;
+    }
+  }
+
+  void read_definitions(const std::vector<AppliedStep>& applied) {
+    if (request_.definitions) {
+      for (const std::string& statement : *request_.definitions) definitions_.add(statement);
+      return;
+    }
+    std::set<StepId, IdOrder> ids;
+    for (const AppliedStep& step : applied) ids.insert(step.id);
+    for (const Migration& migration : migrations_) {
+      if (!ids.contains(migration.id)) continue;
+      if (const auto statements = statements_of(request_.dialect, migration.up)) define(*statements, definitions_);
+    }
+  }
+
+  static void define(const std::vector<Statement>& statements, Definitions& definitions) {
+    for (const Statement& statement : statements) definitions.add(statement.text);
+  }
+
+  struct Pending {
+    const Migration* migration = nullptr;
+    Read read;
+    StageDecision decision;
+  };
+
+  Result<void> place_first(std::size_t count) {
+    StageDecider stages(migrations_, request_, history_.begins_with(count), stage_ != PlanStage::kAll || may_wait_);
+    std::vector<Pending> all;
+    all.reserve(count);
+    for (const Migration& migration : std::span(migrations_).first(count)) {
+      if (history_.contains(migration.id) || stages.is_replaced(migration)) continue;
+      auto read = read_script(request_, migration.up);
+      if (!read) return std::unexpected(read.error());
+      if (auto sound = check_script(request_, migration.up, *read); !sound) return sound;
+      if (auto its_own = history_.check_number(migration, *read); !its_own) return its_own;
+      StageDecision decision = stages.decide(migration, *read);
+      all.emplace_back(Pending{&migration, std::move(*read), std::move(decision)});
+    }
+    result_.first_deployment_reason = why_first(all);
+    if (stage_ == PlanStage::kPreDeploy && !result_.first_deployment_reason.empty()) {
+      const bool all_alike = std::ranges::all_of(all, [&](const Pending& one) { return wanted(stage_, one.decision); });
+      if (request_.first_deployment->in_progress || !all_alike) stage_ = PlanStage::kAll;
+    }
+    Blocked blocked;
+    StageQuestion question{.asked = stage_};  // covers all files, so that they can be fixed together
+    std::optional<Error> refused;             // the first dependency on a deferred migration
+    for (Pending& pending : all) {
+      const Migration& migration = *pending.migration;
+      if (auto ordered = history_.check_order(migration, pending.decision); !ordered) return ordered;
+      const bool open = stage_ != PlanStage::kAll && pending.decision.question;
+      if (open) question.about.push_back({&migration, &pending.decision});
+      if (!open) {
+        auto placed =
+            place(pending, std::span(all).subspan(static_cast<std::size_t>(&pending - all.data()) + 1), blocked);
+        if (placed) continue;
+        if (!refused) refused = std::move(placed.error());
+      }
+      // stages_after would resolve this migration and all earlier ones. Continue as if it had.
+      if (!migration.repeatable) question.settled_after = migration.id;
+      blocked = {};
+      closed_.clear();
+    }
+    if (!question.about.empty())
+      return std::unexpected(request_.for_author ? question.ask_author() : question.ask(request_.command_flags));
+    if (!refused) return {};
+    if (!request_.for_author) refused->message += question.or_old();
+    return std::unexpected(std::move(*refused));
+  }
+
+  [[nodiscard]] std::string why_first(const std::vector<Pending>& all) const {
+    if (!request_.first_deployment) return "";
+    if (request_.first_deployment->in_progress)
+      return "the first deployment to this database has started and not finished";
+    if (!history_.empty()) return "";
+    if (request_.first_deployment->existing_objects.empty()) return "this database is empty";
+    const ExistingObjects existing_objects(request_.first_deployment->existing_objects);
+    const bool touched = std::ranges::any_of(
+        all, [&](const Pending& one) { return existing_objects.changed_by(one.read.statements, one.read.analyses); });
+    return touched ? "" : "these migrations change nothing that already exists in this database";
+  }
+
+  // The deferred migrations and their dependents. `reasons` maps each to the deferred migration that blocks it,
+  // directly or not.
+  struct Blocked {
+    std::map<StepId, const Pending*, IdOrder> reasons;
+    std::vector<const Pending*> in_order;
+    Footprints touched;
+    Footprints touched_widely;  // by Read::wide_footprint
+  };
+
+  struct Obstacle {
+    const Pending* pending = nullptr;
+    std::string why;  // "both use table users"
+  };
+
+  // A deferred migration that this one depends on.
+  static std::optional<Obstacle> obstacle_of(const Migration& migration, const Footprint& footprint,
+                                             const Blocked& blocked, const Footprints& touched) {
+    if (!migration.depends) {
+      const auto tie = touched.find(footprint);
+      if (!tie) return std::nullopt;
+      const Pending* reason = blocked.reasons.at(blocked.in_order[tie->number]->migration->id);
+      const bool direct = reason == blocked.in_order[tie->number];
+      return Obstacle{reason, direct ? tie->why : "through " + blocked.in_order[tie->number]->migration->id.value};
+    }
+    for (const StepId& id : *migration.depends) {
+      const auto found = blocked.reasons.find(id);
+      if (found == blocked.reasons.end()) continue;
+      const bool direct = same_id(found->second->migration->id, id);
+      return Obstacle{found->second, direct ? "declared by -- syzygy:depends" : "through " + id.value};
+    }
+    return std::nullopt;
+  }
+
+  // A tool runs its migrations in order, so nothing overtakes a tool step, and it overtakes nothing. Returns the
+  // blocked migration that this one must follow for that reason.
+  static const Pending* barrier_of(const Migration& migration, const Blocked& blocked) {
+    const auto found = std::ranges::find_if(
+        blocked.in_order, [&](const Pending* one) { return is_tool_step(migration) || is_tool_step(*one->migration); });
+    return found == blocked.in_order.end() ? nullptr : *found;
+  }
+
+  [[nodiscard]] Result<void> crosses_barrier(const Pending& pending, const Pending& by) const {
+    const Migration& migration = *pending.migration;
+    const Migration& tool_step = is_tool_step(migration) ? migration : *by.migration;
+    return refuse("PLAN_AMBIGUOUS",
+                  "migration " + named(migration.id, pending.decision) + " must follow " +
+                      named(by.migration->id, by.decision) + ", which " + flag_of(stage_) +
+                      " does not apply, because " + tool_step.id.value + " is a tool step. Replace " +
+                      tool_step.up.path + " with SQL; or correct either stage with -- syzygy:stage; or " +
+                      first_the_other(by),
+                  {{"id", migration.id.value},
+                   {"file", migration.up.path},
+                   {"depends_on", by.migration->id.value},
+                   {"depends_on_file", by.migration->up.path}});
+  }
+
+  struct AccessChange {
+    const Pending* by = nullptr;
+    std::string what;      // "table users"
+    const char* how = "";  // "creates"
+  };
+
+  // Rejects a plan that opens access while deferring the migration that closes it.
+  Result<void> check_access(const Pending& pending, bool waits) {
+    if (stage_ == PlanStage::kAll) return {};
+    auto& mine = waits ? closed_ : opened_;
+    const auto& others = waits ? opened_ : closed_;
+    for (const Analysis& analysis : pending.read.analyses) {
+      for (const Action& action : analysis.actions) {
+        const ObjectName& its = action.on.kind == ObjectKind::kNone ? action.object : action.on;
+        const char* how = &its == &action.object ? "creates" : "grants privileges on";
+        if (action.is<op::AddColumn>()) how = "adds a column to";
+        if (action.is<op::Adjust>()) how = "sets SECURITY DEFINER on";
+        // Privileges granted by an earlier migration were meant for the table including that column.
+        const bool only_later = action.is<op::DropColumn>();
+        // Many projects repeat GRANT ON ALL TABLES in each migration, so a table that is about to be dropped already
+        // had it.
+        if (action.is<op::Drop>() && action.object.kind == ObjectKind::kTable) continue;
+        for (std::string& key : waits ? access_closed_by(action) : access_opened_by(action)) {
+          AccessChange access{&pending, its.name.empty() ? "the objects in schema " + its.schema : describe(its), how};
+          if (const auto other = others.find(key); other != others.end() && !only_later) {
+            return waits ? left_open(other->second, pending) : left_open(access, *other->second.by);
+          }
+          mine.try_emplace(std::move(key), std::move(access));
+        }
+      }
+    }
+    return {};
+  }
+
+  [[nodiscard]] Result<void> left_open(const AccessChange& access, const Pending& waits) const {
+    const Migration& closes = *waits.migration;
+    const std::string& opens = access.by->migration->id.value;
+    return refuse(
+        "PLAN_AMBIGUOUS",
+        "migration " + named(closes.id, waits.decision) + " protects " + access.what + ", which " + opens + " " +
+            access.how + ", but " + flag_of(request_.stage) +
+            " would not apply it, so access would be wider in the meantime than before or afterwards. Run both in the "
+            "same stage: if old code needs nothing that it takes away, add -- syzygy:stage pre_deploy to " +
+            closes.up.path + "; otherwise add -- syzygy:stage post_deploy to " + access.by->migration->up.path,
+        {{"id", closes.id.value}, {"file", closes.up.path}, {"depends_on", opens}});
+  }
+
+  // Advice on applying the deferred migration first without breaking running code.
+  [[nodiscard]] std::string first_the_other(const Pending& by) const {
+    const std::string& id = by.migration->id.value;
+    const bool pre_deploy = by.decision.stage == Stage::kPreDeploy;
+    const std::string command = suggest(suggested::kMigrate, request_.command_flags,
+                                        {pre_deploy ? "--pre-deploy" : "--post-deploy", "--to", id});
+    if (pre_deploy) return "apply " + id + " first: " + command;
+    return "release them separately: ship " + id +
+           " first, and once no code from the previous release is running, run " + command + "; then ship this one";
+  }
+
+  // Leaves the migration out if it depends on a background backfill, or on a migration that waits for one.
+  bool waits_for_backfill(const Pending& pending, const Footprint& footprint) {
+    if (!may_wait_) return false;
+    const Migration& migration = *pending.migration;
+    auto dependency = dependents_.find(migration, pending.read.statements, pending.read.analyses, definitions_);
+    if (const auto obstacle =
+            dependency ? std::nullopt : obstacle_of(migration, footprint, waiting_, waiting_.touched_widely)) {
+      const WaitingStep& by = *std::ranges::find(result_.waiting, obstacle->pending->migration->id, &WaitingStep::id);
+      dependency = BackfillDependents::Dependency{by.backfill, "it follows " + by.id.value + ", " + obstacle->why};
+    }
+    if (!dependency && last_queued_ && (is_tool_step(migration) || barrier_of(migration, waiting_) != nullptr)) {
+      dependency = BackfillDependents::Dependency{*last_queued_, "it is or follows a tool step"};
+    }
+    if (!dependency) return false;
+    waiting_.reasons.emplace(migration.id, &pending);
+    waiting_.touched_widely.add(waiting_.in_order.size(), footprint);
+    waiting_.in_order.push_back(&pending);
+    result_.waiting.push_back({migration.id, pending.decision.stage, dependency->backfill, dependency->why});
+    return true;
+  }
+
+  // Whether the plan only queues a background backfill. A first deployment must apply everything in one round, so it
+  // runs a backfill that a later migration needs.
+  bool queues(const PlannedStep& step, std::span<const Pending> later) {
+    if (!request_.backfills) return false;
+    const std::string& statement = step.statements.front().text;
+    if (!result_.first_deployment_reason.empty()) {
+      BackfillDependents of_this;
+      of_this.add(step.step.id, statement, step.backfill->by, definitions_);
+      Definitions by_then = definitions_;
+      return std::ranges::none_of(later, [&](const Pending& one) {
+        define(one.read.statements, by_then);
+        return is_tool_step(*one.migration) ||
+               of_this.find(*one.migration, one.read.statements, one.read.analyses, by_then).has_value();
+      });
+    }
+    dependents_.add(step.step.id, statement, step.backfill->by, definitions_);
+    last_queued_ = step.step.id;
+    return true;
+  }
+
+  // Adds the migration to the plan, or defers it.
+  Result<void> place(Pending& pending, std::span<const Pending> later, Blocked& blocked) {
+    const Migration& migration = *pending.migration;
+    const Footprint footprint = std::move(pending.read.footprint);
+    const Footprint wide_footprint = std::move(pending.read.wide_footprint);
+    if (may_wait_) define(pending.read.statements, definitions_);
+    const bool is_empty = pending.decision.source == StageSource::kNoStatements;
+    const auto obstacle =
+        obstacle_of(migration, footprint, blocked, is_empty ? blocked.touched_widely : blocked.touched);
+    const auto hold_back = [&](const Pending& by, std::string why) {
+      blocked.reasons.emplace(migration.id, &by);
+      blocked.touched.add(blocked.in_order.size(), footprint);
+      blocked.touched_widely.add(blocked.in_order.size(), wide_footprint);
+      blocked.in_order.push_back(&pending);
+      result_.held_back.push_back({migration.id, migration.up.path, pending.decision, std::move(why)});
+    };
+    const Pending* barrier = barrier_of(migration, blocked);
+    if (barrier != nullptr && takes_any(pending.decision)) {
+      hold_back(*barrier, "must follow " + barrier->migration->id.value + ", because one of them is a tool step");
+      return {};
+    }
+    if (barrier != nullptr && wanted(stage_, pending.decision)) return crosses_barrier(pending, *barrier);
+    if (is_empty) {
+      if (obstacle) {
+        hold_back(*obstacle->pending, "has no statements, and depends on " + obstacle->pending->migration->id.value);
+        return {};
+      }
+    } else if (!wanted(stage_, pending.decision)) {
+      if (auto closed = check_access(pending, true); !closed) return closed;
+      hold_back(pending, std::string(to_string(pending.decision.stage)) + ", " + pending.decision.why);
+      return {};
+    } else if (obstacle) {
+      const Pending& by = *obstacle->pending;
+      return refuse("PLAN_AMBIGUOUS",
+                    "migration " + named(migration.id, pending.decision) + " depends on " +
+                        named(by.migration->id, by.decision) + " (" + obstacle->why + "), which " + flag_of(stage_) +
+                        " does not apply. If there is no such dependency, declare the real ones with -- syzygy:depends "
+                        "ID ...|none in " +
+                        migration.up.path + "; if either stage is wrong, correct it with -- syzygy:stage; otherwise " +
+                        first_the_other(by),
+                    {{"id", migration.id.value},
+                     {"file", migration.up.path},
+                     {"depends_on", by.migration->id.value},
+                     {"depends_on_file", by.migration->up.path}});
+    }
+    if (waits_for_backfill(pending, wide_footprint)) return {};
+    if (auto closed = check_access(pending, false); !closed) return closed;
+    PlannedStep& step = result_.steps.emplace_back(planned(migration, migration.id, Direction::kUp, migration.up,
+                                                           std::move(pending.read), pending.decision, stage_));
+    step.overtakes = !result_.held_back.empty();
+    if (is_background(migration)) step.backfill->background = queues(step, later);
+    return history_.check_backfill_edit(step);
+  }
+
+  const std::vector<Migration>& migrations_;
+  const AppliedHistory& history_;
+  const PlanRequest& request_;
+  PlanStage stage_;                             // as requested, or kAll for a first deployment
+  std::map<std::string, AccessChange> opened_;  // by the plan
+  std::map<std::string, AccessChange> closed_;  // by deferred migrations
+  Definitions definitions_;                     // of the database and the migrations placed so far, if may_wait_
+  BackfillDependents dependents_;               // of the background backfills that are queued, or that this plan queues
+  Blocked waiting_;                             // for those
+  std::optional<StepId> last_queued_;           // of those
+  bool may_wait_ = false;
+  MigrationPlan& result_;
+};
+
+}  // namespace
+
+Result<void> plan_forwards(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
+                           const AppliedHistory& history, const PlanRequest& request, MigrationPlan& result) {
+  return ForwardPlanner(migrations, history, request, result).plan(applied);
+}
+
+}  // namespace syzygy::migration::planning

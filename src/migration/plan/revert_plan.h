@@ -1,0 +1,14 @@
+// revert_plan.h - plans the down migrations of --revert-to. Pure.
+#pragma once
+
+#include <vector>
+
+#include "migration/plan/applied_history.h"
+
+namespace syzygy::migration::planning {
+
+// Adds the steps, and the migrations that stay applied, to `result`. REQUIRES: PlanRequest::revert_to is set.
+Result<void> plan_revert(const std::vector<Migration>& migrations, const AppliedHistory& history,
+                         const PlanRequest& request, MigrationPlan& result);
+
+}  // namespace syzygy::migration::planning
