@@ -9,9 +9,13 @@ namespace syzygy::capture {
 namespace {
 
 const Tool kTool{.history = {"", "versions", "id"}, .ignore = {"version_lock"}};
-const SystemCatalog kCatalog{
-    {"pg_class", "pg_stat_user_tables"},
-    {{"count", false}, {"nextval", true}, {"pg_advisory_lock", true}, {"query_to_xml", false}, {"set_config", true}}};
+const SystemCatalog kCatalog{{"pg_class", "pg_stat_user_tables"},
+                             {{"count", false},
+                              {"current_setting", false},
+                              {"nextval", true},
+                              {"pg_advisory_lock", true},
+                              {"query_to_xml", false},
+                              {"set_config", true}}};
 
 std::string records(const std::string& id) {
   return "INSERT INTO versions (at, id) VALUES (now(), '" + id + "'::text)";
@@ -50,6 +54,10 @@ TEST(Recording, WhatCanShowRowsToTheToolMakesAProgram) {
            "SELECT n_live_tup FROM pg_stat_user_tables",
            "SELECT current_user",
            "DECLARE c CURSOR FOR SELECT * FROM users",
+           "FETCH ALL FROM opened_by_a_do_block",
+           "SHOW app.rows",
+           "SELECT current_setting('app.rows')",
+           "SET standard_conforming_strings = off",
            "EXPLAIN SELECT * FROM users",
            "PREPARE p AS SELECT * FROM users",
            "COPY users TO STDOUT",
@@ -67,6 +75,9 @@ TEST(Recording, PlainSqlAndReadsOfTheCatalogDoNot) {
            "SELECT count(*) FROM pg_class JOIN information_schema.tables ON true",
            "WITH RECURSIVE t AS (SELECT 1 FROM pg_class UNION SELECT * FROM t) SELECT * FROM t",
            "SELECT pg_advisory_lock(1)",
+           "SHOW search_path",
+           "SELECT current_setting('server_version')",
+           "SET standard_conforming_strings = on",
            "SELECT * FROM version_lock FOR UPDATE",
            "INSERT INTO a SELECT * FROM b",
            "UPDATE a SET x = (SELECT y FROM b LIMIT 1)",
@@ -92,10 +103,28 @@ TEST(Recording, EachFileGetsTheSettingsThatWereInForce) {
            records("1"), "DROP TABLE b", "UPDATE versions SET id = '2' WHERE id = '1'"},
           boot);
   EXPECT_THAT(recording->setup, testing::ElementsAre("CREATE TABLE versions (id text)"));
-  EXPECT_THAT(recording->migrations[0].settings, testing::ElementsAre(boot[1], "SET LOCAL lock_timeout = 1"));
+  EXPECT_THAT(migration_file(recording->migrations[0], "0010").text,
+              testing::EndsWith("SET search_path TO app;\nSET LOCAL lock_timeout = 1;\nDROP TABLE a;\n"));
   EXPECT_THAT(
-      migration_file(recording->migrations[1], "0020", {}).text,
+      migration_file(recording->migrations[1], "0020").text,
       testing::EndsWith("-- syzygy:record versions id='2' replaces '1'\n\nSET search_path TO app;\nDROP TABLE b;\n"));
+}
+
+TEST(Recording, ALocalSettingStaysInItsTransaction) {
+  Transcript run = transcript_of({"SET LOCAL search_path TO app", "DELETE FROM a", "VACUUM b", records("1")});
+  run.statements[2].transaction = 1;
+  EXPECT_THAT(migration_file(cut_transcript(run, {}, true, kTool, kCatalog)->migrations[0], "0010").text,
+              testing::EndsWith("\nBEGIN;\nSET LOCAL search_path TO app;\nDELETE FROM a;\nCOMMIT;\nVACUUM b;\n"));
+}
+
+TEST(Recording, ASecondConnectionMustHaveTheSameSettings) {
+  const auto program_with = [](const std::string& setting) {
+    Transcript run = transcript_of({"SET search_path TO app", "DELETE FROM a", setting, "DELETE FROM b", records("1")});
+    for (const std::size_t i : {2, 3}) run.statements[i].connection = run.statements[i].transaction = 1;
+    return cut_transcript(run, {}, true, kTool, kCatalog)->migrations[0].program;
+  };
+  EXPECT_EQ(program_with("SET search_path TO app"), "");
+  EXPECT_EQ(program_with("SET search_path TO archive"), "it writes on two connections with different settings");
 }
 
 TEST(Recording, WhatCannotBeAttributedIsRefused) {
@@ -125,9 +154,24 @@ TEST(Recording, TheSecondRunMayChangeOnlyTheOrder) {
   EXPECT_NE(first.migrations[1].program, "");
 }
 
-TEST(Recording, ACountIsAlteredOnceForEachShapeInAMigration) {
+TEST(Recording, AGeneratedValueInASettingIsADifference) {
+  const std::string change = "UPDATE a SET key = current_setting('app.key')";
+  Recording first = *cut({"SET app.key = 'e3b0'", change, records("1")});
+  mark_differences(first, *cut({"SET app.key = '9f86'", change, records("1")}));
+  EXPECT_NE(first.migrations[0].program, "");
+}
+
+TEST(Recording, TheLastRunReportsOneRow) {
+  const std::set<std::size_t> spared;
+  const RowCountFilter filter = misreport_row_counts(WrongCount::kOne, kTool, kCatalog, spared);
+  EXPECT_EQ(filter({"DELETE FROM a"}, 0), 1U);
+  EXPECT_EQ(filter({"DELETE FROM b"}, 7), 1U);
+  EXPECT_GT(filter({"DELETE FROM c"}, 1), 1U);
+}
+
+TEST(Recording, ACountIsAlteredOnceForEachStatementInAMigration) {
   const std::set<std::size_t> spared{2};
-  const RowCountFilter filter = misreport_row_counts(kTool, kCatalog, spared);
+  const RowCountFilter filter = misreport_row_counts(WrongCount::kOpposite, kTool, kCatalog, spared);
   EXPECT_GT(filter({"DELETE FROM a WHERE id < 10"}, 0), 0U);
   EXPECT_EQ(filter({"DELETE FROM a WHERE id < 10"}, 0), 0U);
   const auto copied = filter({"INSERT INTO b SELECT * FROM a"}, 0);
@@ -144,20 +188,46 @@ TEST(Recording, ACountIsAlteredOnceForEachShapeInAMigration) {
   EXPECT_EQ(filter({"DELETE FROM a WHERE id < 30"}, 0), 0U);
 }
 
-TEST(Recording, ThisMonthInAStatementIsADoubt) {
-  Recording recording =
-      *cut({"CREATE TABLE events_2031_03 ()", records("1"), "CREATE TABLE fk_a203103 ()", records("2")});
+std::string doubt_of(const std::string& sql, const std::optional<std::string>& source) {
+  Recording recording = *cut({sql, records("1")});
+  if (source) recording.migrations[0].source = SourceFile{"1.py", *source};
   mark_doubts(recording, 2031, 3);
-  EXPECT_EQ(recording.migrations[0].program, "it may use the current date");
-  EXPECT_EQ(recording.migrations[1].program, "");
+  return recording.migrations[0].program;
 }
 
-TEST(Recording, ADateInAChangeOfRowsIsADoubt) {
-  Recording recording = *cut(
-      {"DELETE FROM a WHERE at < '2030-12-04'", records("1"), "INSERT INTO a VALUES ('2030-12-04')", records("2")});
-  mark_doubts(recording, 2031, 3);
-  EXPECT_EQ(recording.migrations[0].program, "it may use the current date");
-  EXPECT_EQ(recording.migrations[1].program, "");
+TEST(Recording, ThisMonthOrADateThatTheSourceLacksIsADoubt) {
+  EXPECT_EQ(doubt_of("CREATE TABLE events_2031_03 ()", ""), "it may use the current date");
+  EXPECT_EQ(doubt_of("CREATE TABLE fk_a203103 ()", ""), "");
+  EXPECT_EQ(doubt_of("DELETE FROM a WHERE at < '2030-12-04'", ""), "it may use the current date");
+  EXPECT_EQ(doubt_of("INSERT INTO a VALUES ('2020-01-01', '2031-04-09')", "'2020-01-01'"),
+            "it may use the current date");
+  EXPECT_EQ(doubt_of("DELETE FROM a WHERE at < '2030-12-04'", "delete_before('2030-12-04')"), "");
+  EXPECT_EQ(doubt_of("CREATE TABLE events_2032 ()", "year = date.today().year + 1"), "it uses date.today");
+}
+
+TEST(Recording, ARowCountIsADoubtUnlessTheSourceHasNoCondition) {
+  for (const std::string sql : {"UPDATE a SET b = 1", "INSERT INTO a SELECT * FROM b", "CREATE TABLE a AS TABLE b"}) {
+    EXPECT_EQ(doubt_of(sql, "n = run()\nprint(n)"), "") << sql;
+    EXPECT_THAT(doubt_of(sql, "n = run()\nif n == 3: more()"), testing::HasSubstr("has a condition")) << sql;
+    EXPECT_THAT(doubt_of(sql, std::nullopt), testing::HasSubstr("set sources")) << sql;
+  }
+  EXPECT_EQ(doubt_of("ALTER TABLE a ADD b int", "if postgres: run()"), "");
+  EXPECT_EQ(doubt_of("INSERT INTO a VALUES (1)", std::nullopt), "");
+}
+
+TEST(Recording, AnErrorHandlerIsADoubt) {
+  EXPECT_EQ(doubt_of("CREATE UNIQUE INDEX ON a (b)", "add_index rescue nil"), "it may continue after an error");
+}
+
+TEST(Recording, AProgramIsOutdatedOnceItsCodeHasChanged) {
+  const auto program = [](const std::string& value, const std::string& source) {
+    RecordedMigration migration = cut({"SELECT * FROM a", "UPDATE a SET b = " + value, records("1")})->migrations[0];
+    migration.source = SourceFile{"1.py", source};
+    return migration;
+  };
+  const std::string digest = digest_of(program("17", "set_b(rand(20))"));
+  EXPECT_TRUE(matches_digest(program("4", "# any\nset_b( rand(20) )\n"), digest));
+  EXPECT_FALSE(matches_digest(program("17", "set_b(rand(30))"), digest));
 }
 
 TEST(Recording, AFileIsOutdatedOnceItsMigrationHasBecomeAProgram) {

@@ -29,12 +29,14 @@ SYZYGY_FUZZ_TARGET(capture_wire) {
   if (!transcript.refusal.empty()) require_shown(transcript.refusal, "a refusal");
 }
 
-// A statement on each line.
+// A statement on each line. The text also stands for a migration's code.
 SYZYGY_FUZZ_TARGET(capture_statements) {
   const capture::Tool tool{.history = {"", "v", "id"}, .ignore = {"l"}};
   capture::Transcript run;
   for (const migration::Line& line : migration::lines_of(input)) run.statements.push_back({std::string(line.text)});
   require(capture::with_literals(input, {}) == input, "only parameters are replaced", input);
+  const bool has_code = capture::has_condition(input) || !capture::outside_input_of(input).empty();
+  require(!has_code || !capture::squeezed_code(input).empty(), "a comment is no evidence of a program", input);
   const auto recording = capture::cut_transcript(run, {}, true, tool, {{"pg_class"}, {{"set_config", true}}});
   if (!recording) return require(!recording.error().message.empty(), "a refusal says why", input);
   for (const capture::RecordedMigration& migration : recording->migrations) {

@@ -40,8 +40,7 @@ std::string capture_section(const capture::Preset& preset) {
          toml_line("status", tool.status.c_str()) + toml_line("run", tool.run.c_str()) +
          toml_line("run_to", tool.run_to.c_str()) +
          toml_line("history", (to_string(tool.history) + "." + tool.history.id_column).c_str()) +
-         (tool.ignore.empty() ? "" : toml_line("ignore", boost::json::value_from(tool.ignore))) +
-         (tool.sources.empty() ? "" : toml_line("sources", tool.sources.c_str()));
+         (tool.ignore.empty() ? "" : toml_line("ignore", boost::json::value_from(tool.ignore)));
 }
 
 // The project's tool runs code, unless a directory of SQL migrations or a flag says otherwise.

@@ -55,16 +55,9 @@ std::string differences_text(const schema::Description& of_tool, const schema::D
   return text;
 }
 
-std::vector<std::string> source_names(const Tool& tool) {
-  std::vector<std::string> names;
-  std::error_code error;
-  if (tool.sources.empty()) return names;
-  for (std::filesystem::directory_iterator at(tool.root / tool.sources, error), end; !error && at != end;
-       at.increment(error)) {
-    names.push_back(at->path().filename().string());
-  }
-  std::ranges::sort(names);
-  return names;
+void add_sources(const Tool& tool, Recording& recording) {
+  const std::vector<SourceFile> files = read_source_files(tool);
+  for (RecordedMigration& migration : recording.migrations) migration.source = source_of(migration.record.id, files);
 }
 
 // Records what the tool does to the database that `start` builds.
@@ -88,15 +81,9 @@ class Recorder {
     if (!recording) return recording;
     add_setup(*status, recording->setup);
     if (auto read = read_result(*recording); !read) return std::unexpected(read.error());
-
-    const std::chrono::year_month_day today(std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()));
-    mark_doubts(*recording, static_cast<int>(today.year()), static_cast<int>(static_cast<unsigned>(today.month())));
-    const auto is_program = [](const RecordedMigration& one) { return !one.program.empty(); };
-    if (std::ranges::all_of(recording->migrations, is_program)) return recording;
-    options_.on_progress("running it again with other row counts, to find migrations that are programs");
-    static_cast<void>(db::pause(clock_has_moved.left(), options_.replay.scratch.quit));
-    if (auto compared = run_again(*recording, first->statements.size()); !compared)
-      return std::unexpected(compared.error());
+    add_sources(tool_, *recording);
+    if (auto found = find_programs(*recording, first->statements.size(), clock_has_moved); !found)
+      return std::unexpected(found.error());
     return recording;
   }
 
@@ -175,15 +162,31 @@ class Recorder {
                                                   "[capture] in syzygy.toml, including its schema");
   }
 
+  // What a run shows is the better reason, so the doubts come after the first of them.
+  Result<void> find_programs(Recording& recording, std::size_t statements, const db::Deadline& clock_has_moved) {
+    const auto is_sql = [](const RecordedMigration& one) { return one.program.empty() && !one.transactions.empty(); };
+    if (std::ranges::any_of(recording.migrations, is_sql)) {
+      options_.on_progress("running it again with other row counts, to find migrations that are programs");
+      static_cast<void>(db::pause(clock_has_moved.left(), options_.replay.scratch.quit));
+      if (auto compared = run_again(recording, statements, WrongCount::kOpposite); !compared) return compared;
+    }
+    const std::chrono::year_month_day today(std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()));
+    mark_doubts(recording, static_cast<int>(today.year()), static_cast<int>(static_cast<unsigned>(today.month())));
+    // A helper in another file may test for exactly one row.
+    const auto may_test_count = [&](const RecordedMigration& one) { return is_sql(one) && one.sees_row_counts; };
+    if (std::ranges::none_of(recording.migrations, may_test_count)) return {};
+    return run_again(recording, statements, WrongCount::kOne);
+  }
+
   // A wrong count may make a migration fail or loop. That one is a program, and is spared when the run is repeated.
-  Result<void> run_again(Recording& recording, std::size_t statements) {
+  Result<void> run_again(Recording& recording, std::size_t statements, WrongCount wrong) {
     std::set<std::size_t> spared;
     for (std::size_t i = 0; i < recording.migrations.size(); ++i) {
       if (!recording.migrations[i].program.empty()) spared.insert(i);
     }
     for (;;) {
       if (auto built = bench_.build(start_, options_.request); !built) return built;
-      auto ran = bench_.run(tool_.run, misreport_row_counts(tool_, bench_.catalog(), spared),
+      auto ran = bench_.run(tool_.run, misreport_row_counts(wrong, tool_, bench_.catalog(), spared),
                             std::min(10 * statements + 1'000, kTranscriptStatementsMax));
       if (!ran) return std::unexpected(ran.error());
       const std::optional<Error> failed = failure_of(*ran);
@@ -277,9 +280,8 @@ Result<std::vector<CapturedFile>> capture_new(const CaptureOptions& options) {
     if (!needed) return std::unexpected(needed.error());
     if (*needed) files.push_back(setup_file(recording->setup, numbers.next()));
   }
-  const std::vector<std::string> sources = source_names(options.tool);
   for (const RecordedMigration& migration : recording->migrations) {
-    files.push_back(migration_file(migration, numbers.next(), sources));
+    files.push_back(migration_file(migration, numbers.next()));
   }
   if (files.empty()) return files;
   const auto built = schema_with(options, *bench, files);

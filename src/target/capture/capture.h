@@ -3,12 +3,13 @@
 //
 //   conversation.h, proxy.h   record the statements
 //   meaning.h, recording.h    cut them into migrations, and detect the programs among them
+//   sources.h                 adds what only their code shows
 //   files.h                   writes the files
 //   workbench.h               holds the scratch database
 //   tool_step.h               later runs a program on a target database, without the proxy
 //
-// The tool runs four times: its status command, which must reach the proxy before anything migrates; normally; with
-// nothing pending; and on a new database with wrong row counts. Runs on the calling thread, and writes no file.
+// The tool runs its status command, which must reach the proxy before anything migrates; then normally; with nothing
+// pending; and on new databases with wrong row counts. Runs on the calling thread, and writes no file.
 // Errors: those of read_listing() and Workbench; TOOL_OTHER_DATABASE, TOOL_FAILED, CAPTURE_REFUSED.
 #pragma once
 

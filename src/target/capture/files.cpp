@@ -23,16 +23,9 @@ constexpr std::string_view kAboutToolStep =
     "-- The tool runs this migration. The SQL below is what it sent to a database without rows, and serves only the\n"
     "-- checks. Remove the tool marker only together with that SQL, or if it is right for every database.\n";
 
-std::string title_of(const std::string& id, const std::vector<std::string>& sources) {
-  const auto names_it = [&](const std::string& name) {
-    const std::size_t at = name.find(id);
-    const auto is_boundary = [&](std::size_t i) {
-      return i >= name.size() || std::isalnum(static_cast<unsigned char>(name[i])) == 0;
-    };
-    return at != std::string::npos && is_boundary(at - 1) && is_boundary(at + id.size());
-  };
-  const auto source = std::ranges::find_if(sources, names_it);
-  std::string title = source == sources.end() ? id : *source;
+std::string title_of(const RecordedMigration& migration) {
+  std::string title =
+      migration.source && !migration.source->name.empty() ? migration.source->name : migration.record.id;
   const std::size_t dot = title.rfind('.');
   if (dot != std::string::npos && std::isalpha(static_cast<unsigned char>(title[dot + 1])) != 0) title.resize(dot);
   std::ranges::replace_if(title, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
@@ -77,8 +70,7 @@ std::string FileNumbers::next() {
   return last_;
 }
 
-CapturedFile migration_file(const RecordedMigration& migration, const std::string& number,
-                            const std::vector<std::string>& sources) {
+CapturedFile migration_file(const RecordedMigration& migration, const std::string& number) {
   const bool is_program = !migration.program.empty();
   const auto& transactions = migration.transactions;
   const bool outside = transactions.size() > 1 ||
@@ -98,8 +90,8 @@ CapturedFile migration_file(const RecordedMigration& migration, const std::strin
   }
   if (is_program) sql = shown_lines(sql);
   // `split` keeps the comments above a blank line in the first file.
-  return {number + "_" + title_of(migration.record.id, sources) + ".sql", header + (sql.empty() ? "" : "\n" + sql),
-          migration.record.id, migration.program};
+  return {number + "_" + title_of(migration) + ".sql", header + (sql.empty() ? "" : "\n" + sql), migration.record.id,
+          migration.program};
 }
 
 CapturedFile setup_file(const std::vector<std::string>& statements, const std::string& number) {

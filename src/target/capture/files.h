@@ -28,9 +28,7 @@ class FileNumbers {
   std::string last_;
 };
 
-// `sources` are the names of the tool's files; the one that contains the ID gives the new file its name.
-CapturedFile migration_file(const RecordedMigration& migration, const std::string& number,
-                            const std::vector<std::string>& sources);
+CapturedFile migration_file(const RecordedMigration& migration, const std::string& number);
 CapturedFile setup_file(const std::vector<std::string>& statements, const std::string& number);
 CapturedFile baseline_file(const std::string& dump, std::vector<migration::ToolRecord> records,
                            const std::string& number);

@@ -28,6 +28,9 @@ bool is_row_change(std::string_view kind) {
 
 bool is_system_schema(std::string_view schema) { return is_any_of(schema, {"pg_catalog", "information_schema"}); }
 
+// A function or a DO block can leave any value in it.
+bool is_custom_setting(std::string_view name) { return name.contains('.'); }
+
 // Through any casts. Empty unless it is a string or a number.
 std::string constant_in(const JsonValue& expression) {
   const JsonValue* value = &expression;
@@ -116,7 +119,10 @@ class Mentions {
     const auto builtin = schema == "pg_catalog" ? catalog_.functions.find(name) : catalog_.functions.end();
     if (builtin != catalog_.functions.end()) {
       if (name == "set_config") return set_configs.push_back(&tree::list(call, "args"));
-      const bool reads_rows = name.contains("_to_xml") || name.starts_with("pg_stat_");
+      const JsonValue& arguments = tree::list(call, "args");
+      const bool reads_rows =
+          name.contains("_to_xml") || name.starts_with("pg_stat_") ||
+          (name == "current_setting" && !arguments.empty() && is_custom_setting(constant_in(arguments.front())));
       if (name.contains("advisory") || name.starts_with("pg_sleep") || (!builtin->second && !reads_rows)) return;
     }
     if (function.empty()) function = name;
@@ -182,26 +188,37 @@ Meaning read_query(const JsonValue& node, const Mentions& mentions) {
   return meaning;
 }
 
-Meaning read_utility(std::string_view kind, const JsonValue& node, const Mentions& mentions) {
-  if (kind == "VariableSetStmt") {
-    const std::string name = migration::lower_case(tree::view(node, "name"));
-    return {.role = Role::kSetting, .setting = name, .local = tree::flag(node, "is_local") || name == "transaction"};
+Meaning read_setting(const JsonValue& node) {
+  Meaning meaning{.role = Role::kSetting, .setting = migration::lower_case(tree::view(node, "name"))};
+  meaning.local = tree::flag(node, "is_local") || meaning.setting == "transaction";
+  // Files are always read with it on.
+  const JsonValue& values = tree::list(node, "args");
+  if (meaning.setting == "standard_conforming_strings" && !values.empty() &&
+      !is_any_of(migration::lower_case(constant_in(values.front())), {"on", "true"})) {
+    meaning.program = "it turns standard_conforming_strings off";
   }
+  return meaning;
+}
+
+Meaning read_utility(std::string_view kind, const JsonValue& node, const Mentions& mentions) {
+  if (kind == "VariableSetStmt") return read_setting(node);
   if (kind == "DiscardStmt" && tree::view(node, "target") == "DISCARD_ALL") return {Role::kSetting};
   if (kind == "TransactionStmt") {
     return {Role::kRead, tree::view(node, "kind") == "TRANS_STMT_SAVEPOINT" ? "it may continue after an error" : ""};
   }
   if (kind == "CopyStmt") return {Role::kRead, "it uses COPY"};
-  if (is_any_of(kind, {"VariableShowStmt", "FetchStmt", "ClosePortalStmt", "DeallocateStmt", "DiscardStmt"})) {
-    return {Role::kRead};
+  if (kind == "FetchStmt") return {Role::kRead, "it reads from a cursor"};
+  if (kind == "VariableShowStmt" && is_custom_setting(tree::view(node, "name"))) {
+    return {Role::kRead, "it reads setting " + legible(tree::view(node, "name"))};
   }
+  if (is_any_of(kind, {"VariableShowStmt", "ClosePortalStmt", "DeallocateStmt", "DiscardStmt"})) return {Role::kRead};
   if (is_any_of(kind, {"DeclareCursorStmt", "ExplainStmt"})) return {Role::kRead, read_query(node, mentions).program};
   if (kind == "PrepareStmt" && !mentions.changes_rows) return {Role::kRead, read_query(node, mentions).program};
   if (is_any_of(kind, {"PrepareStmt", "ExecuteStmt"})) return {Role::kRead, "it uses PREPARE and EXECUTE"};
   if (mentions.own_tables && mentions.user_table.empty()) {
     return {kind == "LockStmt" ? Role::kBookkeeping : Role::kOwnSchema};
   }
-  return {.role = Role::kSchema, .count_varies = true};  // CREATE TABLE AS has a count
+  return {.role = Role::kSchema, .count_varies = is_any_of(kind, {"CreateTableAsStmt", "SelectStmt"})};
 }
 
 Meaning read_parsed(const Sent& statement, const JsonValue& root, const Tool& tool, const SystemCatalog& catalog) {

@@ -25,8 +25,7 @@ std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
                 {.status = "alembic current",
                  .run = "alembic upgrade heads",
                  .run_to = "alembic upgrade {id}",
-                 .history = {"", "alembic_version", "version_num"},
-                 .sources = first_existing(root, {"alembic/versions", "migrations/versions"})}};
+                 .history = {"", "alembic_version", "version_num"}}};
 }
 
 // DATABASE_URL replaces only the primary database, and the plain tasks would migrate the others too.
@@ -53,8 +52,7 @@ std::optional<Preset> rails_preset(const std::filesystem::path& root) {
                  .run = task("db:migrate", "development:"),
                  .run_to = task("db:migrate:up", "production:") + " VERSION={id}",
                  .history = {"", "schema_migrations", "version"},
-                 .ignore = {"ar_internal_metadata"},
-                 .sources = first_existing(root, {"db/migrate"})}};
+                 .ignore = {"ar_internal_metadata"}}};
 }
 
 std::optional<Preset> knex_preset(const std::filesystem::path& root) {

@@ -1,16 +1,11 @@
 #include "capture/proxy.h"
 
 #include <libpq-fe.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <cstring>
 #include <utility>
 #include <vector>
 
@@ -33,24 +28,6 @@ constexpr std::array kReportedSettings = {"application_name",
                                           "standard_conforming_strings",
                                           "TimeZone"};
 
-bool would_block() { return errno == EAGAIN || errno == EINTR; }
-
-// nullopt: the peer has gone.
-std::optional<std::string> receive_available(int socket) {
-  std::string bytes(std::size_t{1} << 16, '\0');
-  const ssize_t got = ::recv(socket, bytes.data(), bytes.size(), MSG_DONTWAIT);
-  if (got == 0 || (got < 0 && !would_block())) return std::nullopt;
-  bytes.resize(got < 0 ? 0 : static_cast<std::size_t>(got));
-  return bytes;
-}
-
-// Removes what it has sent. A peer that has gone is noticed when it is read.
-void send_available(int socket, std::string& bytes) {
-  if (bytes.empty()) return;
-  const ssize_t sent = ::send(socket, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-  if (sent >= 0 || !would_block()) bytes.erase(0, sent < 0 ? bytes.size() : static_cast<std::size_t>(sent));
-}
-
 pollfd interest_in(int socket, bool reads, bool writes) {
   return {socket, static_cast<short>((reads ? POLLIN : 0) | (writes ? POLLOUT : 0)), 0};
 }
@@ -60,10 +37,10 @@ bool is_readable(const pollfd& polled) { return (polled.revents & (POLLIN | POLL
 }  // namespace
 
 struct Proxy::Client {
-  Client(int accepted, Proxy& proxy) : socket(accepted), conversation(proxy.login_, proxy.transcript_, proxy.filter_) {}
+  Client(std::unique_ptr<Socket> accepted, Proxy& proxy)
+      : socket(std::move(accepted)), conversation(proxy.login_, proxy.transcript_, proxy.filter_) {}
   ~Client() {
     conversation.end();
-    ::close(socket);
     if (server != nullptr) ::shutdown(server_socket(), SHUT_RDWR);  // libpq must not write into a partial message
   }
   Client(const Client&) = delete;
@@ -71,18 +48,19 @@ struct Proxy::Client {
 
   [[nodiscard]] int server_socket() const { return server == nullptr ? -1 : PQsocket(server.get()); }
 
-  int socket;
+  std::unique_ptr<Socket> socket;
   Conversation conversation;
   db::PostgresConnection server;
 };
 
-Proxy::Proxy(db::PostgresAddress server, Login login, Transcript& transcript, RowCountFilter filter)
-    : server_(std::move(server)), login_(std::move(login)), transcript_(transcript), filter_(std::move(filter)) {}
+Proxy::Proxy(LoopbackPort port, db::PostgresAddress server, Login login, Transcript& transcript, RowCountFilter filter)
+    : port_(std::move(port)),
+      server_(std::move(server)),
+      login_(std::move(login)),
+      transcript_(transcript),
+      filter_(std::move(filter)) {}
 
-Proxy::~Proxy() {
-  clients_.clear();
-  if (listener_ >= 0) ::close(listener_);
-}
+Proxy::~Proxy() = default;
 
 Result<std::unique_ptr<Proxy>> Proxy::open(db::PostgresAddress server, Login login, Transcript& transcript,
                                            RowCountFilter filter) {
@@ -97,30 +75,20 @@ Result<std::unique_ptr<Proxy>> Proxy::open(db::PostgresAddress server, Login log
                      "capture cannot relay an encrypted connection; remove " + keyword + " from --scratch");
     }
   }
-  std::unique_ptr<Proxy> proxy(new Proxy(std::move(server), std::move(login), transcript, std::move(filter)));
-  sockaddr_in loopback{};
-  loopback.sin_family = AF_INET;
-  loopback.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof loopback;
-  auto* address = reinterpret_cast<sockaddr*>(&loopback);
-  proxy->listener_ = ::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (proxy->listener_ < 0 || ::bind(proxy->listener_, address, size) != 0 ||
-      ::listen(proxy->listener_, SOMAXCONN) != 0 || ::getsockname(proxy->listener_, address, &size) != 0) {
-    return failure(ErrorCode::kUnavailable, "SCRATCH_FAILED",
-                   std::string("could not listen on 127.0.0.1: ") + std::strerror(errno));
-  }
-  proxy->port_ = ntohs(loopback.sin_port);
-  return proxy;
+  auto port = LoopbackPort::open();
+  if (!port) return std::unexpected(port.error());
+  return std::unique_ptr<Proxy>(
+      new Proxy(std::move(*port), std::move(server), std::move(login), transcript, std::move(filter)));
 }
 
 void Proxy::serve(Duration wait, const std::stop_token& quit) {
-  std::vector<pollfd> polled{interest_in(listener_, clients_.size() < kProxyConnectionsMax, false)};
+  std::vector<pollfd> polled{interest_in(port_.listener->get(), clients_.size() < kProxyConnectionsMax, false)};
   for (Client& client : clients_) {
     const std::size_t to_client = client.conversation.to_client().size();
     const std::size_t to_server = client.conversation.to_server().size();
     // Before its login, a client's own messages cause the replies.
     const std::size_t caused = client.server == nullptr ? to_client : to_server;
-    polled.push_back(interest_in(client.socket, caused < kProxyUnsentBytesMax, to_client > 0));
+    polled.push_back(interest_in(client.socket->get(), caused < kProxyUnsentBytesMax, to_client > 0));
     polled.push_back(interest_in(client.server_socket(), to_client < kProxyUnsentBytesMax, to_server > 0));
   }
   if (::poll(polled.data(), polled.size(), static_cast<int>(wait.count())) <= 0) return;
@@ -129,7 +97,7 @@ void Proxy::serve(Duration wait, const std::stop_token& quit) {
   for (Client& client : clients_) {
     Conversation& conversation = client.conversation;
     if (is_readable(*events++)) {
-      const auto bytes = receive_available(client.socket);
+      const auto bytes = receive_available(client.socket->get());
       bytes ? conversation.from_client(*bytes) : conversation.end();
     }
     if (is_readable(*events++)) {
@@ -140,15 +108,12 @@ void Proxy::serve(Duration wait, const std::stop_token& quit) {
     if (conversation.state() == Conversation::State::kRelaying) {
       send_available(client.server_socket(), conversation.to_server());
     }
-    send_available(client.socket, conversation.to_client());
+    send_available(client.socket->get(), conversation.to_client());
   }
   clients_.remove_if([](const Client& client) { return client.conversation.state() == Conversation::State::kEnded; });
 
-  const int accepted = is_readable(polled.front()) ? ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC) : -1;
-  if (accepted < 0) return;
-  const int on = 1;
-  ::setsockopt(accepted, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  clients_.emplace_back(accepted, *this);
+  if (auto accepted = is_readable(polled.front()) ? port_.accept() : nullptr)
+    clients_.emplace_back(std::move(accepted), *this);
 }
 
 void Proxy::connect_server(Client& client, const std::stop_token& quit) {

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <list>
 #include <memory>
 #include <stop_token>
@@ -13,6 +12,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "capture/conversation.h"
+#include "capture/loopback.h"
 #include "db/postgres/connect.h"
 
 namespace syzygy::capture {
@@ -22,29 +22,28 @@ inline constexpr std::size_t kProxyUnsentBytesMax = std::size_t{1} << 20;  // be
 
 class Proxy {
  public:
-  // `transcript` must outlive it, and is complete once it is destroyed. Error: SCRATCH_FAILED.
+  // `transcript` must outlive it, and is complete once it is destroyed. Errors: SCRATCH_UNSUITABLE, TOOL_NOT_STARTED.
   static Result<std::unique_ptr<Proxy>> open(db::PostgresAddress server, Login login, Transcript& transcript,
                                              RowCountFilter filter);
   ~Proxy();
   Proxy(const Proxy&) = delete;
   Proxy& operator=(const Proxy&) = delete;
 
-  [[nodiscard]] std::uint16_t port() const { return port_; }
+  [[nodiscard]] const LoopbackPort& port() const { return port_; }
   // Relays what has arrived, or waits at most `wait` for something to arrive.
   void serve(Duration wait, const std::stop_token& quit);
 
  private:
   struct Client;
 
-  Proxy(db::PostgresAddress server, Login login, Transcript& transcript, RowCountFilter filter);
+  Proxy(LoopbackPort port, db::PostgresAddress server, Login login, Transcript& transcript, RowCountFilter filter);
   void connect_server(Client& client, const std::stop_token& quit);
 
+  LoopbackPort port_;
   db::PostgresAddress server_;
   Login login_;
   Transcript& transcript_;
   RowCountFilter filter_;
-  int listener_ = -1;
-  std::uint16_t port_ = 0;
   std::list<Client> clients_;
 };
 

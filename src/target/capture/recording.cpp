@@ -12,7 +12,6 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/sha256.h"
-#include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::capture {
@@ -155,14 +154,30 @@ class TranscriptCutter {
     if (sent.unrenderable || sent.sql.contains('\r') || !is_utf8(sent.sql)) {
       mark_program(current_, "it sends a value that a SQL file cannot hold");
     }
+    current_.sees_row_counts = current_.sees_row_counts || entry.meaning.count_varies;
     if (first_change_ == nullptr) {
       first_change_ = &entry;
-      for (const Entry* setting : settings_) {
-        const bool ended = setting->meaning.local && setting->sent->transaction != sent.transaction;
-        if (setting->sent->connection == sent.connection && !ended) current_.settings.push_back(setting->sent->sql);
+      for (const Entry* setting : settings_for(sent)) {
+        setting->meaning.local ? append(*setting) : current_.settings.push_back(setting->sent->sql);
       }
     }
+    // A file has one session.
+    const Sent& first = *first_change_->sent;
+    const auto text = [](const Entry* setting) -> const std::string& { return setting->sent->sql; };
+    if (sent.connection != first.connection &&
+        !std::ranges::equal(settings_for(sent), settings_for(first), {}, text, text)) {
+      mark_program(current_, "it writes on two connections with different settings");
+    }
     append(entry);
+  }
+
+  [[nodiscard]] std::vector<const Entry*> settings_for(const Sent& sent) const {
+    std::vector<const Entry*> in_force;
+    for (const Entry* setting : settings_) {
+      const bool ended = setting->meaning.local && setting->sent->transaction != sent.transaction;
+      if (setting->sent->connection == sent.connection && !ended) in_force.push_back(setting);
+    }
+    return in_force;
   }
 
   void append(const Entry& entry) {
@@ -191,6 +206,13 @@ std::multiset<std::string> changes_of(const RecordedMigration& migration) {
   return changes;
 }
 
+// A setting can carry a value to a later statement.
+std::multiset<std::string> changes_and_settings_of(const RecordedMigration& migration) {
+  std::multiset<std::string> all = changes_of(migration);
+  all.insert(migration.settings.begin(), migration.settings.end());
+  return all;
+}
+
 // As in 2026-03-09, events_2026_03 or 20260309, but not inside a hash.
 bool names_month(std::string_view sql, int year, int month) {
   for (const std::string_view separator : {"", "-", "_", "/", "m"}) {
@@ -202,13 +224,30 @@ bool names_month(std::string_view sql, int year, int month) {
   return false;
 }
 
-// Whether an UPDATE or DELETE has a literal that begins like a date, which the tool may have computed from today's.
-bool changes_rows_by_date(std::string_view sql) {
+// Whether a literal begins with a date that the source does not spell out.
+bool has_computed_date(std::string_view sql, std::string_view source) {
   constexpr std::string_view kDate = "'0000-00-00";
   const auto fits = [](char c, char pattern) { return pattern == '0' ? c >= '0' && c <= '9' : c == pattern; };
-  if (std::ranges::search(sql, kDate, fits).empty()) return false;
-  return std::ranges::any_of(migration::analyze_statement(migration::Dialect::kPostgres, sql).actions,
-                             &migration::Action::is<migration::op::ChangeRows>);
+  for (;;) {
+    const auto date = std::ranges::search(sql, kDate, fits);
+    if (date.empty()) return false;
+    if (!source.contains(std::string_view(date.begin() + 1, date.end()))) return true;
+    sql = std::string_view(date.end(), sql.end());
+  }
+}
+
+// Empty if there is none.
+std::string doubt_about(const RecordedMigration& migration, int year, int month) {
+  if (migration.transactions.empty()) return "it sent no SQL";
+  const std::string_view source = migration.source ? std::string_view(migration.source->text) : "";
+  for (const std::string& sql : changes_and_settings_of(migration)) {
+    if (names_month(sql, year, month) || has_computed_date(sql, source)) return "it may use the current date";
+  }
+  if (const std::string_view input = outside_input_of(source); !input.empty()) return "it uses " + std::string(input);
+  if (has_error_handler(source)) return "it may continue after an error";
+  if (!migration.sees_row_counts) return {};
+  if (!migration.source) return "it may test a row count, and its code was not found (set sources under [capture])";
+  return has_condition(source) ? "it has a condition, which may test a row count" : "";
 }
 
 template <class Texts>
@@ -216,6 +255,19 @@ std::string short_digest(const Texts& texts) {
   std::string all;
   for (const std::string& text : texts) all += std::to_string(text.size()) + ":" + text;
   return sha256_hex(all).substr(0, kDigestDigits);
+}
+
+std::string digest_of_shapes(const RecordedMigration& migration) {
+  std::set<std::string> shapes;
+  for (const std::string& sql : changes_of(migration)) shapes.insert(shape_of(sql));
+  return short_digest(shapes);
+}
+
+std::string digest_as_program(const RecordedMigration& migration) {
+  // A source without a name may include the files of later migrations.
+  const bool has_own_file = migration.source && !migration.source->name.empty();
+  return digest_of_shapes(migration) +
+         (has_own_file ? short_digest(std::array{squeezed_code(migration.source->text)}) : "");
 }
 
 }  // namespace
@@ -241,9 +293,9 @@ std::vector<std::string> setup_in(const Transcript& run, const Tool& tool, const
   return setup;
 }
 
-RowCountFilter misreport_row_counts(const Tool& tool, const SystemCatalog& catalog,
+RowCountFilter misreport_row_counts(WrongCount wrong, const Tool& tool, const SystemCatalog& catalog,
                                     const std::set<std::size_t>& spared) {
-  return [&, position = std::size_t{0}, altered = std::uint64_t{0},
+  return [&, wrong, position = std::size_t{0}, altered = std::uint64_t{0},
           by_shape = std::map<std::string, std::set<std::string>>()](const Sent& sent, std::uint64_t count) mutable {
     const Meaning meaning = meaning_of(sent, tool, catalog);
     if (!meaning.adds.empty()) {
@@ -254,7 +306,8 @@ RowCountFilter misreport_row_counts(const Tool& tool, const SystemCatalog& catal
     std::set<std::string>& alike = by_shape[shape_of(sent.sql)];
     if (alike.size() == kAlteredAlikeMax || !alike.insert(sent.sql).second) return count;
     // The numbers differ, for a program that compares two counts.
-    return count == 0 ? kManyRows + altered++ : 0;
+    const std::uint64_t few = wrong == WrongCount::kOne ? 1 : 0;
+    return count == few ? kManyRows + altered++ : few;
   };
 }
 
@@ -263,32 +316,25 @@ void mark_differences(Recording& first, const Recording& second) {
   for (const RecordedMigration& other : second.migrations) others.emplace(other.record.id, &other);
   for (RecordedMigration& migration : first.migrations) {
     const auto other = others.find(migration.record.id);
-    if (other == others.end()) continue;
-    if (changes_of(migration) != changes_of(*other->second) || !other->second->program.empty()) {
+    if (other == others.end() || !other->second->program.empty() ||
+        changes_and_settings_of(migration) != changes_and_settings_of(*other->second)) {
       mark_program(migration, "it generates values or depends on a row count");
     }
   }
 }
 
 void mark_doubts(Recording& recording, int year, int month) {
-  for (RecordedMigration& migration : recording.migrations) {
-    if (migration.transactions.empty()) mark_program(migration, "it sent no SQL");
-    for (const std::string& sql : changes_of(migration)) {
-      if (names_month(sql, year, month) || changes_rows_by_date(sql))
-        mark_program(migration, "it may use the current date");
-    }
-  }
+  for (RecordedMigration& migration : recording.migrations)
+    mark_program(migration, doubt_about(migration, year, month));
 }
 
 std::string digest_of(const RecordedMigration& migration) {
-  const std::multiset<std::string> changes = changes_of(migration);
-  std::set<std::string> shapes;
-  for (const std::string& sql : changes) shapes.insert(shape_of(sql));
-  return short_digest(shapes) + (migration.program.empty() ? short_digest(changes) : "");
+  if (!migration.program.empty()) return digest_as_program(migration);
+  return digest_of_shapes(migration) + short_digest(changes_of(migration));
 }
 
 bool matches_digest(const RecordedMigration& migration, const std::string& digest) {
-  return digest.size() >= kDigestDigits && digest_of(migration).starts_with(digest);
+  return digest == digest_of(migration) || digest == digest_as_program(migration);
 }
 
 }  // namespace syzygy::capture

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -11,15 +13,18 @@
 #include "base/result.h"
 #include "capture/conversation.h"
 #include "capture/meaning.h"
+#include "capture/sources.h"
 
 namespace syzygy::capture {
 
 struct RecordedMigration {
   migration::ToolRecord record;
-  std::vector<std::string> settings = {};                   // that were in force at its first change
+  std::vector<std::string> settings = {};                   // of the session, at its first change
   std::vector<std::vector<std::string>> transactions = {};  // the committed changes
   // Why it must not be frozen: "it reads table users". Empty if nothing has shown that.
   std::string program = {};
+  bool sees_row_counts = false;  // that depend on the data
+  std::optional<SourceFile> source = std::nullopt;
 };
 
 struct Recording {
@@ -35,22 +40,26 @@ Result<Recording> cut_transcript(const Transcript& run, const Transcript& idle, 
 // The committed DDL of a run that applies no migration.
 std::vector<std::string> setup_in(const Transcript& run, const Tool& tool, const SystemCatalog& catalog);
 
-// For a second run: reports no rows for a change that had some, and many for one that had none. It does so once for
-// each statement, and for a limited number of each shape, so that a loop still ends. `spared` are positions of
-// migrations in the run. The arguments must outlive the result.
-RowCountFilter misreport_row_counts(const Tool& tool, const SystemCatalog& catalog,
+enum class WrongCount : std::uint8_t {
+  kOpposite,  // no rows for a change that had some, and many for one that had none
+  kOne,       // one row, or many for a change that had one
+};
+
+// For a further run. It alters each statement's count once, and a limited number of each shape, so that a loop still
+// ends. `spared` are positions of migrations in the run. The references must outlive the result.
+RowCountFilter misreport_row_counts(WrongCount wrong, const Tool& tool, const SystemCatalog& catalog,
                                     const std::set<std::size_t>& spared);
 
-// Marks the migrations for which `second` has other statements, in any order. Those that it lacks are not compared.
+// Marks the migrations for which `second` has other statements, in any order.
 void mark_differences(Recording& first, const Recording& second);
 
-// Marks the migrations that have no statements, that name this month, or that change rows by a date. Two runs on one
-// day do not show the use of a calendar.
+// Marks the migrations that may be programs although every run was alike: no number of runs shows a test for one
+// particular row count, or the use of a calendar.
 void mark_doubts(Recording& recording, int year, int month);
 
-// Identifies the statements. For a program, whose values vary, it covers only their shapes.
+// Identifies the statements. For a program, whose values vary, it covers their shapes and its source instead.
 std::string digest_of(const RecordedMigration& migration);
-// Whether a file with that digest is still a capture of the migration. One that was a program may have been rewritten.
+// Whether a file with that digest is still a capture of the migration. A program does not match a capture as SQL.
 bool matches_digest(const RecordedMigration& migration, const std::string& digest);
 
 }  // namespace syzygy::capture

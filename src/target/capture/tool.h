@@ -17,7 +17,7 @@ struct Tool {
   std::string run_to = {};  // applies the migration {id}, and no later one
   migration::ToolTable history = {};
   std::vector<std::string> ignore = {};  // the tool's other tables, without their schema
-  std::string sources = {};              // the directory of its migrations, after which the files are named
+  std::string sources = {};              // the directory of its migrations; empty: the usual ones (sources.h)
   std::filesystem::path root = ".";      // in which the commands run
 };
 

@@ -3,9 +3,11 @@
 #include <libpq-fe.h>
 
 #include <algorithm>
+#include <list>
 #include <utility>
 
 #include "base/duration.h"
+#include "capture/loopback.h"
 #include "capture/tool_process.h"
 #include "db/pacing.h"
 #include "db/postgres/session.h"
@@ -14,14 +16,30 @@ namespace syzygy::capture {
 namespace {
 
 constexpr Duration kToolPollInterval{20};
-constexpr Duration kHistoryLockMax{120'000};  // for the status command to start and read the table
+constexpr int kDecoyNameDigits = 16;
+constexpr std::size_t kDecoyClientsMax = 64;  // further ones wait in the backlog
+constexpr std::size_t kEncryptionRequestBytes = 8;
 
-// Other regions and instances read the table too. Behind a pooler, $2, the age of a session says nothing.
+// Whether a session named $3 waits for the lock on $1; NULL if none waits that may be the tool's. Other regions read
+// the table too. Behind a pooler, $2, the age of a session says nothing.
 constexpr std::string_view kToolWaitsForLock =
-    "select exists (select 1 from pg_catalog.pg_locks l join pg_catalog.pg_stat_get_activity(null) a using (pid) "
+    "select (select pg_catalog.bool_or(a.application_name = $3) "
+    "from pg_catalog.pg_locks l join pg_catalog.pg_stat_get_activity(null) a using (pid) "
     "where not l.granted and l.relation = pg_catalog.to_regclass($1) and a.application_name <> 'syzygy' and "
     "l.database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()) and "
     "(a.backend_start >= pg_catalog.now() or pg_catalog.pg_backend_pid() <> $2)), pg_catalog.pg_stat_clear_snapshot()";
+
+enum class Reader : std::uint8_t { kTool, kUnnamed };
+
+std::string variable_in(const NamedValues& environment, std::string_view name) {
+  const auto found = std::ranges::find(environment, name, &NamedValues::value_type::first);
+  return found == environment.end() ? "" : found->second;
+}
+
+// SQLAlchemy knows only the scheme that the tool was given during capture.
+std::string with_long_scheme(const std::string& url) {
+  return url.starts_with("postgres:") ? "postgresql" + url.substr(url.find(':')) : url;
+}
 
 // The password may come from a command or a file, so libpq is asked what it has used.
 Result<NamedValues> target_environment(const std::string& url, const db::PostgresAddress& address,
@@ -29,9 +47,9 @@ Result<NamedValues> target_environment(const std::string& url, const db::Postgre
   const auto connected = db::connect_postgres(address, quit);
   if (!connected) return std::unexpected(db::to_error(address, connected.error()));
   const PGconn* connection = connected->connection.get();
-  NamedValues environment{{"DATABASE_URL", url},          {"PGHOST", PQhost(connection)},
-                          {"PGPORT", PQport(connection)}, {"PGDATABASE", PQdb(connection)},
-                          {"PGUSER", PQuser(connection)}, {"PGPASSWORD", PQpass(connection)}};
+  NamedValues environment{{"DATABASE_URL", with_long_scheme(url)}, {"PGHOST", PQhost(connection)},
+                          {"PGPORT", PQport(connection)},          {"PGDATABASE", PQdb(connection)},
+                          {"PGUSER", PQuser(connection)},          {"PGPASSWORD", PQpass(connection)}};
   for (const auto& [keyword, variable] : {std::pair{"sslmode", "PGSSLMODE"},
                                           {"sslrootcert", "PGSSLROOTCERT"},
                                           {"sslcert", "PGSSLCERT"},
@@ -57,43 +75,134 @@ db::Sql<void> lock_history(db::PostgresSession& session, const db::PostgresAddre
   return {};
 }
 
-Result<void> check_reaches_target(const Tool& tool, const db::PostgresAddress& address, const NamedValues& environment,
-                                  const db::TargetOptions& options, const db::ToolRun& run) {
-  db::PostgresLimits limits;
-  limits.quit = options.quit;
-  auto session = db::PostgresSession::open(address, limits);
-  if (!session) return std::unexpected(session.error());
-  const std::string table = to_string(options.captured_table.value_or(tool.history));
-  db::Sql<void> watching = lock_history(**session, address, table);
-  bool reached = false;
-  const db::Deadline limit(kHistoryLockMax);
-  const auto watch = [&] {
-    static_cast<void>(db::pause(kToolPollInterval, {}));
-    if (reached) return run.may_continue();
-    const auto waits = (*session)->one(kToolWaitsForLock, {table, std::to_string((*session)->announced_pid())});
-    if (!waits) watching = std::unexpected(waits.error());
-    reached = waits && waits->front().front() == "t";
-    if (reached) session->reset();
-    return watching && (reached || !limit.over()) && run.may_continue();
+// Listens where the tool is told that its database is, and never lets it log in.
+class Decoy {
+ public:
+  explicit Decoy(LoopbackPort port) : port_(std::move(port)) {}
+
+  [[nodiscard]] NamedValues environment(const std::string& user) const {
+    return port_.environment(user, {name_, name_});
+  }
+
+  // Whether a client has asked for its database. One that requires TLS leaves before it names any.
+  bool was_reached() {
+    if (auto accepted = clients_.size() < kDecoyClientsMax ? port_.accept() : nullptr)
+      clients_.push_back({std::move(accepted)});
+    std::erase_if(clients_, [&](Client& client) { return !listen_to(client); });
+    return reached_;
+  }
+
+ private:
+  struct Client {
+    std::unique_ptr<Socket> socket;
+    bool wants_encryption = false;
   };
-  const auto ended = watching ? call_tool(tool, {tool.status, environment, "", true}, watch) : Result<ToolExit>{};
-  if (!ended) return std::unexpected(ended.error());
-  if (!run.may_continue()) return failure(ErrorCode::kCancelled, "STOPPED", "stopped before the tool was started");
-  if (!watching) {
-    return failure(ErrorCode::kUnavailable, "TOOL_NOT_STARTED",
-                   "could not check that the tool reads " + table + ": " + watching.error().message);
+
+  // False once it has nothing more to tell.
+  bool listen_to(Client& client) {
+    const auto bytes = receive_available(client.socket->get());
+    if (bytes && bytes->empty()) return true;
+    if (bytes && bytes->size() == kEncryptionRequestBytes) {
+      std::string refusal = "N";
+      send_available(client.socket->get(), refusal);
+      client.wants_encryption = true;
+      return true;
+    }
+    reached_ =
+        reached_ || (bytes ? bytes->contains("database" + std::string(1, '\0') + name_) : client.wants_encryption);
+    return false;
   }
-  if (reached) return {};
-  if (limit.over()) {
+
+  LoopbackPort port_;
+  std::string name_ = "syzygy_check_" + db::random_hex(kDecoyNameDigits);
+  std::list<Client> clients_;
+  bool reached_ = false;
+};
+
+// Runs the status command to find out whether the tool would migrate the target.
+class AddressCheck {
+ public:
+  AddressCheck(const Tool& tool, const db::PostgresAddress& address, const NamedValues& environment,
+               const db::TargetOptions& options, const db::ToolRun& run)
+      : tool_(tool), address_(address), environment_(environment), options_(options), run_(run) {}
+
+  [[nodiscard]] Result<void> run() const {
+    const auto reader = await_reader();
+    if (!reader) return std::unexpected(reader.error());
+    return *reader == Reader::kTool ? Result<void>{} : check_follows_address();
+  }
+
+ private:
+  [[nodiscard]] Result<Reader> await_reader() const {
+    db::PostgresLimits limits;
+    limits.quit = options_.quit;
+    auto session = db::PostgresSession::open(address_, limits);
+    if (!session) return std::unexpected(session.error());
+    const std::string table = to_string(options_.captured_table.value_or(tool_.history));
+    const std::string pid = std::to_string((*session)->announced_pid());
+    db::Sql<void> watching = lock_history(**session, address_, table);
+    std::optional<Reader> reader;
+    const db::Deadline limit(options_.lock_patience);
+    const auto watch = [&] {
+      static_cast<void>(db::pause(kToolPollInterval, {}));
+      if (reader) return run_.may_continue();
+      const auto waits = (*session)->one(kToolWaitsForLock, {table, pid, variable_in(environment_, "PGAPPNAME")});
+      if (!waits) watching = std::unexpected(waits.error());
+      if (waits && !waits->front().front().empty()) {
+        reader = waits->front().front() == "t" ? Reader::kTool : Reader::kUnnamed;
+        session->reset();
+      }
+      return watching && (reader || !is_over(limit)) && run_.may_continue();
+    };
+    const auto ended = watching ? call_tool(tool_, {tool_.status, environment_, "", true}, watch) : Result<ToolExit>{};
+    if (!ended) return std::unexpected(ended.error());
+    if (!run_.may_continue()) return stopped_before_tool();
+    if (!watching) {
+      return failure(ErrorCode::kUnavailable, "TOOL_NOT_STARTED",
+                     "could not check that the tool reads " + table + ": " + watching.error().message);
+    }
+    if (reader) return *reader;
+    return other_database("reading " + table + " in " + address_.place, *ended, limit);
+  }
+
+  [[nodiscard]] Result<void> check_follows_address() const {
+    auto port = LoopbackPort::open();
+    if (!port) return std::unexpected(port.error());
+    Decoy decoy(std::move(*port));
+    const db::Deadline limit(options_.lock_patience);
+    const auto ended = call_tool(tool_, {tool_.status, decoy.environment(variable_in(environment_, "PGUSER"))}, [&] {
+      return db::pause(kToolPollInterval, {}) && !decoy.was_reached() && !is_over(limit) && run_.may_continue();
+    });
+    if (!ended) return std::unexpected(ended.error());
+    if (!run_.may_continue()) return stopped_before_tool();
+    if (decoy.was_reached()) return {};
+    return other_database("connecting to a test address that it was given", *ended, limit);
+  }
+
+  [[nodiscard]] bool is_over(const db::Deadline& limit) const {
+    return options_.lock_patience.count() > 0 && limit.over();
+  }
+
+  static std::unexpected<Error> stopped_before_tool() {
+    return failure(ErrorCode::kCancelled, "STOPPED", "stopped before the tool was started");
+  }
+
+  [[nodiscard]] std::unexpected<Error> other_database(const std::string& missing, const ToolExit& ended,
+                                                      const db::Deadline& limit) const {
+    const std::string how = is_over(limit)
+                                ? "ran for " + readable_duration(options_.lock_patience) + " (--lock-patience)"
+                                : "exited with code " + std::to_string(ended.code);
     return failure(ErrorCode::kFailedPrecondition, "TOOL_OTHER_DATABASE",
-                   "the tool's status command did not read " + table + " in " + address.place + " within " +
-                       readable_duration(kHistoryLockMax) + ". Make it connect to DATABASE_URL");
+                   "the tool's status command " + how + " without " + missing +
+                       ", so the tool might migrate another database. Make it connect to DATABASE_URL");
   }
-  return failure(ErrorCode::kFailedPrecondition, "TOOL_OTHER_DATABASE",
-                 "the tool's status command exited with code " + std::to_string(ended->code) + " without reading " +
-                     table + " in " + address.place +
-                     ", so the tool might migrate another database. Make it connect to DATABASE_URL");
-}
+
+  const Tool& tool_;
+  const db::PostgresAddress& address_;
+  const NamedValues& environment_;
+  const db::TargetOptions& options_;
+  const db::ToolRun& run_;
+};
 
 }  // namespace
 
@@ -104,7 +213,7 @@ Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::Ta
   address->password_command = options.password_command;
   const auto environment = target_environment(url, *address, run, options.quit);
   if (!environment) return std::unexpected(environment.error());
-  if (auto reaches = check_reaches_target(tool, *address, *environment, options, run); !reaches) {
+  if (auto reaches = AddressCheck(tool, *address, *environment, options, run).run(); !reaches) {
     return std::unexpected(reaches.error());
   }
   const auto ended = call_tool(tool, {tool.run_to, *environment, run.id, true},

@@ -1,8 +1,10 @@
 // tool_step.h - runs one migration through its tool on a target database, for TargetOptions::run_tool.
 //
 // A tool may prefer its own settings to the address that it is given. So the history table is locked while the status
-// command starts, and the tool is asked to migrate only if a new session has waited for that lock. Runs on the calling
-// thread. The tool's output goes to standard error, and is in no message.
+// command starts, and the tool is asked to migrate only if its session has waited for that lock. Most drivers give the
+// session the run's name. One without it may be an application instance, so the command must then also connect to a
+// loopback port that it is given instead. Runs on the calling thread. The tool's output goes to standard error, and is
+// in no message.
 #pragma once
 
 #include <string>

@@ -1,10 +1,8 @@
 #include "capture/workbench.h"
 
-#include <fmt/format.h>
 #include <libpq-fe.h>
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "base/escaping.h"
@@ -21,25 +19,6 @@ constexpr Duration kProxyWait{10};
 constexpr int kPasswordDigits = 32;
 
 Parameter text_parameter(std::string value) { return {std::move(value)}; }
-
-std::string url_component(std::string_view text) {
-  std::string encoded;
-  for (const unsigned char c : text) {
-    encoded += std::isalnum(c) != 0 || c == '_' ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
-  }
-  return encoded;
-}
-
-NamedValues proxy_environment(const std::string& user, const Login& login, std::uint16_t port) {
-  return {{"DATABASE_URL", "postgresql://" + url_component(user) + ":" + login.password +
-                               "@127.0.0.1:" + std::to_string(port) + "/" + login.database},
-          {"PGHOST", "127.0.0.1"},
-          {"PGPORT", std::to_string(port)},
-          {"PGDATABASE", login.database},
-          {"PGUSER", user},
-          {"PGPASSWORD", login.password},
-          {"PGSSLMODE", "disable"}};
-}
 
 }  // namespace
 
@@ -146,7 +125,7 @@ Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter 
   const auto roles = query("select array_agg(oid) from pg_roles");
   if (!roles) return std::unexpected(roles.error());
   const db::Deadline deadline(time_limit_);
-  auto ended = call_tool(tool_, {command, proxy_environment(PQuser(connection_.get()), login, (*proxy)->port())}, [&] {
+  auto ended = call_tool(tool_, {command, (*proxy)->port().environment(PQuser(connection_.get()), login)}, [&] {
     (*proxy)->serve(kProxyWait, quit_);
     return !quit_.stop_requested() && !deadline.over() && result.transcript.refusal.empty();
   });

@@ -74,6 +74,20 @@ class Capturing(AlembicTest):
         self.ends(0, project.syzygy("migrate", "--local", "--revert-to", "0040", database=database))
         self.assertCountEqual(sql(database, project.history), [("r2",), ("r3",)])
 
+    def test_a_test_for_one_particular_row_count_makes_a_tool_step(self) -> None:
+        project = self.project(Alembic, "accounts")
+        count = 'op.get_bind().execute(sa.text("UPDATE accounts SET balance = 0")).rowcount'
+        project.put("counts.py", "def if_single(count, then):\n    if count == 1:\n        then()\n")
+        project.write(2, "three", f'if {count} == 3:\n    op.execute("DELETE FROM accounts")')
+        project.write(
+            3,
+            "one",
+            f'import sys; sys.path.append(".")\nimport counts\ncounts.if_single({count}, lambda: op.execute("DELETE FROM accounts"))',
+        )
+        project.write(4, "printed", f"print({count})")
+        self.capture(project)
+        self.assertEqual(["syzygy:tool" in file.read_text() for file in project.files("*_r[234]_*")], [True, True, False])
+
     def test_a_role_is_captured_and_does_not_stay_on_the_scratch_server(self) -> None:
         project = self.project(Alembic)
         project.write(1, "role", 'op.execute("CREATE ROLE captured_reader")')
@@ -155,9 +169,30 @@ class ToolSteps(AlembicTest):
         self.ends(80, project.syzygy("migrate", "--local", database=database), "might migrate another database")
         self.assertEqual((sql(own, TABLES), sql(database, project.history)), ([], [("r1",)]))
 
+    def test_an_application_that_starts_is_not_mistaken_for_the_tool(self) -> None:
+        project, database = self.applied("rebuild")
+        path = project.root / "alembic" / "env.py"
+        instance = (
+            f"sa.create_engine({database!r}, connect_args=dict(application_name='shop')).connect().execute(sa.text({project.history!r}))"
+        )
+        follows, own = f"import sqlalchemy as sa\n{instance}\n{path.read_text()}", self.database()
+        given = 'os.environ["DATABASE_URL"]'
+        for address in (repr(own), f"sa.make_url({given}).set(database=sa.make_url({own!r}).database)"):
+            path.write_text(follows.replace(given, address))
+            self.ends(80, project.syzygy("migrate", "--local", database=database), "without connecting to a test address")
+        self.assertEqual(sql(own, TABLES), [])
+        # The test address has no TLS, which a production configuration may require.
+        path.write_text(follows.replace(given, f"{given} + ('?sslmode=require' if 'syzygy_check' in {given} else '')"))
+        self.ends(0, project.syzygy("migrate", "--local", database=database.replace("postgresql:", "postgres:")), "1 applied")
+
+    def test_the_history_is_not_locked_for_ever_if_the_tool_hangs(self) -> None:
+        project, database = self.applied("rebuild")
+        project.put("alembic/env.py", "import signal; signal.pause()")
+        self.ends(80, project.syzygy("migrate", "--local", "--lock-patience", "1s", database=database), "ran for 1 s", "was not started")
+
     def test_a_failed_tool_step_runs_again_and_an_interrupted_one_waits_for_an_operator(self) -> None:
         project, database = self.applied("top_up", "colour")
-        project.write(2, "top_up", 'raise RuntimeError("no such luck")')
+        project.write(2, "top_up", 'print("no such luck"); raise SystemExit(255)')
         self.ends(80, project.syzygy("migrate", "--local", database=database), "no such luck", "has not recorded r2")
 
         project.write(2, "top_up", 'op.execute("SELECT pg_sleep(1000)")')

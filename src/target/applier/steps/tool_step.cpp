@@ -16,6 +16,7 @@ namespace {
 constexpr Duration kConnectionCheckInterval{1'000};  // also keeps the session with the step lock from being idle
 constexpr Duration kToolSessionsEndMax{5'000};
 constexpr int kSignalExitBase = 128;  // as in a shell
+constexpr int kSignalMax = 64;
 
 bool lists_step(const history::Snapshot& snapshot, const std::vector<history::KnownStep>& directory, const StepId& id) {
   const auto step = std::ranges::find_if(directory, [&](const history::KnownStep& one) { return same_id(one.id, id); });
@@ -39,7 +40,7 @@ ApplyResult ToolOperation::run_marked(StepGuard guard, std::size_t) {
   }
   const std::string exit = "the migration tool exited with code " + std::to_string(*code);
   if (!lists_step(*snapshot, context.run.directory, context.step.step.id)) {
-    if (*code > kSignalExitBase) return killed(exit, *code);
+    if (*code > kSignalExitBase && *code <= kSignalExitBase + kSignalMax) return killed(exit, *code);
     return failed(guard, exit + ", and has not recorded " + legible(context.step.tool_id) + " in this database",
                   CodedMessage{"TOOL_STEP_NOT_RECORDED", {{"exit_code", std::to_string(*code)}}}, true);
   }

@@ -1,0 +1,45 @@
+// loopback.h - a port on 127.0.0.1 that a tool is told is its database. Nothing here blocks.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/result.h"
+#include "capture/conversation.h"
+
+namespace syzygy::capture {
+
+// Closes the descriptor that it holds.
+class Socket {
+ public:
+  explicit Socket(int descriptor) : descriptor_(descriptor) {}
+  ~Socket();
+  Socket(const Socket&) = delete;
+  Socket& operator=(const Socket&) = delete;
+
+  [[nodiscard]] int get() const { return descriptor_; }
+
+ private:
+  int descriptor_;
+};
+
+struct LoopbackPort {
+  std::unique_ptr<Socket> listener;
+  std::uint16_t number = 0;
+
+  // Chooses a free one. Error: TOOL_NOT_STARTED.
+  static Result<LoopbackPort> open();
+  // nullptr: no client is waiting.
+  [[nodiscard]] std::unique_ptr<Socket> accept() const;
+  // DATABASE_URL and the PG* variables.
+  [[nodiscard]] NamedValues environment(const std::string& user, const Login& login) const;
+};
+
+// nullopt: the peer has gone.
+std::optional<std::string> receive_available(int socket);
+// Removes what it has sent. A peer that has gone is noticed when it is read.
+void send_available(int socket, std::string& bytes);
+
+}  // namespace syzygy::capture

@@ -1,0 +1,187 @@
+#include "capture/sources.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <utility>
+
+#include "migration/source/formats.h"
+#include "migration/source/text.h"
+
+namespace syzygy::capture {
+namespace {
+
+constexpr std::size_t kTimestampDigitsMin = 10;
+constexpr int kUsualDirectoryDepthMax = 3;  // as for src/app/db/migrations
+
+constexpr auto kUsualDirectories = std::to_array<std::string_view>({"migrate", "migration", "migrations", "versions"});
+constexpr auto kSkippedDirectories =
+    std::to_array<std::string_view>({"build", "dist", "node_modules", "vendor", "venv"});
+
+constexpr auto kConditionWords = std::to_array<std::string_view>({"if", "unless", "while", "until", "case", "assert"});
+// A comparison alone is no evidence, because SQLAlchemy builds SQL from it.
+constexpr auto kConditionSymbols = std::to_array<std::string_view>({" ? ", "&&", "===", "!=="});
+constexpr auto kShortCircuits = std::to_array<std::string_view>({" and ", " or ", " || "});
+
+// Not now() alone, with which SQLAlchemy and Knex name the server's function.
+constexpr auto kOutsideInputs = std::to_array<std::string_view>(
+    {"date.today", "datetime.today", "datetime.now(", "datetime.utcnow(", "time.time(", "time.strftime(",
+     "Date.today", "Date.current",   "Time.now",      "Time.current",     "Time.zone",  "from_now",
+     "new Date()", "Date.now",       "random.",       "Math.random",      "os.environ", "os.getenv",
+     "ENV[",       "ENV.fetch",      "process.env"});
+
+bool is_in_word(std::string_view text, std::size_t at) {
+  return at < text.size() && std::isalnum(static_cast<unsigned char>(text[at])) != 0;
+}
+
+// `joins` are the other characters that continue a word.
+bool has_whole_word(std::string_view text, std::string_view word, std::string_view joins = "") {
+  const auto continues = [&](std::size_t at) {
+    return is_in_word(text, at) || (at < text.size() && joins.contains(text[at]));
+  };
+  for (auto at = text.find(word); at != std::string_view::npos; at = text.find(word, at + 1)) {
+    if ((at == 0 || !continues(at - 1)) && !continues(at + word.size())) return true;
+  }
+  return false;
+}
+
+// TypeORM's ID is AddEmail1700000000000, and its file 1700000000000-AddEmail.ts. Empty if there is none.
+std::string_view timestamp_in(std::string_view id) {
+  constexpr std::string_view kDigits = "0123456789";
+  const std::string_view leading = id.substr(0, id.find_first_not_of(kDigits));
+  const std::string_view trailing = id.substr(id.find_last_not_of(kDigits) + 1);
+  const std::string_view digits = leading.size() > trailing.size() ? leading : trailing;
+  return digits.size() < kTimestampDigitsMin ? "" : digits;
+}
+
+// Rails records 012_add_votes.rb as 12.
+bool begins_with_id(std::string_view name, std::string_view id) {
+  while (!name.starts_with(id) && name.starts_with('0')) name.remove_prefix(1);
+  return name.starts_with(id) && !is_in_word(name, id.size());
+}
+
+std::optional<SourceFile> joined_sources(const std::vector<SourceFile>& files,
+                                         const std::function<bool(const SourceFile&)>& matches) {
+  std::optional<SourceFile> joined;
+  for (const SourceFile& file : files) {
+    if (!matches(file)) continue;
+    if (!joined) joined = SourceFile{file.name, ""};
+    joined->text += file.text + "\n";
+  }
+  return joined;
+}
+
+// Trimmed, and without comments and Python's opening docstring.
+std::vector<std::string_view> code_lines(std::string_view source) {
+  constexpr std::string_view kDocstring = R"(""")";
+  const std::size_t end = source.starts_with(kDocstring) ? source.find(kDocstring, kDocstring.size()) : 0;
+  if (end != 0 && end != std::string_view::npos) source.remove_prefix(end + kDocstring.size());
+  std::vector<std::string_view> lines;
+  for (const migration::Line& line : migration::lines_of(source)) {
+    const std::string_view text = migration::trimmed(line.text);
+    const bool is_comment =
+        (text.starts_with('#') && !text.starts_with("#{")) || text.starts_with("//") || text.starts_with("* ");
+    if (!is_comment) lines.push_back(text);
+  }
+  return lines;
+}
+
+// A string stays if it continues on another line, or if it may interpolate code.
+std::string without_plain_strings(std::string_view line) {
+  std::string code;
+  for (std::size_t at = 0; at < line.size(); ++at) {
+    code += line[at];
+    if (line[at] != '\'' && line[at] != '"' && line[at] != '`') continue;
+    std::size_t end = at + 1;
+    while (end < line.size() && line[end] != line[at]) end += line[end] == '\\' ? 2 : 1;
+    if (end >= line.size()) continue;
+    const std::string_view string = line.substr(at + 1, end - at);
+    if (string.contains('{')) code += string;
+    at = end;
+  }
+  return code;
+}
+
+}  // namespace
+
+std::vector<SourceFile> read_source_files(const Tool& tool) {
+  namespace fs = std::filesystem;
+  std::map<fs::path, std::string> texts;
+  std::size_t entries = 0;
+  std::size_t bytes = 0;
+  const fs::path top = tool.root / tool.sources;
+  const auto is_usual = [](const fs::path& name) { return std::ranges::count(kUsualDirectories, name.string()) > 0; };
+  std::error_code error;
+  for (fs::recursive_directory_iterator at(top, fs::directory_options::skip_permission_denied, error), end;
+       !error && at != end; at.increment(error)) {
+    const std::string name = at->path().filename().string();
+    const bool is_wanted = !tool.sources.empty() || std::ranges::any_of(at->path().lexically_relative(top), is_usual);
+    const bool is_skipped = name.starts_with('.') || std::ranges::count(kSkippedDirectories, name) > 0;
+    if (is_skipped || (!is_wanted && at.depth() >= kUsualDirectoryDepthMax)) at.disable_recursion_pending();
+    if (is_skipped || !is_wanted) continue;
+    if (++entries > kSourceEntriesMax || bytes > kSourceBytesMax) return {};
+    auto text = migration::read_bytes(at->path());
+    if (!text || text->contains('\0') || text->contains("-- syzygy:record")) continue;
+    bytes += text->size();
+    texts.emplace(at->path(), std::move(*text));
+  }
+  std::vector<SourceFile> files;
+  files.reserve(texts.size());
+  for (auto& [path, text] : texts) files.push_back({path.filename().string(), std::move(text)});
+  return files;
+}
+
+std::optional<SourceFile> source_of(const std::string& id, const std::vector<SourceFile>& files) {
+  for (const std::string_view key : {std::string_view(id), timestamp_in(id)}) {
+    if (key.empty()) continue;
+    // The name of a merge may also have the IDs of its parents.
+    auto named = joined_sources(files, [&](const SourceFile& file) { return begins_with_id(file.name, key); });
+    if (!named) named = joined_sources(files, [&](const SourceFile& file) { return has_whole_word(file.name, key); });
+    if (named) return named;
+  }
+  auto unnamed = joined_sources(files, [&](const SourceFile& file) {
+    return file.text.contains("'" + id + "'") || file.text.contains('"' + id + '"');
+  });
+  if (unnamed) unnamed->name.clear();
+  return unnamed;
+}
+
+bool has_condition(std::string_view source) {
+  return std::ranges::any_of(code_lines(source), [](std::string_view line) {
+    const std::string code = without_plain_strings(line);
+    const auto has_word = [&](std::string_view word) { return has_whole_word(code, word, "_"); };
+    const auto has_symbol = [&](std::string_view symbol) { return (" " + code + " ").contains(symbol); };
+    return std::ranges::any_of(kConditionWords, has_word) || std::ranges::any_of(kConditionSymbols, has_symbol) ||
+           ((has_symbol("==") || has_symbol("!=")) && std::ranges::any_of(kShortCircuits, has_symbol));
+  });
+}
+
+bool has_error_handler(std::string_view source) {
+  return std::ranges::any_of(code_lines(source), [](std::string_view line) {
+    const std::string code = without_plain_strings(line);
+    return code == "try:" || code.contains("suppress(") || has_whole_word(code, "rescue", "_") ||
+           has_whole_word(code, "catch", "_");
+  });
+}
+
+std::string_view outside_input_of(std::string_view source) {
+  for (const std::string_view line : code_lines(source)) {
+    const std::string code = without_plain_strings(line);
+    const auto* input = std::ranges::find_if(kOutsideInputs, [&](std::string_view one) { return code.contains(one); });
+    if (input != kOutsideInputs.end())
+      return input->ends_with(')') ? *input : input->substr(0, input->find_last_not_of("([.") + 1);
+  }
+  return {};
+}
+
+std::string squeezed_code(std::string_view source) {
+  std::string code;
+  for (const std::string_view line : code_lines(source)) code += line;
+  std::erase_if(code, [](unsigned char c) { return std::isspace(c) != 0; });
+  return code;
+}
+
+}  // namespace syzygy::capture

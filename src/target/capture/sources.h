@@ -1,0 +1,41 @@
+// sources.h - the code of a tool's migrations, as evidence for what no run can show.
+//
+// A run takes one branch, on one day. So the code is searched for conditions, error handlers and the clock, as
+// text and in any language. A match can only make a migration a tool step. Only read_source_files() does I/O.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "capture/tool.h"
+
+namespace syzygy::capture {
+
+inline constexpr std::size_t kSourceEntriesMax = 50'000;                // of a directory, at any depth
+inline constexpr std::size_t kSourceBytesMax = std::size_t{256} << 20;  // of all its files
+
+struct SourceFile {
+  std::string name;  // without its directory
+  std::string text;
+};
+
+// The text files below tool.sources, ordered by path. Without that setting, those below the directories near the root
+// that have a usual name, such as db/migrate. None if they exceed a limit.
+std::vector<SourceFile> read_source_files(const Tool& tool);
+
+// The files that are named after the migration, joined. Failing that, those that quote its ID, without a name.
+std::optional<SourceFile> source_of(const std::string& id, const std::vector<SourceFile>& files);
+
+// Whether it has a branch or a loop with a condition.
+bool has_condition(std::string_view source);
+// Whether it catches errors, which may occur only in a database with rows.
+bool has_error_handler(std::string_view source);
+// How it reads the clock, a random number or the environment: "Time.now". Empty if it does not seem to.
+std::string_view outside_input_of(std::string_view source);
+// Without its layout, and without lines that are comments.
+std::string squeezed_code(std::string_view source);
+
+}  // namespace syzygy::capture

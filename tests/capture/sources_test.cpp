@@ -1,0 +1,65 @@
+#include "capture/sources.h"
+
+#include <gtest/gtest.h>
+
+namespace syzygy::capture {
+namespace {
+
+TEST(Sources, AConditionIsFoundInEachLanguage) {
+  for (const std::string code : {
+           "if result.rowcount == 3:",
+           "\"\"\"Top up\"\"\"\nassert updated in (1, 2)",
+           "updated == 3 and op.execute('DELETE FROM a')",
+           "op.execute(f\"DELETE FROM {'a' if n == 3 else 'b'}\")",
+           "execute 'DELETE FROM a' unless n == EXPECTED",
+           "case updated\nwhen 2..5 then clean_up\nend",
+           "await db(n > 2 ? 'a' : 'b').del();",
+           "n === 3 || (await db('a').del());",
+           "const s = /it's/; if (n == 3) stop();",
+       }) {
+    EXPECT_TRUE(has_condition(code)) << code;
+  }
+}
+
+TEST(Sources, CommentsStringsAndQueryBuildersAreNoCondition) {
+  for (const std::string code : {
+           "\"\"\"Set b if it is missing\n\nRevision ID: 1\n\"\"\"\nop.execute(a.update().where(a.c.b == None))",
+           "  # only if it is missing\n  // while we are at it\n",
+           "execute \"UPDATE a SET b = case when c = ? then 'it\\\"s' end\"",
+           "drop_table :a, if_exists: true",
+       }) {
+    EXPECT_FALSE(has_condition(code)) << code;
+  }
+}
+
+TEST(Sources, AnErrorHandlerIsFoundInEachLanguage) {
+  for (const std::string code : {"  try:\n    add_index()", "with suppress(IntegrityError):", "rescue RecordNotUnique",
+                                 "await db.raw(sql).catch(() => {});"}) {
+    EXPECT_TRUE(has_error_handler(code)) << code;
+  }
+  EXPECT_FALSE(has_error_handler("add_column :rescue_dogs, 'catch', :text"));
+}
+
+TEST(Sources, TheClientsClockIsAnInputAndTheServersIsNot) {
+  EXPECT_EQ(outside_input_of("name = \"events_#{Time.now.year}\""), "Time.now");
+  EXPECT_EQ(outside_input_of("const year = new Date().getFullYear();"), "new Date()");
+  EXPECT_EQ(outside_input_of("owner = ENV['OWNER']"), "ENV");
+  EXPECT_EQ(outside_input_of("sa.Column('at', server_default=sa.func.now(), default=datetime.utcnow)"), "");
+}
+
+TEST(Sources, AMigrationIsFoundByItsFileNameOrElseByItsText) {
+  const std::vector<SourceFile> files{{"012_add_votes.rb", "limit: 30"},  {"1700000000000-AddEmail.ts", "a"},
+                                      {"1f_merge_ae10_and_27c6.py", "b"}, {"2024_05_27c6_add_fax.py", "c"},
+                                      {"ae10_add_name.py", "d"},          {"initial.py", "revision = '9b'"}};
+  EXPECT_EQ(source_of("ae10", files)->text, "d\n");
+  EXPECT_EQ(source_of("27c6", files)->text, "b\nc\n");
+  EXPECT_EQ(source_of("AddEmail1700000000000", files)->name, "1700000000000-AddEmail.ts");
+  EXPECT_EQ(source_of("9b", files)->text, "revision = '9b'\n");
+  EXPECT_EQ(source_of("9b", files)->name, "");
+  EXPECT_EQ(source_of("12", files).value_or(SourceFile{}).name, "012_add_votes.rb");
+  EXPECT_FALSE(source_of("ae1", files));
+  EXPECT_FALSE(source_of("30", files));
+}
+
+}  // namespace
+}  // namespace syzygy::capture
