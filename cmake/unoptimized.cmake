@@ -6,7 +6,7 @@ if(NOT SYZYGY_UNOPTIMIZED)
 endif()
 
 # The random tests and the simulations spend their time in these targets, so a build with tests optimises them.
-set(cpu_bound "^syzygy_(base|round|engine|fleet)|^(sim|walk_test|oracle_test|codec_test)$|planted_test$")
+set(cpu_bound "^syzygy_(base|round|engine|fleet)|^(sim|round_random_test)$|planted_test$")
 option(SYZYGY_OPTIMIZE_MIGRATION "Also optimise src/migration, where only the long random tests spend their time; set by the long preset" OFF)
 if(SYZYGY_OPTIMIZE_MIGRATION)
   string(APPEND cpu_bound "|^syzygy_migration")

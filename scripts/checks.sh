@@ -97,9 +97,8 @@ check_no_skips() {
 
 check_claims() {
   install_test_packages
-  build dev migration_claims_test migration_effects_oracle_test
-  build/dev/tests/migration/migration_claims_test --gtest_brief=1
-  build/dev/tests/migration/target/migration_effects_oracle_test --gtest_brief=1
+  build dev migration_truth_test migration_target_test
+  SYZYGY_TEST_RERUN=0 run_tests dev --label-regex '^claims$'
 }
 
 check_verify() {

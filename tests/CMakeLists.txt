@@ -14,7 +14,8 @@ add_custom_target(test_programs)  # what ./dev test builds
 # ./dev selects tests by these labels:
 #   unit            needs no server, browser or third-party tool (./dev test unit)
 #   long, planted   too slow for ./dev test; ./dev check long runs them
-#   compare, verify what the check of that name runs; ./dev test leaves out compare
+#   claims, compare, verify
+#                   what the check of that name runs; ./dev test leaves out compare
 #   cpu-bound       too slow without optimisation or under a sanitizer
 #   no-sanitizer    a sanitizer would learn nothing from it
 #   no-tsan         the same for ThreadSanitizer only, or it cannot pass there
@@ -25,13 +26,15 @@ function(syzygy_label label)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS ${label})
 endfunction()
 
-# syzygy_test(NAME LINK lib... SOURCES file... [LABELS label...] [NO_TSAN case...] [WHOLE]): one GoogleTest program, its cases run by ctest in parallel.
-# WHOLE: one entry for the whole program, because its cases share a server that takes long to start. What takes long starts first (COST),
-# also where ctest knows no times yet.
-# NO_TSAN: cases that cannot pass under ThreadSanitizer.
+# syzygy_test(NAME LINK lib... SOURCES file... [LABELS label...] [NO_TSAN case...] [WHOLE] [PARTS test=filter...])
+# One GoogleTest program, with a CTest test for each case. Add a file to its component's program instead of adding a program: each unity file
+# parses the project's headers and instantiates their templates again.
+#   WHOLE    one test for the whole program, because its cases share a server or run long. Such tests start first (COST).
+#   PARTS    the cases that match a GoogleTest filter form one test of that name, and are left out of the program's other tests
+#   NO_TSAN  cases that cannot pass under ThreadSanitizer
 # A program without LABELS that does not link syzygy_test_support, which starts PostgreSQL and Redis, gets the label `unit`.
 function(syzygy_test name)
-  cmake_parse_arguments(ARG "WHOLE" "" "LINK;SOURCES;LABELS;NO_TSAN" ${ARGN})
+  cmake_parse_arguments(ARG "WHOLE" "" "LINK;SOURCES;LABELS;NO_TSAN;PARTS" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE syzygy_options ${ARG_LINK} GTest::gtest GTest::gtest_main GTest::gmock)
   # `if (c) EXPECT_EQ(...)`: the macro guards its own else, which g++ does not see.
@@ -40,18 +43,30 @@ function(syzygy_test name)
     set(ARG_LABELS unit)
     add_dependencies(unit_test_programs ${name})
   endif()
-  if(ARG_WHOLE)
-    add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 1800 COST 100 LABELS "${ARG_LABELS}")
-  else()
-    set(filter "")
-    if(ARG_NO_TSAN AND SYZYGY_SANITIZE STREQUAL "thread")
-      list(JOIN ARG_NO_TSAN : cases)
-      set(filter TEST_FILTER -${cases})
-    endif()
-    # A parameter is named as its case names it, or by its place: how it prints may hold addresses, or where this tree stands.
-    gtest_discover_tests(${name} ${filter} NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 600 LABELS "${ARG_LABELS}")
+
+  set(excluded "")
+  if(SYZYGY_SANITIZE STREQUAL "thread")
+    set(excluded ${ARG_NO_TSAN})
   endif()
+  set(whole_tests "")
+  foreach(part IN LISTS ARG_PARTS)
+    string(REGEX MATCH "(.+)=(.+)" part ${part})
+    add_test(NAME ${CMAKE_MATCH_1} COMMAND ${name} --gtest_filter=${CMAKE_MATCH_2})
+    list(APPEND whole_tests ${CMAKE_MATCH_1})
+    list(APPEND excluded ${CMAKE_MATCH_2})
+  endforeach()
+  list(JOIN excluded : excluded)
+
+  if(ARG_WHOLE)
+    # No flag without a filter, because it would override GTEST_FILTER.
+    list(TRANSFORM excluded PREPEND --gtest_filter=-)
+    add_test(NAME ${name} COMMAND ${name} ${excluded})
+    list(APPEND whole_tests ${name})
+  else()
+    # A parameter is named as its case names it, or by its place: how it prints may hold addresses, or where this tree stands.
+    gtest_discover_tests(${name} TEST_FILTER *-${excluded} NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 600 LABELS "${ARG_LABELS}")
+  endif()
+  set_tests_properties(${whole_tests} PROPERTIES TIMEOUT 1800 COST 100 LABELS "${ARG_LABELS}")
 endfunction()
 
 # What a build is made for is what it compiles. Benchmarks, and the planted bugs that must be caught, say the same in every build: once is

@@ -2,5 +2,4 @@
 syzygy_test(daemon_test LINK syzygy_daemon syzygy_proto SOURCES config_test.cpp daemon_test.cpp log_test.cpp process.cpp
   target_gauges_test.cpp LABELS server NO_TSAN Syzygyd.ASecondSignalDoesNotWait Syzygyd.ALackOfDescriptorsPasses)
 add_dependencies(daemon_test syzygyd)
-syzygy_test(audit_log_test LINK syzygy_daemon SOURCES audit_log_test.cpp)
-syzygy_test(activity_test LINK syzygy_daemon SOURCES activity_test.cpp)
+syzygy_test(daemon_unit_test LINK syzygy_daemon SOURCES activity_test.cpp audit_log_test.cpp)

@@ -1,9 +1,12 @@
-# Fuzz targets: what every reader promises of any bytes. In a build with SYZYGY_FUZZ (preset asan) each program is libFuzzer's, and the
-# target `fuzzers` builds all of them; in any other each target's kept inputs (corpus/TARGET) are a ctest case of their own.
+# Fuzz targets: what every reader promises of any bytes. In a build with SYZYGY_FUZZ (preset asan) each file is a libFuzzer program, and the
+# target `fuzzers` builds all of them. In any other, the one program fuzz_corpus replays each target's inputs (corpus/TARGET) as a CTest test.
 add_library(syzygy_fuzz STATIC target.cpp)
 target_link_libraries(syzygy_fuzz PUBLIC syzygy_options syzygy_base)
 if(SYZYGY_FUZZ)
   add_custom_target(fuzzers)
+else()
+  add_executable(fuzz_corpus replay.cpp)
+  target_link_libraries(fuzz_corpus PRIVATE syzygy_fuzz)
 endif()
 
 # syzygy_fuzz(NAME LINK lib... TARGETS target...): the targets that NAME.cpp registers.
@@ -16,10 +19,10 @@ function(syzygy_fuzz name)
     add_dependencies(fuzzers fuzz_${name})
     return()
   endif()
-  add_executable(fuzz_${name}_corpus ${name}.cpp replay.cpp)
-  target_link_libraries(fuzz_${name}_corpus PRIVATE syzygy_fuzz ${ARG_LINK})
+  target_sources(fuzz_corpus PRIVATE ${name}.cpp)
+  target_link_libraries(fuzz_corpus PRIVATE ${ARG_LINK})
   foreach(target IN LISTS ARG_TARGETS)
-    add_test(NAME fuzz_${target} COMMAND fuzz_${name}_corpus ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${target})
+    add_test(NAME fuzz_${target} COMMAND fuzz_corpus ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${target})
     set_tests_properties(fuzz_${target} PROPERTIES TIMEOUT 120 LABELS fuzz)
   endforeach()
 endfunction()
@@ -30,6 +33,8 @@ syzygy_fuzz(generated LINK syzygy_migration_rewrite TARGETS generated_sql)
 syzygy_fuzz(backfill LINK syzygy_migration_source TARGETS backfill)
 syzygy_fuzz(workload LINK syzygy_workload_core TARGETS workload_file workload_statement)
 syzygy_fuzz(placeholders LINK syzygy_migration_source TARGETS placeholders)
+# Its headers declare Filled and Environment, as those of rewrite and effects do.
+set_source_files_properties(placeholders.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 syzygy_fuzz(verify LINK syzygy_verify TARGETS repair plan_facts)
 syzygy_fuzz(schema LINK syzygy_schema_core syzygy_rows TARGETS definition row_clause)
 syzygy_fuzz(capture LINK syzygy_capture_core TARGETS capture_wire capture_statements record_marker)

@@ -28,7 +28,7 @@ def say(text: str) -> None:
 def programs_of(build: str) -> dict[str, str]:
     found = {}
     for program in sorted(glob.glob(f"{build}/tests/fuzz/fuzz_*")):
-        if not os.access(program, os.X_OK) or os.path.isdir(program) or program.endswith("_corpus"):
+        if not os.access(program, os.X_OK) or os.path.isdir(program):
             continue
         for target in subprocess.run([program, "--list"], capture_output=True, text=True, check=True).stdout.split():
             found[target] = program

@@ -1,19 +1,17 @@
-syzygy_test(barrier_test LINK syzygy_round SOURCES barrier_test.cpp)
-syzygy_test(codec_test LINK syzygy_round SOURCES codec_test.cpp commands.cpp pipelines.cpp format_test.cpp)
-syzygy_test(releases_test LINK syzygy_round SOURCES releases_test.cpp)
-syzygy_test(transcript_test LINK syzygy_round SOURCES transcript.cpp transcript_test.cpp)
+syzygy_test(round_test LINK syzygy_round SOURCES barrier_test.cpp releases_test.cpp transcript.cpp transcript_test.cpp)
 
-# The oracle: a naive model of the protocol, and random stories told to both.
+# The tests that need optimisation (cmake/unoptimized.cmake). The oracle is a naive model of the protocol, compared with the real code on random
+# stories. The walk visits every state that small worlds can reach.
 set(story_sources story.cpp oracle.cpp oracle_gate.cpp oracle_releases.cpp oracle_picture.cpp commands.cpp pipelines.cpp)
-syzygy_test(oracle_test LINK syzygy_round SOURCES oracle_test.cpp ${story_sources} WHOLE)
-add_test(NAME oracle_test_long COMMAND oracle_test)
+syzygy_test(round_random_test LINK syzygy_round PARTS oracle_test=Oracle.* walk_test=Walk.*
+  SOURCES codec_test.cpp format_test.cpp oracle_test.cpp walk_test.cpp walk.cpp ${story_sources})
+
+add_test(NAME oracle_test_long COMMAND round_random_test --gtest_filter=Oracle.*)
 set_tests_properties(oracle_test_long PROPERTIES LABELS long TIMEOUT 600 ENVIRONMENT SYZYGY_LONG=1)
 # With SYZYGY_SEED, which ./dev sets for every test, it would replay a single story.
 set_tests_properties(oracle_test oracle_test_long PROPERTIES ENVIRONMENT_MODIFICATION SYZYGY_SEED=unset:)
 
-# The walk: every state that small worlds can reach.
-syzygy_test(walk_test LINK syzygy_round SOURCES walk_test.cpp walk.cpp WHOLE)
-add_test(NAME walk_test_long COMMAND walk_test)
+add_test(NAME walk_test_long COMMAND round_random_test --gtest_filter=Walk.*)
 syzygy_label(cpu-bound walk_test)
 # Small pieces of memory are kept at hand: the worlds are made of them.
 set_tests_properties(walk_test PROPERTIES ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.tcache_count=1000)

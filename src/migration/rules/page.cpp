@@ -130,7 +130,7 @@ std::string list_of_rules() {
 
 std::string rules_page() {
   std::string out =
-      "# Lint rules\n\n<!-- Generated from src/migration/rules/*.cpp by the test migration_rules_test; do not edit. "
+      "# Lint rules\n\n<!-- Generated from src/migration/rules/*.cpp by the test RulesPage.IsCurrent; do not edit. "
       "-->\n\nThis page lists every rule of `syzygy lint`; `syzygy explain RULE` prints the same text. See "
       "[lint.md](lint.md) for usage.\n\nThe tests verify each claim about locks, scans and rewrites on a real "
       "PostgreSQL server. They run each example, check\n`pg_locks`, sequential scans and relfilenodes, and run the old "

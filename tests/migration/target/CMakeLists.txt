@@ -2,11 +2,11 @@ add_library(migration_target_suite STATIC suite.cpp)
 target_link_libraries(migration_target_suite PUBLIC syzygy_options syzygy_applier syzygy_test_support
   SQLite::SQLite3 GTest::gtest)
 
-syzygy_test(migration_target_test WHOLE LABELS servers
+syzygy_test(migration_target_test WHOLE PARTS migration_effects_oracle_test=Effects* LABELS servers
   LINK migration_target_suite
-  SOURCES both_test.cpp compare_test.cpp foreign_test.cpp locks_test.cpp one_message_test.cpp outside_test.cpp postgres_test.cpp sqlite_test.cpp)
-
-syzygy_test(migration_effects_oracle_test WHOLE LABELS servers LINK syzygy_applier syzygy_test_support SOURCES effects_oracle_test.cpp)
+  SOURCES both_test.cpp compare_test.cpp effects_oracle_test.cpp foreign_test.cpp locks_test.cpp one_message_test.cpp outside_test.cpp
+    postgres_test.cpp sqlite_test.cpp)
+syzygy_label(claims migration_effects_oracle_test)
 
 if(SYZYGY_KILL_POINTS)
   add_executable(kill_client kill_client.cpp)
