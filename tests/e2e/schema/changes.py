@@ -116,7 +116,7 @@ def expand(template: str, rng: random.Random) -> str:
     return template
 
 
-def change_of_case(number: int, rng: random.Random) -> tuple[str, str]:
-    """A kind and a change. Consecutive cases have different kinds."""
+def change_of_case(number: int, rng: random.Random) -> str:
+    """Consecutive cases have different kinds."""
     kind = list(TEMPLATES)[number % len(TEMPLATES)]
-    return kind, expand(rng.choice(TEMPLATES[kind]), rng)
+    return expand(rng.choice(TEMPLATES[kind]), rng)

@@ -14,7 +14,15 @@ SHOP = (Path(__file__).parent / "shop.sql").read_text()
 PRE = "-- syzygy:stage pre_deploy\n"
 POST = "-- syzygy:stage post_deploy\n"
 DOWN = "\n-- syzygy:down\n"
+SEED = os.environ.get("SYZYGY_SEED", "1")
 _numbers = itertools.count(1)
+
+
+def case_numbers(variable, default):
+    """The variable names one case of an oracle, and its plural sets how many there are."""
+    if variable in os.environ:
+        return [int(os.environ[variable])]
+    return range(int(os.environ.get(variable + "S", default)))
 
 
 class SchemaCase(unittest.TestCase):

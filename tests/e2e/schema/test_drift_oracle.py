@@ -1,18 +1,17 @@
 """After a generated manual change, drift reports a difference exactly when pg_dump's output differs in meaning.
 
-SYZYGY_DRIFT_CASES sets the number of cases, and SYZYGY_SEED determines them. ./dev check drift runs many.
+SYZYGY_DRIFT_CASES sets the number of cases, and SYZYGY_SEED determines them. SYZYGY_DRIFT_CASE runs only the case with that number.
+./dev check drift runs many.
 """
 
-import os
+import difflib
 import random
 import re
-from collections import Counter
 
 from tests.e2e.schema.changes import TEMPLATES, change_of_case
-from tests.e2e.schema.project import SHOP, SchemaCase
+from tests.e2e.schema.project import SEED, SHOP, SchemaCase, case_numbers
 
-CASES = int(os.environ.get("SYZYGY_DRIFT_CASES", len(TEMPLATES)))
-SEED = os.environ.get("SYZYGY_SEED", "1")
+CASES = case_numbers("SYZYGY_DRIFT_CASE", len(TEMPLATES))
 
 
 def sorted_lines(match):
@@ -21,37 +20,53 @@ def sorted_lines(match):
 
 def meaning_of(dump):
     """Without the order of columns and grants, and the names that PostgreSQL 18 gives to NOT NULL."""
-    dump = re.sub(r"^(--.*|\\(un)?restrict .*|)\n", "", dump, flags=re.M)
+    dump = re.sub(r"^(--.*|)\n", "", dump, flags=re.M)
     dump = re.sub(r' CONSTRAINT (\w+|"([^"]|"")+") NOT NULL', " NOT NULL", dump)
     dump = re.sub(r"^CREATE (UNLOGGED )?TABLE .*\(\n(    .*\n)+", sorted_lines, dump, flags=re.M)
     return re.sub(r"^((GRANT|REVOKE) .*\n)+", sorted_lines, dump, flags=re.M)
 
 
 class DriftOracleTest(SchemaCase):
-    def meaning(self, database):
-        """After a restore, because PostgreSQL prints some expressions differently once it has read its own output."""
-        flags = ("--schema-only", "--no-owner", "--no-comments", "--exclude-schema=syzygy")
-        self.restore(self.dump(database, *flags), "reread")
-        return meaning_of(self.dump("reread", *flags))
-
-    def test_drift_agrees_with_pg_dump(self):
+    def setUp(self):
+        super().setUp()
+        self.meanings = {}
         self.migrations(SHOP)
         self.syzygy("migrate", "--local")
-        expected = self.meaning(self.database)
+        self.expected = self.meaning(self.database)
         self.restore(self.dump(self.database), "restored")
-        self.assertEqual(self.drift("--database", self.url(database="restored")), [])
-        outcomes = Counter()
-        for number in range(CASES):
+
+    def schema_dump(self, database):
+        dump = self.dump(database, "--schema-only", "--no-owner", "--no-comments", "--exclude-schema=syzygy")
+        return re.sub(r"^\\(un)?restrict .*\n", "", dump, flags=re.M)  # its key is random
+
+    def meaning(self, database):
+        """After a restore, because PostgreSQL prints some expressions differently once it has read its own output."""
+        dump = self.schema_dump(database)
+        if dump not in self.meanings:
+            self.restore(dump, "reread")
+            self.meanings[dump] = meaning_of(self.schema_dump("reread"))
+        return self.meanings[dump]
+
+    def compare(self, change, restored):
+        """Whether the change matters."""
+        self.sql("DROP DATABASE IF EXISTS changed WITH (FORCE)", "postgres")
+        self.sql(f"CREATE DATABASE changed TEMPLATE {'restored' if restored else self.database}", "postgres")
+        self.sql(change, "changed")
+        meaning = self.meaning("changed")
+        found = self.drift("--database", self.url(database="changed"))
+        dumped = list(difflib.unified_diff(self.expected.splitlines(), meaning.splitlines(), n=0))
+        self.assertEqual(bool(found), meaning != self.expected, f"drift: {found}; pg_dump: {dumped}")
+        return bool(found)
+
+    def test_drift_agrees_with_pg_dump(self):
+        self.assertFalse(self.compare("SELECT", restored=True))
+        outcomes = {}
+        for number in CASES:
             rng = random.Random(f"{SEED} {number}")
-            kind, change = change_of_case(number, rng)
-            source = rng.choice((self.database, "restored"))
-            with self.subTest(seed=SEED, case=number, source=source, change=change):
-                self.sql("DROP DATABASE IF EXISTS changed WITH (FORCE)", "postgres")
-                self.sql(f"CREATE DATABASE changed TEMPLATE {source}", "postgres")
-                self.sql(change, "changed")
-                differs = self.meaning("changed") != expected
-                found = self.drift("--database", self.url(database="changed"))
-                self.assertEqual(bool(found), differs, found)
-                outcomes[kind, differs] += 1
-        print(f"{CASES} cases, of which {sum(count for (_, differs), count in outcomes.items() if differs)} differ")
-        self.assertEqual({differs for _, differs in outcomes}, {True, False})
+            case = change_of_case(number, rng), rng.choice((False, True))
+            if case not in outcomes:
+                with self.subTest(f"SYZYGY_SEED={SEED} SYZYGY_DRIFT_CASE={number}", case=case):
+                    outcomes[case] = self.compare(*case)
+        print(f"{len(CASES)} cases, {len(outcomes)} distinct, of which {sum(outcomes.values())} differ")
+        if len(CASES) > 1:
+            self.assertEqual(set(outcomes.values()), {True, False})

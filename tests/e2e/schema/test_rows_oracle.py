@@ -1,21 +1,20 @@
 """On generated rows, check --rows predicts whether a generated migration fails, and on how many rows.
 
-SYZYGY_ROWS_CASES sets the number of cases, and SYZYGY_SEED determines them. ./dev check rows runs many.
+SYZYGY_ROWS_CASES sets the number of cases, and SYZYGY_SEED determines them. SYZYGY_ROWS_CASE runs only the case with that number.
+./dev check rows runs many.
 """
 
 import itertools
 import json
-import os
 import random
 from collections import Counter
 
 import psycopg
 
 from tests.e2e.schema.changes import expand
-from tests.e2e.schema.project import PRE, SchemaCase
+from tests.e2e.schema.project import PRE, SEED, SchemaCase, case_numbers
 
-CASES = int(os.environ.get("SYZYGY_ROWS_CASES", "40"))
-SEED = os.environ.get("SYZYGY_SEED", "1")
+CASES = case_numbers("SYZYGY_ROWS_CASE", 40)
 
 TABLES = """
 CREATE TYPE pair AS (x int, y int);
@@ -113,7 +112,7 @@ class RowsOracleTest(SchemaCase):
         statements = before + statements_of(template, table, rng)
         homes = ("t", "t", "heir") if table == "t" else (table,)
         rows = [f"INSERT INTO {rng.choice(homes)} VALUES ({id}, {expand(ROW, rng)})" for id in range(rng.choice((0, 1, 2, 3, 5)))]
-        with self.subTest(seed=SEED, case=number, statements=statements, rows=rows):
+        with self.subTest(f"SYZYGY_SEED={SEED} SYZYGY_ROWS_CASE={number}", statements=statements, rows=rows):
             connection.execute(";".join(["TRUNCATE t, u, parts", *rows]).encode())
             self.migrations(PRE + TABLES, "\n".join(statement + ";" for statement in statements))
             checks = json.loads(self.syzygy("check", "--rows", "--output", "json", code=None).stdout)["rows"]
@@ -138,6 +137,7 @@ class RowsOracleTest(SchemaCase):
         self.commit()
         with self.server.connect(self.database) as connection:
             connection.prepare_threshold = None
-            outcomes = Counter(self.run_case(connection, number) for number in range(CASES))
+            outcomes = Counter(self.run_case(connection, number) for number in CASES)
         print(dict(outcomes))
-        self.assertLessEqual({"violated", "satisfied"}, set(outcomes))
+        if len(CASES) > 1:
+            self.assertLessEqual({"violated", "satisfied"}, set(outcomes))
