@@ -21,11 +21,16 @@ void Changes::follow(const migration::Action& action, bool any_column, const std
   for (const migration::Effects::Written& written : prediction->writes) {
     follow_write(tables_.find(written.table), action, any_column, where);
   }
-  if (action.is<op::Refresh, op::Attach, op::Detach>()) {
-    Table* table = tables_.find(action.is<op::Inherit, op::NoInherit>() ? action.other : action.object);
-    if (table != nullptr) table->changed_by = where;
-  }
+  if (action.is<op::Refresh, op::Attach, op::DetachPartition>()) change_rows(action.object, where);
+  if (action.is<op::Attach, op::NoInherit>()) change_rows(action.other, where);
   follow_definition(action, where);
+}
+
+void Changes::change_rows(const migration::ObjectName& name, const std::string& where) {
+  Table* table = tables_.find(name);
+  if (table == nullptr) return;
+  table->changed_by = where;
+  tables_.change_relatives(*table, where);
 }
 
 void Changes::follow_write(Table* table, const migration::Action& action, bool any_column, const std::string& where) {
@@ -57,7 +62,6 @@ void Changes::follow_definition(const migration::Action& action, const std::stri
       object.kind == ObjectKind::kFunction || object.kind == ObjectKind::kType || object.kind == ObjectKind::kDomain;
   if (!is_code || action.is<op::Grant, op::Revoke>()) return;
   enums_.erase(object.name);
-  if (action.is<op::AddEnumValue>()) return;  // the other values keep their meaning
   const std::string name_after = migration::name_after(action).name;
   redefined_[object.name] = redefined_[name_after] = where;
   if (const auto* created = action.as<op::CreateEnum>()) enums_[object.name] = created->values;

@@ -36,6 +36,7 @@ class Changes {
   std::string obstacle_in(const std::string& sql);
 
  private:
+  void change_rows(const migration::ObjectName& name, const std::string& where);
   void follow_write(Table* table, const migration::Action& action, bool any_column, const std::string& where);
   void follow_definition(const migration::Action& action, const std::string& where);
 

@@ -49,9 +49,16 @@ class RowPlanner {
  public:
   explicit RowPlanner(Tables& tables) : tables_(tables) {}
 
-  void follow(const migration::PlannedStep& step, std::size_t index) {
-    const migration::Statement& statement = step.statements[index];
+  void follow(const migration::PlannedStep& step) {
     file_ = step.file;
+    if (!step.tool_id.empty()) changes_.lose_track(file_);  // a program, which may do more than its statements show
+    for (std::size_t i = 0; i < step.statements.size(); ++i) follow_statement(step.statements[i], step.analyses[i]);
+  }
+
+  std::vector<RowCheck> checks() && { return std::move(checks_); }
+
+ private:
+  void follow_statement(const migration::Statement& statement, const migration::Analysis& analysis) {
     line_ = statement.place.line;
     // The blocks that `split` writes stand for one statement each.
     std::string plain;
@@ -61,14 +68,11 @@ class RowPlanner {
     } else if (const auto backfill = migration::read_backfill(statement.text)) {
       plain = fmt::format("UPDATE {} SET {}", backfill->table, backfill->set);
     }
-    if (plain.empty()) return follow(statement.text, step.analyses[index]);
-    follow(plain, migration::analyze_statement(kPostgres, plain));
+    if (plain.empty()) return follow_actions(statement.text, analysis);
+    follow_actions(plain, migration::analyze_statement(kPostgres, plain));
   }
 
-  std::vector<RowCheck> checks() && { return std::move(checks_); }
-
- private:
-  void follow(std::string_view text, const migration::Analysis& analysis) {
+  void follow_actions(std::string_view text, const migration::Analysis& analysis) {
     migration::Clauses clauses(kPostgres, text);
     in_block_ = analysis.is_block;
     const bool is_merge = references_in(text).names.contains("merge");
@@ -103,7 +107,7 @@ class RowPlanner {
     }
     if (holds_rows(action.object) && action.is<op::Drop, op::RenameObject, op::SetSchema>()) {
       if (in_block_) changes_.lose_track(here());
-      if (action.is<op::Drop>()) return tables_.drop(action.object);
+      if (action.is<op::Drop>()) return tables_.drop(action.object, here());
       return tables_.rename(action.object, migration::name_after(action));
     }
     if (action.is<op::CreateTrigger, op::CreateRule>()) table->has_side_effects = true;
@@ -126,6 +130,7 @@ class RowPlanner {
   void follow_column(const Action& action, Table& table) {
     const auto column = table.columns.find(action.part);
     const bool exists = column != table.columns.end();
+    if (!action.is<op::AddColumn>()) tables_.change_relatives(table, here());
     if (in_block_) {
       if (exists && action.is<op::AddColumn>()) return;
       for (const std::string& name : {action.part, migration::new_name_of(action)})
@@ -176,7 +181,7 @@ class RowPlanner {
       return count_nulls(subject, db::quoted_identifier(not_null->column));
     }
     if (const auto* check = std::get_if<Check>(&constraint)) {
-      return count_where({subject.table, subject.name, !check->inherited}, "NOT (" + check->condition + ")");
+      return count_failures({subject.table, subject.name, !check->inherited}, check->condition);
     }
     if (const auto* unique = std::get_if<Unique>(&constraint)) return count_duplicates(subject, *unique);
     const auto& key = std::get<ForeignKey>(constraint);
@@ -191,7 +196,7 @@ class RowPlanner {
       const std::string subject =
           action.is<op::CreateIndex>() ? "index " + action.object.name : "constraint " + action.part;
       return require(table, (subject.ends_with(' ') ? "a " + subject : subject + " ") + "on " + name, "",
-                     std::unexpected("its definition is not of a kind that is checked"));
+                     std::unexpected("its definition is unknown, or of a kind that is not checked"));
     }
     const std::string sql = expressions_of(*constraint);
     require(table, constraint_label(*constraint, name), sql, counting_for(*constraint, {table, name, action.only}));
@@ -326,9 +331,7 @@ class RowPlanner {
 
 std::vector<RowCheck> plan_row_checks(std::span<const migration::PlannedStep> pending, Tables& tables) {
   RowPlanner planner(tables);
-  for (const migration::PlannedStep& step : pending) {
-    for (std::size_t i = 0; i < step.statements.size(); ++i) planner.follow(step, i);
-  }
+  for (const migration::PlannedStep& step : pending) planner.follow(step);
   return std::move(planner).checks();
 }
 

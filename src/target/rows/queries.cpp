@@ -13,18 +13,16 @@
 namespace syzygy::rows {
 namespace {
 
-// IS NULL is also true for a composite value whose fields are all NULL.
-constexpr std::string_view kIsNull = " IS NOT DISTINCT FROM NULL";
-constexpr std::string_view kIsNotNull = " IS DISTINCT FROM NULL";
-
 // A FROM item that has the columns among `names` as the pending statements will have left them.
 Counting from_item(const Subject& subject, const std::set<std::string>& names) {
   const Table& table = subject.table;
   if (!table.changed_by.empty()) return std::unexpected(table.changed_by + " may change the rows first");
   std::vector<std::string> values;
   bool as_stored = true;
+  // The table's name may stand for the whole row.
+  const bool needs_all = names.contains(subject.name) && !table.columns.contains(subject.name);
   for (const auto& [name, column] : table.columns) {
-    if (!names.contains(name)) continue;
+    if (!needs_all && !names.contains(name)) continue;
     if (!column.changed_by.empty()) return std::unexpected(column.changed_by + " writes column " + name + " first");
     const std::string quoted = db::quoted_identifier(name);
     values.push_back(column.value == quoted ? quoted : column.value + " AS " + quoted);
@@ -67,21 +65,35 @@ Counting count_where(const Subject& subject, const std::string& condition) {
 }
 
 Counting count_nulls(const Subject& subject, const std::string& value) {
-  return count_where(subject, value + std::string(kIsNull));
+  // IS NULL is also true for a composite value whose fields are all NULL.
+  return count_where(subject, value + " IS NOT DISTINCT FROM NULL");
 }
 
+Counting count_failures(const Subject& subject, const std::string& check) {
+  // The planner would take NOT (a OR b) apart, and might evaluate b for a row on which only a keeps it from failing.
+  return count_where(subject, "(" + check + ") IS FALSE");
+}
+
+// The keys stay out of WHERE, where they could be evaluated, and fail, for rows that a partial index leaves out.
 Counting count_duplicates(const Subject& subject, const Unique& unique) {
-  std::vector<std::string> conditions;
-  if (!unique.where.empty()) conditions.push_back("(" + unique.where + ")");
+  const auto is_column = [&](const std::string& name) { return subject.table.columns.contains(name); };
+  std::vector<std::string> keys;
+  std::set<std::string> names = references_in(unique.where).names;
   for (const std::string& key : unique.keys) {
-    if (unique.nulls_distinct) conditions.push_back(key + std::string(kIsNotNull));
+    std::set<std::string> of_key = references_in(key).names;
+    // GROUP BY takes a constant for a position.
+    keys.push_back(std::ranges::any_of(of_key, is_column) ? key : "coalesce(" + key + ")");
+    names.merge(of_key);
   }
-  const std::string rest = fmt::format("{}{} GROUP BY {}", conditions.empty() ? "" : " WHERE ",
-                                       fmt::join(conditions, " AND "), fmt::join(unique.keys, ", "));
-  const Counting from = from_item({subject.table, subject.name, true}, references_in(rest).names);
+  const Counting from = from_item({subject.table, subject.name, true}, names);
   if (!from) return from;
+  // count() skips NULL.
+  const std::vector<std::string> counted = unique.nulls_distinct ? keys : std::vector<std::string>{"*"};
   return fmt::format(
-      "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) FROM {}{} HAVING count(*) > 1) AS duplicates", *from, rest);
+      "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) FROM {}{}{} GROUP BY {} HAVING count({}) > 1) AS "
+      "duplicates",
+      *from, unique.where.empty() ? "" : " WHERE ", unique.where, fmt::join(keys, ", "),
+      fmt::join(counted, ") > 1 AND count("));
 }
 
 Counting count_orphans(const Table& child, const Table& parent, const ForeignKey& key) {
@@ -134,6 +146,9 @@ std::optional<std::string> does_not_fit(const std::string& column, const std::st
   if (only_casts && TypeName(from).is_exact_number() && after.integer_bits() > 0) {
     const unsigned long long limit = 1ULL << (after.integer_bits() - 1);
     return fmt::format("round({}::numeric) NOT BETWEEN -{} AND {}", column, limit, limit - 1);
+  }
+  if (only_casts && (from == "float4" || from == "float8") && after.integer_bits() > 0) {
+    return fmt::format("round({0}) < -{1} OR round({0}) >= {1}", column, 1ULL << (after.integer_bits() - 1));
   }
   if (only_casts && TypeName(from).is_exact_number() && after.base == "numeric" && after.size > 0) {
     return fmt::format("abs(round(nullif({}::numeric, 'NaN'), {})) >= 1e{}", column, after.scale,

@@ -23,6 +23,7 @@ struct Subject {
 
 Counting count_where(const Subject& subject, const std::string& condition);
 Counting count_nulls(const Subject& subject, const std::string& value);
+Counting count_failures(const Subject& subject, const std::string& check);
 // Every row of a group of duplicates counts.
 Counting count_duplicates(const Subject& subject, const Unique& unique);
 Counting count_orphans(const Table& child, const Table& parent, const ForeignKey& key);

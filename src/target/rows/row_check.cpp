@@ -64,7 +64,7 @@ Result<std::vector<RowCheck>> check_rows(std::span<const migration::PlannedStep>
   if (!opened) return std::unexpected(opened.error());
   db::Driver& database = **opened;
   if (auto connected = database.connect(); !connected) return std::unexpected(connected.error());
-  Tables tables(database);
+  Tables tables(database, options.schemas.first);
   std::vector<RowCheck> checks = plan_row_checks(pending, tables);
   if (tables.failure()) return std::unexpected(db::to_error(*tables.failure(), database, "read the catalog"));
   for (RowCheck& check : checks) {

@@ -30,7 +30,8 @@ struct RowCheck {
   std::string why = {};                              // it did not
 };
 
-// In the order of the statements. Errors: those of connecting and of db::to_error().
+// In the order of the statements. `options.schemas.first` must be the schema in which the migrations create tables.
+// Errors: those of connecting and of db::to_error().
 Result<std::vector<RowCheck>> check_rows(std::span<const migration::PlannedStep> pending, const std::string& url,
                                          db::TargetOptions options, Duration time_limit);
 

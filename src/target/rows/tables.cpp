@@ -6,8 +6,8 @@ namespace syzygy::rows {
 namespace {
 
 constexpr const char* kSchemaOfName = R"sql(
-select coalesce((select nspname from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = relnamespace
-                 where c.oid = pg_catalog.to_regclass(pg_catalog.quote_ident($1))), pg_catalog.current_schema(), ''))sql";
+select nspname from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = relnamespace
+where relname = $1 and (nspname = $2 or pg_catalog.pg_table_is_visible(c.oid)) order by nspname <> $2)sql";
 
 // Joins instead of to_regclass(), which fails for a schema that the role may not use.
 constexpr const char* kRelationNamed = R"sql(
@@ -15,7 +15,9 @@ select c.oid, pg_catalog.format('%I.%I', nspname, relname), relname, relkind = '
   relkind not in ('r', 'p', 'm') or relhasrules or
     exists (select from pg_catalog.pg_trigger where tgrelid = c.oid and not tgisinternal) or
     exists (select from pg_catalog.pg_inherits where c.oid in (inhrelid, inhparent)),
-  exists (select from pg_catalog.pg_constraint where confrelid = c.oid and confdeltype in ('c', 'n', 'd'))
+  exists (select from pg_catalog.pg_constraint where confrelid = c.oid and confdeltype in ('c', 'n', 'd')),
+  coalesce(pg_catalog.pg_partition_root(c.oid)::pg_catalog.oid::pg_catalog.text,
+           (select 'inheritance' from pg_catalog.pg_inherits where c.oid in (inhrelid, inhparent) limit 1))
 from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = relnamespace where nspname = $1 and relname = $2)sql";
 
 constexpr const char* kColumnsOfTable = R"sql(
@@ -63,7 +65,10 @@ db::Rows Tables::query(const char* sql, const std::vector<std::string>& params) 
 
 Tables::Slot Tables::load(const db::Row& relation) {
   auto table = std::make_unique<Table>(
-      Table{relation[1], relation[2], relation[3] == "t", relation[4] == "t", relation[5] == "t"});
+      Table{relation[1], relation[2], relation[3] == "t", relation[4] == "t", relation[5] == "t", relation[6]});
+  if (const auto changed = changed_families_.find(table->family); changed != changed_families_.end()) {
+    table->changed_by = changed->second;
+  }
   for (const db::Row& row : query(kColumnsOfTable, {relation[0]})) {
     table->columns[row[0]] = {
         db::quoted_identifier(row[0]), row[1], row[2] == "t", row[3] == "t", row[4] == "t", row[5] == "t"};
@@ -81,8 +86,8 @@ Tables::Slot Tables::load(const db::Row& relation) {
 
 Tables::Slot& Tables::slot(const migration::ObjectName& name) {
   if (name.schema.empty() && !schemas_.contains(name.name)) {
-    const db::Rows found = query(kSchemaOfName, {name.name});
-    schemas_[name.name] = found.empty() ? "" : found[0][0];
+    const db::Rows found = query(kSchemaOfName, {name.name, working_schema_});
+    schemas_[name.name] = found.empty() ? working_schema_ : found[0][0];
   }
   const std::string& schema = name.schema.empty() ? schemas_[name.name] : name.schema;
   const auto [entry, added] = tables_.try_emplace({schema, name.name});
@@ -95,7 +100,17 @@ Table* Tables::find(const migration::ObjectName& name) { return slot(name).get()
 
 Table& Tables::create(const migration::ObjectName& name) { return *(slot(name) = std::make_unique<Table>()); }
 
-void Tables::drop(const migration::ObjectName& name) { slot(name).reset(); }
+void Tables::drop(const migration::ObjectName& name, const std::string& where) {
+  if (const Slot table = std::move(slot(name))) change_relatives(*table, where);
+}
+
+void Tables::change_relatives(const Table& table, const std::string& where) {
+  if (table.family.empty()) return;
+  changed_families_.try_emplace(table.family, where);
+  for (const auto& [name, other] : tables_) {
+    if (other != nullptr && other.get() != &table && other->family == table.family) other->changed_by = where;
+  }
+}
 
 void Tables::rename(const migration::ObjectName& from, const migration::ObjectName& to) {
   Slot table = std::move(slot(from));

@@ -35,6 +35,8 @@ struct Table {
   bool partitioned = false;
   bool has_side_effects = false;  // writing to it may change other relations, as triggers and inheritance do
   bool deletes_cascade = false;
+  std::string family =
+      {};  // equal for the tables that may share rows, by partitioning or inheritance; empty: none does
   std::string changed_by = {};                 // the statement after which its rows are unknown
   std::map<std::string, Column> columns = {};  // of a new table, only those that were added later
   std::vector<std::string> primary_key = {};
@@ -44,13 +46,17 @@ struct Table {
 
 class Tables {
  public:
-  explicit Tables(db::Connection& database) : database_(database) {}
+  // `working_schema` is the first of the migrations' search path, which this session may be unable to use.
+  Tables(db::Connection& database, std::string working_schema)
+      : database_(database), working_schema_(std::move(working_schema)) {}
 
   // nullptr if it does not exist at this point.
   Table* find(const migration::ObjectName& name);
   Table& create(const migration::ObjectName& name);
-  void drop(const migration::ObjectName& name);
+  void drop(const migration::ObjectName& name, const std::string& where);
   void rename(const migration::ObjectName& from, const migration::ObjectName& to);
+  // Makes the rows of the other tables of its family unknown. `where` is the statement's place.
+  void change_relatives(const Table& table, const std::string& where);
 
   // The columns of an index that exists today, with "" for an expression; nullopt if there is none.
   std::optional<std::vector<std::string>> index_columns(const migration::ObjectName& index);
@@ -69,6 +75,8 @@ class Tables {
   db::Rows query(const char* sql, const std::vector<std::string>& params);
 
   db::Connection& database_;
+  const std::string working_schema_;
+  std::map<std::string, std::string> changed_families_;  // with the statement, for the tables that are read later
   std::map<std::pair<std::string, std::string>, Slot> tables_;  // by schema and name
   std::map<std::string, std::string> schemas_;                  // of unqualified names
   std::optional<db::SqlError> failure_;

@@ -29,7 +29,7 @@ CREATE TABLE parts_rest PARTITION OF parts DEFAULT;
 """
 ROW = (
     "{1|2|3|4|NULL}, {1|2|0|-5|32767|32768|-2147483648|2147483648|NULL}, {'a'|'b'|'A'|'12'|'ab   '|'abcd'|''|NULL},"
-    " {1|1.004|9.994|9.995|-10|32767.4|32767.5|'NaN'|NULL}, {0.5|1|1e10|NULL}, {(1, 2)::pair|(NULL, NULL)::pair|NULL}, {'x'|'y'|NULL}"
+    " {1|1.004|9.994|9.995|-10|32767.4|32767.5|'NaN'|NULL}, {0.5|1|32767.5|-32768.5|1e10|'NaN'|NULL}, {(1, 2)::pair|(NULL, NULL)::pair|NULL}, {'x'|'y'|NULL}"
 )
 COLUMN = '{a|b|s|n|p|"Odd, Name"}'
 
@@ -57,6 +57,8 @@ WRITING = (
 CONSTRAINTS = (
     f"ALTER TABLE @ ALTER {COLUMN} SET NOT NULL",
     "ALTER TABLE @ {|ADD more text,} ADD {|CONSTRAINT c} CHECK ({b > 0|b IN (1, 2) OR s IS NULL|length(s) < 3|10 / b > 1|n < 10 /* , */})",
+    "ALTER TABLE @ ADD CHECK (b IN (0, 5, 6, 7, 8) OR 10 / b > 1)",
+    "CREATE UNIQUE INDEX ON @ (a, ({10 / b|true|1})) WHERE b > 0 OR b < -1 OR s = 'none'",
     "ALTER TABLE @ ADD CONSTRAINT c {CHECK (b > 0)|CHECK (s <> '')} NOT VALID; ALTER TABLE @ VALIDATE CONSTRAINT c",
     "ALTER TABLE @ ADD UNIQUE {|NULLS NOT DISTINCT} (a{|, s|, n|, p}) {|INCLUDE (f)}",
     "ALTER TABLE u ADD CHECK (u.a <> u.b) {|NO INHERIT}",
@@ -68,7 +70,7 @@ CONSTRAINTS = (
     "ALTER TABLE u ADD CONSTRAINT c FOREIGN KEY (a) REFERENCES parents ON DELETE CASCADE NOT VALID; ALTER TABLE u VALIDATE CONSTRAINT c",
     "ALTER TABLE u ADD c int {|DEFAULT 1|DEFAULT 7|DEFAULT NULL} {NOT NULL|UNIQUE|PRIMARY KEY|CHECK (c > a)|REFERENCES parents ON DELETE SET DEFAULT}",
     "ALTER TABLE @ ALTER {b|n} TYPE {smallint|int|numeric(3, 2)|numeric(5)|varchar(2)}",
-    "ALTER TABLE @ ALTER {s TYPE varchar(2)|s TYPE char(3)|s TYPE varchar(2) USING s::varchar(2)|s TYPE int USING s::int|f TYPE int"
+    "ALTER TABLE @ ALTER {s TYPE varchar(2)|s TYPE char(3)|s TYPE varchar(2) USING s::varchar(2)|s TYPE int USING s::int|f TYPE {int|smallint}"
     "|b TYPE int USING b::int|b TYPE smallint USING b / 2|s TYPE varchar(3) USING concat(s, 1)}",
     "CREATE TYPE letter AS ENUM ('a', 'b', 'A'); ALTER TABLE @ ALTER s TYPE letter USING s::text::letter",
     "ALTER TABLE @ ALTER b SET NOT NULL; ALTER TABLE @ ALTER b TYPE bigint USING nullif(b, 1)",
@@ -109,7 +111,14 @@ class RowsOracleTest(SchemaCase):
         table = table if "@" in template else "u"
         writes = rng.random() < 0.25
         before = statements_of(rng.choice(WRITING if writes else HARMLESS), table, rng) if writes or rng.random() < 0.5 else []
-        statements = before + statements_of(template, table, rng)
+        # A change to a parent reaches the rows of its child, and the reverse.
+        child = {"t": "heir", "parts": "parts_rest"}.get(table)
+        constrained = table
+        if child and rng.random() < 0.1:
+            before, writes = [f"DROP TABLE {child}"], True
+        elif child and rng.random() < 0.3 and " TYPE " not in template and "ADD more" not in template:
+            constrained, writes = child, bool(before)
+        statements = before + statements_of(template, constrained, rng)
         homes = ("t", "t", "heir") if table == "t" else (table,)
         rows = [f"INSERT INTO {rng.choice(homes)} VALUES ({id}, {expand(ROW, rng)})" for id in range(rng.choice((0, 1, 2, 3, 5)))]
         with self.subTest(f"SYZYGY_SEED={SEED} SYZYGY_ROWS_CASE={number}", statements=statements, rows=rows):
