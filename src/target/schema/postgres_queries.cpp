@@ -28,7 +28,8 @@ types as not materialized (select * from pg_type t where typnamespace = any (arr
   and case typtype when 'c' then (select relkind = 'c' from pg_class where oid = typrelid) when 'm' then false
     when 'b' then (select typarray from pg_type where oid = t.typelem) is distinct from oid else true end),
 sequences as not materialized (
-  select c.*, d.refobjid as table_oid, concat_ws(' ', 'AS ' || format_type(seqtypid, null),
+  select c.*, d.refobjid as table_oid, concat_ws(' ', case when relpersistence = 'u' then 'UNLOGGED' end,
+    'AS ' || format_type(seqtypid, null),
     'START ' || nullif(seqstart, 1), 'INCREMENT ' || nullif(seqincrement, 1), 'MINVALUE ' || nullif(seqmin, 1),
     'MAXVALUE ' || nullif(seqmax, case seqtypid when 'int2'::regtype then 32767 when 'int4'::regtype then 2147483647
                                   else 9223372036854775807 end),
@@ -96,7 +97,11 @@ select 'p' || p.oid, case prokind when 'p' then 'procedure' when 'a' then 'aggre
   case when prokind = 'a' then (
       select concat_ws(' ', 'SFUNC ' || aggtransfn::regprocedure, 'STYPE ' || format_type(aggtranstype, null),
         'FINALFUNC ' || nullif(aggfinalfn, 0)::regprocedure, 'COMBINEFUNC ' || nullif(aggcombinefn, 0)::regprocedure,
-        'INITCOND ' || quote_literal(agginitval), 'SORTOP ' || nullif(aggsortop, 0)::regoperator)
+        'SERIALFUNC ' || nullif(aggserialfn, 0)::regprocedure, 'DESERIALFUNC ' || nullif(aggdeserialfn, 0)::regprocedure,
+        'MSFUNC ' || nullif(aggmtransfn, 0)::regprocedure, 'MINVFUNC ' || nullif(aggminvtransfn, 0)::regprocedure,
+        'MFINALFUNC ' || nullif(aggmfinalfn, 0)::regprocedure, 'MINITCOND ' || quote_literal(aggminitval),
+        'INITCOND ' || quote_literal(agginitval), 'SORTOP ' || nullif(aggsortop, 0)::regoperator,
+        case proparallel when 's' then 'PARALLEL SAFE' when 'r' then 'PARALLEL RESTRICTED' end)
       from pg_aggregate where aggfnoid = p.oid)
     when (lanispl and not lanpltrusted) or prosrc like 'begin raise exception % errcode = ''SZ001''; end'
       then concat_ws(' ', 'RETURNS ' || pg_get_function_result(p.oid), '(in an untrusted language)')
@@ -119,6 +124,7 @@ select 't' || t.oid, case typtype when 'd' then 'domain' else 'type' end, format
       case when typnotnull then 'NOT NULL' end, 'DEFAULT ' || pg_get_expr(typdefaultbin, 0, true))
     when 'r' then (
       select concat_ws(' ', 'RANGE OF ' || format_type(rngsubtype, null),
+        (select 'SUBTYPE_OPCLASS ' || quote_ident(opcname) from pg_opclass where oid = rngsubopc and not opcdefault),
         'COLLATE ' || nullif(rngcollation, 0)::regcollation, 'CANONICAL ' || nullif(rngcanonical, 0)::regprocedure,
         'SUBTYPE_DIFF ' || nullif(rngsubdiff, 0)::regprocedure)
       from pg_range where rngtypid = t.oid)
@@ -175,6 +181,9 @@ from pg_constraint k join types t on t.oid = contypid where contype = 'c')sql";
 constexpr std::string_view kIndexes = R"sql(
 select 'r' || indrelid, 'index', quote_ident(relname), concat_ws(' ', case when indisunique then 'UNIQUE' end,
   substr(definition, strpos(definition, before_method) + length(before_method) - length('USING ')),
+  case when indexprs is not null then (
+    select string_agg(format('COLUMN %s STATISTICS %s', attnum, attstattarget), ' ' order by attnum)
+    from pg_attribute where attrelid = indexrelid and attstattarget >= 0) end,
   case when not indisvalid then 'INVALID' end)
 from (select x.*, i.relname, pg_get_indexdef(indexrelid, 0, true) as definition,
         ' ' || indrelid::regclass || ' USING ' as before_method
@@ -183,8 +192,9 @@ from (select x.*, i.relname, pg_get_indexdef(indexrelid, 0, true) as definition,
         and indrelid not in (select objid from dependents where classid = 'pg_class'::regclass)
         and indexrelid not in (select conindid from pg_constraint where contype in ('p', 'u', 'x')) offset 0) indexes
 union all
-select 'r' || stxrelid, 'statistics', quote_ident(stxname),
-  regexp_replace(pg_get_statisticsobjdef(s.oid), '^CREATE STATISTICS ([^ "]|"[^"]*")+ ', '')
+select 'r' || stxrelid, 'statistics', quote_ident(stxname), concat_ws(' ',
+  regexp_replace(pg_get_statisticsobjdef(s.oid), '^CREATE STATISTICS ([^ "]|"[^"]*")+ ', ''),
+  'STATISTICS ' || nullif(stxstattarget, -1))
 from pg_statistic_ext s join relations c on c.oid = stxrelid)sql";
 
 constexpr std::string_view kTriggersAndPolicies = R"sql(
@@ -231,11 +241,12 @@ where toast.reloptions is not null
 union all
 select 'r' || attrelid, 'option', quote_ident(attname) || '.' || option_name, option_value
 from relations c join pg_attribute on attrelid = c.oid join pg_type t on t.oid = atttypid,
-  pg_options_to_table(array_remove(attoptions || array[case when attstattarget >= 0 then 'statistics=' || attstattarget end,
+  pg_options_to_table(array_remove(attoptions || attfdwoptions ||
+    array[case when attstattarget >= 0 then 'statistics=' || attstattarget end,
     'storage=' || case nullif(attstorage, typstorage) when 'p' then 'plain' when 'e' then 'external' when 'm' then 'main'
                   when 'x' then 'extended' end], null))
 where attnum > 0 and relkind in ('r', 'p', 'f', 'm')
-  and (attoptions is not null or attstattarget >= 0 or attstorage <> typstorage))sql";
+  and (attoptions is not null or attfdwoptions is not null or attstattarget >= 0 or attstorage <> typstorage))sql";
 
 // One part for each role. Routines and types are open to PUBLIC by default, so for them the exception is a part.
 constexpr std::string_view kPrivileges = R"sql(,

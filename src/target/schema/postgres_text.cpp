@@ -49,6 +49,9 @@ class Rewriter {
   [[nodiscard]] bool has(std::size_t at, std::string_view text) const {
     return at < size() && tokens_[at].text == text;
   }
+  [[nodiscard]] bool is_name(std::size_t at) const {
+    return at < size() && (tokens_[at].kind == LexemeKind::kWord || tokens_[at].kind == LexemeKind::kQuotedName);
+  }
   [[nodiscard]] bool has_cast(std::size_t at) const { return has(at, ":") && has(at + 1, ":"); }
   [[nodiscard]] std::string_view text_of(std::size_t from, std::size_t end) const {
     return text_.substr(tokens_[from].offset, tokens_[end - 1].end() - tokens_[from].offset);
@@ -56,8 +59,7 @@ class Rewriter {
 
   // The end of the type name that begins at this token, without its modifier and brackets.
   [[nodiscard]] std::size_t end_of_type(std::size_t at) const {
-    if (at >= size() || (tokens_[at].kind != LexemeKind::kWord && tokens_[at].kind != LexemeKind::kQuotedName))
-      return at;
+    if (!is_name(at)) return at;
     if (has(at + 1, ".") && at + 2 < size()) return at + 3;
     std::size_t end = at + 1;
     const auto continues = [&](std::string_view word) { return has(end, word); };
@@ -65,7 +67,14 @@ class Rewriter {
     return end;
   }
 
+  // Whether the parenthesis at this token belongs to the name before it.
+  [[nodiscard]] bool opens_arguments(std::size_t at) const {
+    return at > 0 && is_name(at - 1) && tokens_[at - 1].end() == tokens_[at].offset;
+  }
+
+  void insert_before(std::size_t at, std::string_view text) { edits_[tokens_[at].offset].inserted += text; }
   void insert_after(std::size_t at, std::string_view text) { edits_[tokens_[at].end()].inserted += text; }
+  void remove_one(std::size_t at) { edits_[tokens_[at].offset].resume = tokens_[at].end(); }
   // Also removes the blanks before the first token.
   void remove(std::size_t from, std::size_t end) { edits_[tokens_[from - 1].end()].resume = tokens_[end - 1].end(); }
 
@@ -91,27 +100,51 @@ class Rewriter {
   std::map<std::size_t, Edit> edits_;  // by offset
 };
 
+struct ArrayElement {
+  std::size_t first = 0;     // its token
+  bool is_compound = false;  // even pretty output would put it in parentheses before a cast
+};
+
+// `close` is the last token of ARRAY[...], which has these elements.
+void move_cast_to_elements(Rewriter& rewriter, const std::vector<ArrayElement>& elements, std::size_t close) {
+  const std::size_t array = elements.front().first - 2;
+  const bool enclosed =
+      array > 0 && rewriter.has(array - 1, "(") && rewriter.has(close + 1, ")") && !rewriter.opens_arguments(array - 1);
+  const std::size_t cast = close + (enclosed ? 2 : 1);
+  if (!rewriter.has_cast(cast)) return;
+  const std::size_t end = rewriter.end_of_type(cast + 2);
+  if (!rewriter.has(end, "[") || !rewriter.has(end + 1, "]")) return;
+  for (std::size_t i = 0; i < elements.size(); ++i) {
+    const std::size_t last = i + 1 < elements.size() ? elements[i + 1].first - 2 : close - 1;
+    if (enclosed || elements[i].is_compound) {
+      rewriter.insert_before(elements[i].first, "(");
+      rewriter.insert_after(last, ")");
+    }
+    rewriter.insert_after(last, rewriter.text_of(cast, end));
+  }
+  if (enclosed) rewriter.remove_one(array - 1);
+  rewriter.remove(close + 1, end + 2);
+}
+
 std::string with_casts_on_elements(std::string_view text) {
-  struct Bracket {
-    bool is_array = false;
-    std::vector<std::size_t> element_ends = {};
-  };
   Rewriter rewriter(text);
-  std::vector<Bracket> open;
+  std::vector<std::vector<ArrayElement>> open;  // for each bracket; empty unless it is that of an ARRAY
+  const auto element_at = [&](std::size_t first) { return ArrayElement{first, rewriter.has(first, "(")}; };
   for (std::size_t i = 0; i < rewriter.size(); ++i) {
-    if (rewriter.has(i, "(") || rewriter.has(i, "[")) {
-      open.push_back({i > 0 && rewriter.has(i - 1, "ARRAY") && rewriter.has(i, "[") && !rewriter.has(i + 1, "]")});
-    } else if (!open.empty() && rewriter.has(i, ",")) {
-      open.back().element_ends.push_back(i - 1);
-    } else if (!open.empty() && (rewriter.has(i, ")") || rewriter.has(i, "]"))) {
-      Bracket closed = std::move(open.back());
+    const std::string_view token = rewriter.token(i).text;
+    if (token == "(" || token == "[") {
+      open.emplace_back();
+      const bool is_array = token == "[" && i > 0 && rewriter.has(i - 1, "ARRAY") && !rewriter.has(i + 1, "]");
+      if (is_array) open.back().push_back(element_at(i + 1));
+    } else if (open.empty()) {
+      continue;
+    } else if (token == ")" || token == "]") {
+      if (!open.back().empty()) move_cast_to_elements(rewriter, open.back(), i);
       open.pop_back();
-      if (!closed.is_array || !rewriter.has_cast(i + 1)) continue;
-      const std::size_t end = rewriter.end_of_type(i + 3);
-      if (!rewriter.has(end, "[") || !rewriter.has(end + 1, "]")) continue;
-      closed.element_ends.push_back(i - 1);
-      for (const std::size_t last : closed.element_ends) rewriter.insert_after(last, rewriter.text_of(i + 1, end));
-      rewriter.remove(i + 1, end + 2);
+    } else if (!open.back().empty() && token == ",") {
+      open.back().push_back(element_at(i + 1));
+    } else if (!open.back().empty() && std::string_view("+-*/<>=~!@#%^&|?").contains(token.front())) {
+      open.back().back().is_compound = true;
     }
   }
   return rewriter.result();
@@ -145,7 +178,7 @@ std::string without_redundant_tokens(std::string_view text) {
 }  // namespace
 
 std::string canonical_postgres(std::string definition) {
-  if (definition.contains("]::")) definition = with_casts_on_elements(definition);
+  if (definition.contains("]::") || definition.contains("])::")) definition = with_casts_on_elements(definition);
   if (definition.contains("varying::") || definition.contains(" AS "))
     definition = without_redundant_tokens(definition);
   return definition;

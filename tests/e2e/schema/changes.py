@@ -15,6 +15,7 @@ TEMPLATES = {
         "ALTER TABLE audit.log DETACH PARTITION audit.log_2024; ALTER TABLE audit.log ATTACH PARTITION audit.log_2024"
         " {DEFAULT|FOR VALUES FROM ('2024-01-01') TO ('2025-01-01')|FOR VALUES FROM ('2024-01-01') TO ('2026-01-01')}",
         "{CREATE SCHEMA extra|CREATE EXTENSION hstore|ALTER EXTENSION citext SET SCHEMA audit|ALTER SCHEMA audit RENAME TO trail}",
+        "ALTER FOREIGN TABLE remote {OPTIONS (SET table_name|ALTER id OPTIONS (SET column_name} '{far|key}')",
         "{CREATE COLLATION plain (locale = 'C')|CREATE TEXT SEARCH CONFIGURATION words (copy = simple)}",
     ),
     "column": (
@@ -46,6 +47,7 @@ TEMPLATES = {
         "DROP INDEX users_name; CREATE INDEX users_name ON users ({lower|lower|upper}(name)) WHERE state IN ('new', {'active'|'x'})",
         "DROP INDEX audit.log_id; CREATE INDEX log_id ON {|ONLY} audit.log (id)",
         "{ALTER INDEX orders_key SET (fillfactor = 60)|ALTER TABLE orders CLUSTER ON orders_key|DROP STATISTICS users_pairs}",
+        "ALTER {INDEX users_name ALTER 1|STATISTICS users_pairs} SET STATISTICS {50|-1}",
         "UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'users_name'::regclass",
         "CREATE INDEX leftover ON users (age); UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'leftover'::regclass",
     ),
@@ -60,7 +62,9 @@ TEMPLATES = {
         "CREATE OR REPLACE FUNCTION twice(n {int|int|bigint|int DEFAULT 1}) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT n * {2|2|3}'",
         "ALTER FUNCTION twice(int) {STABLE|IMMUTABLE|STRICT|SECURITY DEFINER|SET search_path = audit|COST 5|PARALLEL SAFE}",
         "DROP {FUNCTION twice(int)|PROCEDURE tidy|AGGREGATE product (int)}",
-        "CREATE OR REPLACE AGGREGATE product (int) (sfunc = {int4mul|int4pl}, stype = int, initcond = '{1|2}')",
+        "CREATE OR REPLACE AGGREGATE product (int) (sfunc = {int4mul|int4pl}, stype = int, initcond = '{1|2}'"
+        "{||, parallel = safe|, msfunc = int4mul, minvfunc = int4div, mstype = int})",
+        "CREATE OR REPLACE FUNCTION is_open(state varchar) RETURNS bool LANGUAGE sql RETURN state IN ('new', '{act|pass}' || 'ive')",
     ),
     "trigger": (
         "ALTER TABLE users {DISABLE|ENABLE|ENABLE ALWAYS|ENABLE REPLICA} TRIGGER users_touch",
@@ -78,7 +82,7 @@ TEMPLATES = {
     ),
     "sequence": (
         "ALTER SEQUENCE {tickets|users_id_seq|orders_id_seq} {INCREMENT 2|INCREMENT 1|CACHE 9|CYCLE|MAXVALUE 999|START 100|RESTART 500}",
-        "ALTER SEQUENCE {tickets|users_id_seq} {AS bigint|AS int|OWNED BY NONE|OWNED BY users.age|MINVALUE 0|RENAME TO numbers}",
+        "ALTER SEQUENCE {tickets|users_id_seq} {AS bigint|AS int|OWNED BY NONE|OWNED BY users.age|MINVALUE 0|SET UNLOGGED|RENAME TO numbers}",
         "{CREATE SEQUENCE extra|DROP SEQUENCE tickets}",
     ),
     "policy": (

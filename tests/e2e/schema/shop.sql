@@ -23,13 +23,18 @@ CREATE TABLE orders (
   doubled numeric GENERATED ALWAYS AS (total * 2) STORED,
   kind varchar(8),
   note text,
-  during span CONSTRAINT not_empty CHECK (NOT isempty(during))
+  during span CONSTRAINT not_empty CHECK (NOT isempty(during)),
+  CONSTRAINT grouped CHECK (total - (id - 1) > 0 AND id > 0 AND (kind = 'a' OR kind = 'b' OR note = '')),
+  CONSTRAINT computed_list CHECK (kind NOT IN ('x' || 'y', 'z') AND id <> ALL (ARRAY[user_id + 1, 2]::int[]::bigint[]))
 );
 CREATE TABLE "Odd ""Name""" ("Mixed Case" int, "select" text, note text);
 CREATE TABLE audit.log (id int NOT NULL, at date NOT NULL, user_id int REFERENCES users, note text) PARTITION BY RANGE (at);
 CREATE TABLE audit.log_2024 PARTITION OF audit.log FOR VALUES FROM ('2024-01-01') TO ('2025-01-01');
 CREATE TABLE animals (name text CHECK (name <> ''), legs int DEFAULT 4);
 CREATE TABLE birds (wings int) INHERITS (animals);
+CREATE FOREIGN DATA WRAPPER nowhere;
+CREATE SERVER elsewhere FOREIGN DATA WRAPPER nowhere;
+CREATE FOREIGN TABLE remote (id int OPTIONS (column_name 'key')) SERVER elsewhere OPTIONS (table_name 'far');
 
 CREATE INDEX users_name ON users (lower(name)) WHERE state IN ('new', 'active');
 CREATE UNIQUE INDEX orders_key ON orders (user_id, id);
@@ -45,6 +50,7 @@ BEGIN
   RETURN NEW;
 END $$;
 CREATE FUNCTION twice(n int) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT n * 2';
+CREATE FUNCTION is_open(state varchar) RETURNS bool LANGUAGE sql RETURN state IN ('new', 'act' || 'ive');
 CREATE PROCEDURE tidy(ids int[]) LANGUAGE sql AS 'SELECT 1';
 CREATE AGGREGATE product (int) (sfunc = int4mul, stype = int, initcond = '1');
 CREATE TRIGGER users_touch BEFORE UPDATE ON users FOR EACH ROW WHEN (NEW.state IN ('new', 'active')) EXECUTE FUNCTION touch();

@@ -18,9 +18,28 @@ def sorted_lines(match):
     return "".join(sorted(line.rstrip(",") + "\n" for line in match[0].splitlines()))
 
 
+def ungrouped(dump):
+    """AND and OR are associative, so (a AND (b AND c)) becomes (a AND b AND c). A dump has parentheses around each operation."""
+    groups = [[]]
+    for token in re.findall(r"""'[^']*'|"[^"]*"|\w+|.""", dump, flags=re.S):
+        if token == "(":
+            groups.append([])
+        else:
+            item = groups.pop() if token == ")" else token
+            groups[-1].append(item)
+
+    def text(group, outer):
+        operators = [word for word in ("AND", "OR") if word in group]
+        inside = "".join(item if isinstance(item, str) else text(item, operators) for item in group)
+        return inside if len(operators) == 1 and operators == outer else f"({inside})"
+
+    [whole] = groups
+    return "".join(item if isinstance(item, str) else text(item, []) for item in whole)
+
+
 def meaning_of(dump):
-    """Without the order of columns and grants, and the names that PostgreSQL 18 gives to NOT NULL."""
-    dump = re.sub(r"^(--.*|)\n", "", dump, flags=re.M)
+    """Without the order of columns and grants, needless grouping, and the names that PostgreSQL 18 gives to NOT NULL."""
+    dump = ungrouped(re.sub(r"^(--.*|)\n", "", dump, flags=re.M))
     dump = re.sub(r' CONSTRAINT (\w+|"([^"]|"")+") NOT NULL', " NOT NULL", dump)
     dump = re.sub(r"^CREATE (UNLOGGED )?TABLE .*\(\n(    .*\n)+", sorted_lines, dump, flags=re.M)
     return re.sub(r"^((GRANT|REVOKE) .*\n)+", sorted_lines, dump, flags=re.M)
@@ -57,6 +76,15 @@ class DriftOracleTest(SchemaCase):
         dumped = list(difflib.unified_diff(self.expected.splitlines(), meaning.splitlines(), n=0))
         self.assertEqual(bool(found), meaning != self.expected, f"drift: {found}; pg_dump: {dumped}")
         return bool(found)
+
+    def test_parentheses_are_drift_only_if_they_change_the_meaning(self):
+        for condition, matters in (
+            ("total - (id - 1) > 0 AND (id > 0 AND (kind = 'a' OR (kind = 'b' OR note = '')))", False),
+            ("total - (id - 1) > 0 AND (id > 0 AND kind = 'a' OR kind = 'b' OR note = '')", True),
+            ("total - id - 1 > 0 AND id > 0 AND (kind = 'a' OR kind = 'b' OR note = '')", True),
+        ):
+            change = f"ALTER TABLE orders DROP CONSTRAINT grouped, ADD CONSTRAINT grouped CHECK ({condition})"
+            self.assertEqual(self.compare(change, restored=False), matters, condition)
 
     def test_drift_agrees_with_pg_dump(self):
         self.assertFalse(self.compare("SELECT", restored=True))
