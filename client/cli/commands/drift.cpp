@@ -6,34 +6,25 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/drift_report.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/run/accepted.h"
-#include "client/cli/run/migrations.h"
+#include "client/cli/run/inspected_target.h"
 #include "client/cli/run/replay_setup.h"
 
 namespace syzygy::cli {
 namespace {
 
 Result<DriftReport> drift_report(const Context& context, const DriftArgs& args) {
-  const std::string& url = context.settings.database;
   auto files = read_project(context);
-  if (!files) return std::unexpected(files.error());
-  db::TargetOptions options = target_options(context);
-  options.schemas = files->project.schemas;
-  auto target = applier::open_target(url, options);
-  if (!target) return std::unexpected(target.error());
-  auto inspection = schema::inspect(**target, url, options);
+  auto database = files ? open_for_inspection(context, *files) : std::unexpected(files.error());
+  if (!database) return std::unexpected(database.error());
+  auto inspection = schema::inspect(*database->target, context.settings.database, database->options);
   if (!inspection) return std::unexpected(inspection.error());
+  const auto applied = applied_in(*database, inspection->snapshot, files->directory);
+  if (!applied) return std::unexpected(applied.error());
+  DriftReport report{database->target->describe(), inspection->snapshot.applied.size(),
+                     inspection->description.invalid_indexes};
+  database->target.reset();  // the replay may take long
 
-  const history::Snapshot& snapshot = inspection->snapshot;
-  migration::match_history(files->directory, history::applied_steps(snapshot));
-  if (auto refusal =
-          applier::refuses_unadopted(snapshot, history::known_steps(files->directory), options.command_flags))
-    return std::unexpected(std::move(*refusal));
-  const std::vector<migration::AppliedStep> applied = applied_steps_for(files->directory, snapshot, **target);
-  DriftReport report{(*target)->describe(), snapshot.applied.size(), inspection->description.invalid_indexes};
-  target->reset();  // the replay may take long
-
-  auto drift = schema::find_drift(std::move(*inspection), files->directory, applied, replay_request(context),
+  auto drift = schema::find_drift(std::move(*inspection), files->directory, *applied, replay_request(context),
                                   replay_options(context, *files));
   if (!drift) return std::unexpected(drift.error());
   report.drift = std::move(*drift);

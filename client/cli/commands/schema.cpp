@@ -5,7 +5,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/replay_setup.h"
-#include "schema/schema_file.h"
+#include "client/cli/run/schema_file.h"
 
 namespace syzygy::cli {
 
@@ -15,7 +15,9 @@ int run_command(const Context& context, const SchemaArgs& args) {
   if (const int code = args.write ? require(context, path, "--schema-file", "schema.txt") : 0) return code;
   const auto file = path.empty() ? schema::SchemaFile{} : schema::read_schema_file(path);
   if (!file) return fail_replay(context, file.error());
-  const auto text = schema_text(context, {file->major, ""});
+  // What happens to be installed must not change the file's version.
+  const bool keeps_version = args.write && context.settings.scratch.empty();
+  const auto text = schema_text(context, *file, keeps_version ? FileVersion::kRequired : FileVersion::kPreferred);
   if (!text) return fail_replay(context, text.error());
   if (!args.write) {
     std::fputs(text->c_str(), stdout);

@@ -78,16 +78,4 @@ int fail_replay(const Context& context, Error error) {
   return fail(context, is_setup ? kExitUsage : plan_exit_code(error), error);
 }
 
-Result<std::string> schema_text(const Context& context, const scratch::WantedVersion& version) {
-  const auto files = read_project(context);
-  if (!files) return std::unexpected(files.error());
-  const auto steps = schema::pending_steps(files->directory, {}, replay_request(context));
-  if (!steps) return std::unexpected(steps.error());
-  schema::ReplayOptions options = replay_options(context, *files);
-  options.scratch.version = version;
-  const auto description = schema::describe_steps(*steps, std::move(options));
-  if (!description) return std::unexpected(description.error());
-  return schema::to_text(*description);
-}
-
 }  // namespace syzygy::cli

@@ -34,7 +34,4 @@ migration::PlanRequest replay_request(const Context& context);
 // Prints the error, and returns the exit code.
 int fail_replay(const Context& context, Error error);
 
-// The text of the schema that the whole directory builds. Errors: those of read_project() and describe_steps().
-Result<std::string> schema_text(const Context& context, const scratch::WantedVersion& version);
-
 }  // namespace syzygy::cli

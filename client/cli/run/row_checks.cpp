@@ -5,27 +5,29 @@
 #include "base/escaping.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/row_report.h"
-#include "client/cli/run/accepted.h"
+#include "client/cli/run/inspected_target.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/replay_setup.h"
+#include "schema/drift.h"
 
 namespace syzygy::cli {
 namespace {
 
 Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Duration time_limit) {
-  auto migrations = Migrations::open(context);
-  if (!migrations) return std::unexpected(migrations.error());
-  auto snapshot = migrations->read_history();
+  auto files = read_project(context);
+  auto database = files ? open_for_inspection(context, *files) : std::unexpected(files.error());
+  if (!database) return std::unexpected(database.error());
+  auto snapshot = database->target->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
   snapshot->backfills.clear();  // a queued one has yet to write its rows, so it counts as pending
-  const auto applied = applied_steps_for(migrations->directory(), *snapshot, migrations->target());
-  const auto pending = schema::pending_steps(migrations->directory(), applied, replay_request(context));
+  const auto applied = applied_in(*database, *snapshot, files->directory);
+  if (!applied) return std::unexpected(applied.error());
+  const auto pending = schema::pending_steps(files->directory, *applied, replay_request(context));
   if (!pending) return std::unexpected(pending.error());
-  const auto working_schema = migrations->target().default_schema();
-  if (!working_schema) return std::unexpected(working_schema.error());
-  db::TargetOptions options = target_options(context);
-  options.schemas.first = *working_schema;
-  return rows::check_rows(*pending, context.settings.database, std::move(options), time_limit);
+  const auto default_schema = database->target->default_schema();
+  if (!default_schema) return std::unexpected(default_schema.error());
+  database->options.schemas.first = schema::migrated_schema(*snapshot).value_or(*default_schema);
+  return rows::check_rows(*pending, context.settings.database, database->options, time_limit);
 }
 
 }  // namespace

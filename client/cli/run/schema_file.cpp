@@ -8,7 +8,6 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/replay_setup.h"
-#include "schema/schema_file.h"
 
 namespace syzygy::cli {
 namespace {
@@ -21,12 +20,7 @@ struct SchemaFileState {
 Result<SchemaFileState> schema_file_state(const Context& context) {
   auto file = schema::read_schema_file(context.settings.schema_file);
   if (!file) return std::unexpected(file.error());
-  // The text must not depend on one database, as it would through Flyway's placeholders.
-  Settings settings = context.settings;
-  settings.dialect = dialect_of(settings) == migration::Dialect::kSqlite ? "sqlite" : "postgresql";
-  settings.database.clear();
-  auto current = schema_text({settings, context.reporter, context.stop, context.quit},
-                             {file->major, file->major == 0 ? "" : shown(file->path)});
+  auto current = schema_text(context, *file, FileVersion::kRequired);
   if (!current) return std::unexpected(current.error());
   return SchemaFileState{std::move(*file), std::move(*current)};
 }
@@ -37,6 +31,25 @@ std::string write_command(const Settings& settings) {
 }
 
 }  // namespace
+
+Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version) {
+  Settings settings = context.settings;
+  if (settings.dialect.empty()) {
+    const bool is_sqlite = file.text.empty() ? dialect_of(settings) == migration::Dialect::kSqlite : file.major == 0;
+    settings.dialect = is_sqlite ? "sqlite" : "postgresql";
+  }
+  settings.database.clear();  // the text must not depend on one database, as it would through Flyway's placeholders
+  const Context neutral{settings, context.reporter, context.stop, context.quit};
+  const auto files = read_project(neutral);
+  if (!files) return std::unexpected(files.error());
+  const auto steps = schema::pending_steps(files->directory, {}, replay_request(neutral));
+  if (!steps) return std::unexpected(steps.error());
+  schema::ReplayOptions options = replay_options(neutral, *files);
+  options.scratch.version = {file.major, version == FileVersion::kRequired && file.major != 0 ? shown(file.path) : ""};
+  const auto description = schema::describe_steps(*steps, std::move(options));
+  if (!description) return std::unexpected(description.error());
+  return schema::to_text(*description);
+}
 
 void refresh_schema_file(const Context& context) {
   const std::string path = shown(context.settings.schema_file);

@@ -1,16 +1,27 @@
-// schema_file.h - keeps the file that `schema_file` names current. Each function does nothing without that setting.
+// schema_file.h - keeps the file that `schema_file` names current.
 //
-// They use the version of PostgreSQL that the file records, so that two machines cannot disagree about it. Only
-// `syzygy schema --write` moves the file to another version.
+// The file records its database and version, which are used so that two machines cannot disagree about it. Only
+// `syzygy schema --write --scratch` moves the file to another version.
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <string>
 
 #include "base/result.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/check_report.h"
+#include "schema/schema_file.h"
 
 namespace syzygy::cli {
+
+enum class FileVersion : std::uint8_t { kRequired, kPreferred };
+
+// The text of the schema that the whole directory builds, which `file` should contain. Errors: those of read_project()
+// and describe_steps().
+Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version);
+
+// These two do nothing without that setting.
 
 // After a local run, which has succeeded even if this fails. A failure is therefore only a warning.
 void refresh_schema_file(const Context& context);

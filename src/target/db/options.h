@@ -83,6 +83,7 @@ struct TargetOptions {
   bool records_ahead = false;  // deferred steps are listed in a kept table too, as they always are in that one
   // Returns the tool's exit code. An error means that it was not asked to migrate.
   std::function<Result<int>(const ToolRun&)> run_tool = {};
+  bool reads_only = false;  // errors then advise no privilege to write
 };
 
 }  // namespace syzygy::db

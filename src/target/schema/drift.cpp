@@ -1,14 +1,15 @@
 #include "schema/drift.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 #include <utility>
 
 #include "address/address.h"
+#include "address/sqlite.h"
 #include "db/driver.h"
 #include "db/pacing.h"
 #include "db/quote.h"
-#include "migration/sql/lexer.h"
 #include "schema/catalog.h"
 
 namespace syzygy::schema {
@@ -16,6 +17,12 @@ namespace {
 
 constexpr int kInspectAttemptsMax = 4;
 constexpr Duration kInspectPause{250};
+
+constexpr const char* kSessionFacts = R"sql(
+select pg_catalog.current_setting('TimeZone'), pg_catalog.current_setting('search_path'), pg_catalog.current_schema(),
+  (select pg_catalog.pg_get_userbyid(relowner) from pg_catalog.pg_class
+   join pg_catalog.pg_namespace n on n.oid = relnamespace
+   where nspname in ('syzygy', 'syzygy_target') and relname = 'history' order by nspname desc limit 1))sql";
 
 bool same_history(const history::Snapshot& a, const history::Snapshot& b) {
   const auto same_row = [](const history::AppliedRow& x, const history::AppliedRow& y) {
@@ -32,15 +39,12 @@ db::Sql<void> read_schema(db::Driver& database, migration::Dialect dialect, Dura
   if (!description) return std::unexpected(description.error());
   inspection.description = std::move(*description);
   if (is_sqlite) return {};
-  const auto settings =
-      read({"select pg_catalog.current_setting('TimeZone'), pg_catalog.current_setting('search_path'), "
-            "pg_catalog.current_schema()"});
+  const auto settings = read({kSessionFacts});
   if (!settings) return std::unexpected(settings.error());
   inspection.time_zone = settings->front()[0];
   inspection.search_path = settings->front()[1];
-  // The role that reads need not have the search path of the one that migrates.
-  const std::optional<history::OtherSchema>& other = inspection.snapshot.other_schema;
-  inspection.working_schema = other && !other->recorded.empty() ? other->recorded : settings->front()[2];
+  inspection.working_schema = migrated_schema(inspection.snapshot).value_or(settings->front()[2]);
+  inspection.migrating_role = settings->front()[3];
   return {};
 }
 
@@ -61,26 +65,27 @@ Result<Inspection> inspect_once(applier::Target& target, db::Driver& database, m
   return inspection;
 }
 
-bool creates_schema(const migration::PlannedStep& step, const std::string& name) {
-  return std::ranges::any_of(step.statements, [&](const migration::Statement& statement) {
-    migration::Lexer lexer(migration::Dialect::kPostgres, statement.text);
-    const auto next = [&] { return lexer.next_visible().value_or(migration::Lexeme{}); };
-    // With IF NOT EXISTS, it does no harm if the schema exists.
-    return next().is("CREATE") && next().is("SCHEMA") &&
-           migration::name_of(migration::Dialect::kPostgres, next()) == name;
-  });
+// With IF NOT EXISTS, it does no harm if the schema exists. AUTHORIZATION CURRENT_USER leaves it without a name.
+bool creates_working_schema(const migration::PlannedStep& step, const Inspection& inspection) {
+  const auto creates_it = [&](const migration::Action& action) {
+    if (action.object.kind != migration::ObjectKind::kSchema || !creates_new(action) || action.if_exists) return false;
+    return inspection.working_schema == (action.object.name.empty() ? inspection.migrating_role : action.object.name);
+  };
+  return std::ranges::any_of(step.analyses,
+                             [&](const auto& one) { return std::ranges::any_of(one.actions, creates_it); });
 }
 
-// Makes the scratch server resolve names and times as the database does.
+// Makes the scratch server resolve names, times and CURRENT_USER as the database does.
 void imitate(const Inspection& inspection, const Steps& steps, scratch::ScratchOptions& options) {
   options.version = {inspection.description.major, "the database"};
+  options.user = inspection.migrating_role;  // default privileges depend on it
   options.settings.emplace_back("TimeZone", inspection.time_zone);
   const std::string& schema = inspection.working_schema;
   if (schema.empty()) return;
   options.settings.emplace_back(
       "search_path",
       db::quoted_identifier(schema) + (inspection.search_path.empty() ? "" : ", ") + inspection.search_path);
-  const auto creates_it = [&](const migration::PlannedStep& step) { return creates_schema(step, schema); };
+  const auto creates_it = [&](const migration::PlannedStep& step) { return creates_working_schema(step, inspection); };
   if (schema != "public" && std::ranges::none_of(steps, creates_it)) options.schemas.all.push_back(schema);
 }
 
@@ -129,11 +134,22 @@ Result<Steps> unfinished_steps(const history::Snapshot& snapshot, const Director
 
 }  // namespace
 
+std::optional<std::string> migrated_schema(const history::Snapshot& snapshot) {
+  const std::optional<history::OtherSchema>& other = snapshot.other_schema;
+  if (!other || other->recorded.empty()) return std::nullopt;
+  return other->recorded;
+}
+
 Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options) {
   const bool is_sqlite = address::kind_of(url) == address::Kind::kSqlite;
   const auto dialect = is_sqlite ? migration::Dialect::kSqlite : migration::Dialect::kPostgres;
   const auto database = is_sqlite ? db::sqlite_driver(url, options) : db::postgres_driver(url, options);
   if (!database) return std::unexpected(database.error());
+  // The driver takes a missing file for an empty database, which has no drift.
+  if (std::error_code error; is_sqlite && !std::filesystem::exists(address::read_sqlite(url)->path, error)) {
+    return failure(ErrorCode::kNotFound, "DATABASE_MISSING",
+                   target.describe() + " does not exist. Check the path in --database");
+  }
   if (auto connected = (*database)->connect(); !connected) return std::unexpected(connected.error());
   for (int attempt = 1;; ++attempt) {
     auto inspection = inspect_once(target, **database, dialect, options.lock_timeout);

@@ -4,6 +4,7 @@
 // Runs on the calling thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,10 @@
 
 namespace syzygy::schema {
 
+// The schema in which the migrations ran, if this session's search path begins with another. A role that only reads
+// need not have the search path of the one that migrates.
+std::optional<std::string> migrated_schema(const history::Snapshot& snapshot);
+
 // A database's history and its schema at the same time.
 struct Inspection {
   history::Snapshot snapshot;
@@ -23,10 +28,11 @@ struct Inspection {
   std::string time_zone = {};
   std::string search_path = {};
   std::string working_schema = {};  // of unqualified names; empty if none exists
+  std::string migrating_role = {};  // taken to be the owner of the history; empty if there is none
 };
 
 // `target` was opened with the other two arguments. Reads again if a migration ran meanwhile or held a lock. Errors:
-// those of the Target; DATABASE_BUSY.
+// those of the Target; DATABASE_BUSY; DATABASE_MISSING, for a file.
 Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options);
 
 struct Drift {

@@ -25,11 +25,23 @@ std::unexpected<Error> skipped_statement(const migration::PlannedStep& step, std
                  {{"file", step.file}, {"line", std::to_string(place.line)}});
 }
 
+const char* advice_on_replay(const Error& error) {
+  const auto state = error.metadata.find("sql_state");
+  if (state != error.metadata.end() && state->second == "42601") {  // syntax_error
+    return ". Correct it. If the migrations are for SQLite, set dialect = \"sqlite\" in syzygy.toml";
+  }
+  return ". If the server lacks an extension, install it, or pass another server with --scratch. If the migration "
+         "needs something that no migration creates, put that in a --setup-file";
+}
+
 class PostgresReplay final : public Replay {
  public:
   PostgresReplay(scratch::Scratch server, ReplayOptions options)
       : server_(std::move(server)), options_(std::move(options)) {}
-  ~PostgresReplay() override { server_.remove(); }
+  ~PostgresReplay() override {
+    database_ = {};  // otherwise DROP DATABASE ends the session, and then waits for it
+    server_.remove();
+  }
 
   Result<void> reset() override {
     database_ = {};
@@ -59,6 +71,7 @@ class PostgresReplay final : public Replay {
     for (const scratch::Skipped& skipped : migrator.skipped()) {
       if (skipped.may_change_schema) return skipped_statement(step, skipped.index, skipped.why);
     }
+    if (!done && done.error().reason == "MIGRATION_FAILED") done.error().message += advice_on_replay(done.error());
     return done;
   }
 
@@ -168,14 +181,7 @@ Result<std::unique_ptr<Replay>> Replay::open(ReplayOptions options) {
 
 Result<void> Replay::apply_all(std::span<const migration::PlannedStep> steps) {
   for (const migration::PlannedStep& step : steps) {
-    auto done = apply(step, {});
-    if (done) continue;
-    if (done.error().reason == "MIGRATION_FAILED") {
-      done.error().message +=
-          ". If the server lacks an extension, install it, or pass another server with --scratch. If the migration "
-          "needs something that no migration creates, put that in a --setup-file";
-    }
-    return done;
+    if (auto done = apply(step, {}); !done) return done;
   }
   return {};
 }

@@ -154,6 +154,7 @@ std::unexpected<Error> migration_failure(const migration::PlannedStep& step, std
     return scratch_failure("run " + where, error);
   }
   std::map<std::string, std::string> metadata{{"file", step.file}, {"cause", error.message}};
+  if (!error.state.empty()) metadata["sql_state"] = error.state;
   if (index) metadata["line"] = std::to_string(step.statements[*index].place.line);
   return failure(ErrorCode::kFailedPrecondition, "MIGRATION_FAILED",
                  where + " failed in the temporary database: " + error.message, std::move(metadata));

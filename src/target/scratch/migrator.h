@@ -27,8 +27,8 @@ struct Skipped {
   bool may_change_schema = false;  // it is not only about roles, the server or rows
 };
 
-// MIGRATION_FAILED, with the metadata "file", "cause" and, unless it was the COMMIT that failed, "line". If the
-// database did not refuse the statement, the error of scratch_failure().
+// MIGRATION_FAILED, with the metadata "file", "cause", PostgreSQL's "sql_state" and, unless it was the COMMIT that
+// failed, "line". If the database did not refuse the statement, the error of scratch_failure().
 std::unexpected<Error> migration_failure(const migration::PlannedStep& step, std::optional<std::size_t> index,
                                          const db::SqlError& error);
 

@@ -32,6 +32,19 @@ std::unexpected<Error> unsuitable(const std::string& why) {
                      "the same major version as production");
 }
 
+// A role that exists is not ours to change, and may lack privileges that the migrations need.
+db::Sql<void> act_as(const std::string& user, ScratchDatabase& database) {
+  if (user.empty()) return {};
+  const auto created = run_script(*database.session, create_role_call(user));
+  if (!created) return std::unexpected(created.error());
+  if (created->front().front() != "t") return {};
+  const std::string role = db::quoted_identifier(user);
+  const auto promoted = run_script(*database.session, "alter role " + role + " superuser");
+  if (!promoted) return std::unexpected(promoted.error());
+  database.reset_settings += "; set session authorization " + role;
+  return {};
+}
+
 }  // namespace
 
 std::unexpected<Error> scratch_failure(std::string_view doing, const db::SqlError& error) {
@@ -213,7 +226,8 @@ Result<ScratchDatabase> Scratch::create_database() {
         fmt::format("; {}; alter database {} owner to {}", create_role_call(value), name, db::quoted_identifier(value));
   }
   const auto installed = run_script(*database.session, setup, options_.quit);
-  if (!installed) return scratch_failure("set up the temporary database", installed.error());
+  const auto named = installed ? act_as(options_.user, database) : std::unexpected(installed.error());
+  if (!named) return scratch_failure("set up the temporary database", named.error());
   return database;
 }
 

@@ -30,6 +30,8 @@ struct ScratchOptions {
   std::function<void(const std::string&)> warn;
   WantedVersion version = {};
   address::Pairs settings = {};  // for the migrations; the URL overrides them
+  // The name under which the migrations run, as a superuser. It is ignored if the server already has that role.
+  std::string user = {};
 };
 
 // An empty database with the functions of server_guard.h and isolation.h.

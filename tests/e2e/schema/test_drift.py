@@ -1,5 +1,6 @@
 """syzygy drift: which steps it expects, what it leaves out, and what it needs from the database."""
 
+import os
 import sqlite3
 from contextlib import closing
 
@@ -63,6 +64,44 @@ class DriftTest(SchemaCase):
         self.assertEqual(self.drift(), [])
         self.assertEqual(self.drift("--database", self.url()), [])
 
+    def test_a_migration_creates_the_schema_of_its_role(self):
+        self.sql(f"GRANT CREATE ON DATABASE {self.database} TO deployer")
+        self.env["DATABASE_URL"] = self.url("deployer")
+        self.migrated(PRE + "CREATE SCHEMA AUTHORIZATION deployer; CREATE TABLE t ();")
+        self.assertEqual(self.drift(), [])
+
+    def test_default_privileges_and_current_user_are_those_of_the_role_that_migrates(self):
+        self.sql(f"ALTER DATABASE {self.database} OWNER TO deployer")
+        self.sql(setup := "ALTER DEFAULT PRIVILEGES FOR ROLE deployer GRANT SELECT ON TABLES TO app;")
+        (self.root / "setup.sql").write_text(setup)
+        path = f"{os.path.dirname(self.server.program('initdb'))}:{os.environ['PATH']}"
+        self.env.update(DATABASE_URL=self.url("deployer"), SYZYGY_SCRATCH="", SYZYGY_SETUP_FILE="setup.sql", PATH=path)
+        self.migrated(USERS + "CREATE POLICY own ON users TO CURRENT_USER USING (true);")
+        self.sql("GRANT INSERT ON users TO postgres")
+        self.assertEqual(self.drift("--database", self.url()), ["unexpected grant postgres on table public.users"])
+
+    def test_a_role_without_access_is_advised_only_to_read(self):
+        self.migrated(USERS)
+        advice = self.syzygy("drift", "--database", self.url("reader"), code=66).stderr.splitlines()[-1]
+        self.assertNotIn("INSERT", advice)
+        self.sql(advice)
+        self.assertEqual(self.drift("--database", self.url("reader")), [])
+
+    def test_settings_that_are_easily_missed(self):
+        self.migrated(
+            """CREATE SEQUENCE s; CREATE TABLE t (a int, b int); CREATE INDEX i ON t ((a + b)); CREATE STATISTICS x ON a, b FROM t;
+            CREATE AGGREGATE total (int) (sfunc = int4pl, stype = int); CREATE TYPE r AS RANGE (subtype = text);
+            CREATE FOREIGN DATA WRAPPER w; CREATE SERVER far FOREIGN DATA WRAPPER w; CREATE FOREIGN TABLE f (a int) SERVER far;"""
+        )
+        self.sql(
+            """ALTER SEQUENCE s SET UNLOGGED; ALTER INDEX i ALTER 1 SET STATISTICS 5; ALTER STATISTICS x SET STATISTICS 5;
+            CREATE OR REPLACE AGGREGATE total (int) (sfunc = int4pl, stype = int, parallel = safe);
+            DROP TYPE r; CREATE TYPE r AS RANGE (subtype = text, subtype_opclass = text_pattern_ops);
+            ALTER FOREIGN TABLE f ALTER a OPTIONS (column_name 'b')"""
+        )
+        kinds = [difference.split()[1] for difference in self.drift()]
+        self.assertEqual(kinds, ["aggregate", "option", "sequence", "index", "statistics", "type"])
+
     def test_the_guard_and_another_tools_history_are_left_out(self):
         (self.root / "migrations/1_users.sql").write_text(
             "-- +goose Up\nCREATE TABLE users (id int);\nGRANT SELECT ON goose_db_version TO app;\n"
@@ -123,6 +162,11 @@ class DriftTest(SchemaCase):
         (directory / "V1__users.sql").rename(directory / "V2__squash.sql")
         self.syzygy("history", "mark-applied", "2", "--requires", "1", "--reason", "squash")
         self.assertEqual(self.drift(), [])
+
+    def test_a_missing_sqlite_file_is_an_error(self):
+        self.use_sqlite()
+        self.migrations(USERS)
+        self.syzygy("drift", code=66, said=["app.db does not exist"])
 
     def test_sqlite(self):
         self.use_sqlite()

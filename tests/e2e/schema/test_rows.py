@@ -82,6 +82,51 @@ class RowsTest(SchemaCase):
         self.assertIn("row-level security", self.results()[0])
         self.syzygy("check", "--rows", said=["1 unknown"])
 
+    def test_a_role_with_another_search_path(self):
+        self.sql("CREATE SCHEMA shop; CREATE TABLE shop.other ()")
+        self.env.update(DATABASE_URL=self.url() + "?search_path=shop", SYZYGY_APPLICATION="shop")
+        self.migrations(shop := PRE + "CREATE TABLE users (email text); INSERT INTO users VALUES (NULL), (NULL);")
+        self.syzygy("migrate", "--local")
+        self.migrations(shop, NOT_NULL)
+        self.sql("GRANT USAGE ON SCHEMA syzygy TO reader; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy, shop, public TO reader")
+        self.env["DATABASE_URL"] = self.url("reader")
+        self.assertIn("permission denied for schema shop", self.results()[0])
+        self.sql("GRANT USAGE ON SCHEMA shop TO reader")
+        self.assertEqual(self.results(), [2])
+
+    def test_a_tool_step_may_write_anything(self):
+        captured = "-- syzygy:captured 3f9a0c61d09e5b27\n-- syzygy:record versions id='{}'\n"
+        self.migrations(TABLES, first := PRE + captured.format(1) + "CREATE TABLE versions (id text);")
+        self.syzygy("migrate", "--local")
+        self.sql("GRANT USAGE ON SCHEMA syzygy TO reader; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO reader")
+        self.env["DATABASE_URL"] = self.url("reader")  # which cannot read the tool's table
+        tool = POST + captured.format(2) + "-- syzygy:tool because it reads table users\n"
+        self.assertEqual(self.checks(first, tool, NOT_NULL), ["migrations/0003_m.sql may change any row first"])
+
+    def test_an_expression_is_evaluated_only_for_the_rows_that_the_migration_would(self):
+        numeric = "id > 3 OR id < 0 OR age > 9 OR age < -9"
+        self.assertEqual(self.checks(f"CREATE UNIQUE INDEX ON users ((email::int)) WHERE {numeric};"), [0])
+        self.assertEqual(self.checks(f"ALTER TABLE users ADD CHECK (NOT ({numeric}) OR email::int > 0);"), [0])
+
+    def test_an_index_that_allows_one_row(self):
+        self.assertEqual(self.checks("CREATE UNIQUE INDEX ON users ((true)) WHERE age = 5; CREATE UNIQUE INDEX ON users ((1));"), [2, 3])
+
+    def test_a_change_to_rows_under_another_name_is_no_violation(self):
+        applied = PRE + (
+            "CREATE TABLE p (k int, v text) PARTITION BY LIST (k); CREATE TABLE p1 PARTITION OF p DEFAULT;"
+            "INSERT INTO p VALUES (1, NULL), (1, 'b'); CREATE TYPE letter AS ENUM ('a');"
+        )
+        self.migrations(TABLES, applied)
+        self.syzygy("migrate", "--local")
+        for change, constraint in (
+            ("DROP TABLE p1;", "ALTER TABLE p ALTER v SET NOT NULL;"),
+            ("ALTER TABLE p ALTER v TYPE text USING 'a';", "ALTER TABLE p1 ALTER v SET NOT NULL;"),
+            ("ALTER TYPE letter ADD VALUE 'b';", "ALTER TABLE p ALTER v TYPE letter USING v::letter;"),
+            ("UPDATE users SET email = '';", "ALTER TABLE users ADD CHECK (users IS NOT NULL);"),
+        ):
+            with self.subTest(change):
+                self.assertRegex(str(self.checks(applied, change, constraint)[-1]), "^migrations/0003_m.sql:1 .* first")
+
     def test_code_with_side_effects_or_a_new_definition_is_not_run(self):
         self.assertEqual(self.checks("ALTER TABLE users ADD CHECK (random() < 2);"), ["it calls the volatile function random"])
         self.assertEqual(self.checks(r'ALTER TABLE users ADD CHECK (U&"r\0061ndom"() < 2);'), ["it has a subquery or an escaped name"])

@@ -78,6 +78,15 @@ class SchemaFileTest(SchemaCase):
         self.syzygy("migrate", "--local", said=["was not written by syzygy schema"])
         self.assertEqual(self.file.read_text(), "notes\n")
 
+    def test_the_file_says_that_the_migrations_are_for_sqlite(self):
+        self.env["DATABASE_URL"] = "sqlite:app.db"
+        self.migrations(PRE + "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT);")
+        self.syzygy("schema", code=65, said=['dialect = "sqlite"'])
+        self.syzygy("migrate", "--local", said=["updated schema.txt"])
+        self.commit()
+        self.syzygy("check")
+        self.syzygy("schema", "--write", said=["is up to date"])
+
     def test_sqlite(self):
         self.use_sqlite()
         self.migrations('CREATE TABLE "User" (id INTEGER PRIMARY KEY, a TEXT, UNIQUE (a)) STRICT;', 'CREATE INDEX i ON "User" (a);')

@@ -73,6 +73,7 @@ class TemporaryServerTest(SchemaCase):
         header = self.syzygy("schema", "--scratch", self.server.url).stdout.split("PostgreSQL")[0]
         (self.root / "schema.txt").write_text(header + "PostgreSQL 99\n")
         self.syzygy("check", "--schema-file", "schema.txt", code=2, said=["apt install postgresql-99", "--scratch"])
+        self.syzygy("schema", "--write", "--schema-file", "schema.txt", code=2, said=["apt install postgresql-99"])
 
     def test_verify_needs_no_scratch_server(self):
         self.migrations("CREATE TABLE t (a int);", "-- syzygy:stage pre_deploy\nALTER TABLE t DROP a;")

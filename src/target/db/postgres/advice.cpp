@@ -168,6 +168,14 @@ Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& sche
   return grants;
 }
 
+std::string advice_for_reader(Driver& db, const std::string& schema) {
+  const auto rows =
+      db.query("select pg_catalog.quote_ident($1) || ' TO ' || pg_catalog.quote_ident(current_user)", {schema});
+  if (!rows) return "";
+  const std::string& to = rows->front()[0];
+  return run_by_administrator({"GRANT USAGE ON SCHEMA " + to, "GRANT SELECT ON ALL TABLES IN SCHEMA " + to});
+}
+
 std::string advice_on_own_query(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for) {
   if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
   if (error.kind != SqlError::Kind::kPermissionDenied) return "";

@@ -14,6 +14,9 @@ namespace syzygy::db {
 // The GRANT statements that this role needs in order to use Syzygy's tables. Empty if it has every privilege.
 Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& schema);
 
+// For a role that only needs to read Syzygy's tables, and may not.
+std::string advice_for_reader(Driver& db, const std::string& schema);
+
 // For an error in Syzygy's own SQL. `limit_asked_for`: the URL sets statement_timeout.
 std::string advice_on_own_query(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for);
 

@@ -343,6 +343,9 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
   std::string advice(const SqlError& error) override {
     if (error.kind == SqlError::Kind::kReadOnly && is_standby()) return std::string(kStandby);
+    if (error.kind == SqlError::Kind::kPermissionDenied && options_.reads_only) {
+      return advice_for_reader(*this, options_.schema);
+    }
     return advice_on_own_query(*this, error, options_.schema, asks_for("statement_timeout"));
   }
   std::string advice(const SqlError& error, const migration::Analysis& analysis, bool atomic) override {
