@@ -2,6 +2,8 @@
 
 from typing import Sequence
 
+import psycopg
+
 from .support.split import FILL, ITEMS, REFUSED, RENAME, ROWS, WIDEN, SplitFilesTest
 
 NAMES = "CREATE TABLE names (id int, name text); INSERT INTO names VALUES (1, 'one'), (2, 'two'), (3, 'three'), (4, 'four');\n"
@@ -111,6 +113,14 @@ class ConcurrentWritesTest(SplitFilesTest):
         writes = ["UPDATE items SET code = 'old' WHERE id IN (1, 9998)", "UPDATE items SET sku = 'new' WHERE id IN (2, 9999)"]
         self.write_during_backfill("UPDATE items SET sku = 'held' WHERE id = 6000", writes)
         self.assertEqual(self.changed("sku", "'c' || id"), ["1=old", "2=new", "6000=held", "9998=old", "9999=new"])
+
+    def test_upsert_of_an_unfilled_copy_does_not_reset_its_column(self) -> None:
+        self.split(RENAME, "--bridge-renames", base=ITEMS.replace("code text", "code text NOT NULL DEFAULT 'none'") + ROWS)
+        self.migrate("--to", "0002")
+        with self.assertRaisesRegex(psycopg.Error, "different values"):
+            self.execute("INSERT INTO items (id, sku) VALUES (1, NULL) ON CONFLICT (id) DO UPDATE SET sku = excluded.sku")
+        self.migrate("--pre-deploy")
+        self.assertEqual(self.values("sku"), ["a", "b"])
 
     def test_fill(self) -> None:
         self.split(FILL, base=LARGE)

@@ -117,6 +117,12 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
                              "column " + new_name_of(rename) + " has no default until its rename is complete",
                              "Write the value instead of DEFAULT.", "    ")
           : "";
+  // Before the backfill, old code may upsert the NULL that it has read from the copy. That looks like an omission, and
+  // so arrives here as the original's default.
+  const std::string keeps_original =
+      marks_omission ? changed(original)
+                     : fmt::format("({} OR OLD.{} IS NOT DISTINCT FROM NULL AND OLD.{} IS DISTINCT FROM NULL)",
+                                   changed(original), bridge.column, original);
   return fmt::format(
              R"(  IF TG_NARGS = 0 THEN
     NEW.{copy} := NEW.{original};
@@ -125,7 +131,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
       OR NEW.{copy} IS NOT DISTINCT FROM NULL AND OLD.{copy} IS DISTINCT FROM NULL AND NEW.{original} IS DISTINCT FROM NULL;
   ELSIF TG_OP = 'UPDATE' THEN
 {no_default}    IF {copy_changed} THEN
-      syzygy_conflict := {original_changed} AND {differ};
+      syzygy_conflict := {keeps_original} AND {differ};
       NEW.{original} := NEW.{copy};
     END IF;
   ELSIF {differ} AND {given} THEN
@@ -145,7 +151,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
              fmt::arg("copy", bridge.column), fmt::arg("original", original),
              fmt::arg("original_name", as_sql_text(rename.part)), fmt::arg("signal", bridge.read_signal()),
              fmt::arg("token", token), fmt::arg("no_default", no_default),
-             fmt::arg("copy_changed", changed(bridge.column)), fmt::arg("original_changed", changed(original)),
+             fmt::arg("copy_changed", changed(bridge.column)), fmt::arg("keeps_original", keeps_original),
              fmt::arg("differ", differs_sql("NEW." + original, "NEW." + bridge.column)),
              fmt::arg("given", marks_omission ? "(" + has_value + " OR NOT " + bridge.was_omitted(bridge.column) + ")"
                                               : has_value),

@@ -501,7 +501,7 @@ def _add_primary_key(rng: Random, table: Table) -> Edit | None:
     if table.name != "items" or table.referring or rng.random() < 0.7:
         return None
     add = f"ADD {rng.choice(('', 'CONSTRAINT items_pkey ', 'CONSTRAINT wider_key '))}PRIMARY KEY (id, qty{region})"
-    return Edit("replace_primary_key", ["DROP CONSTRAINT items_pkey", add], columns=[table.column("qty")])
+    return Edit("replace_primary_key", ["DROP CONSTRAINT items_pkey", add], columns=[table.column("qty")], needs_new_code=True)
 
 
 def _drop_constraint(rng: Random, table: Table) -> Edit | None:
