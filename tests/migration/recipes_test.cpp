@@ -479,6 +479,7 @@ TEST(Renames, FollowTheConstraintsOnTheirNewName) {
   const auto files = files_of("CREATE TABLE t (a int, n int)",
                               "ALTER TABLE t RENAME a TO b; ALTER TABLE t ALTER n SET DEFAULT 1, ALTER b SET NOT NULL");
   ASSERT_GT(files.size(), 2U) << files.front();
+  EXPECT_THAT(files.front(), pre_deploy("'omitted'"));  // NULL is still a value
   EXPECT_THAT(files, testing::Contains(post_deploy("CHECK (a IS NOT NULL)")));
   EXPECT_THAT(files.back(), AllOf(post_deploy("RENAME a TO b"), HasSubstr("t_a_not_null TO t_b_not_null")));
 }

@@ -255,8 +255,10 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
                              type_sql(known->type) + (collation.empty() ? "" : " COLLATE " + sql_name(collation)));
   // DEFAULT NULL overrides the default of a domain, which would look like a value written by new code.
   bridge.type += " DEFAULT NULL";
-  // Where new code may write NULL, NULL does not show that the copy was omitted.
-  if (!known->not_null) bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
+  // Where NULL is a valid value, it does not show that the copy was omitted. A new NOT NULL waits for the deployment.
+  const KnownColumn* initial = initial_.column(action.object, action.part);
+  if (!known->not_null || (initial != nullptr && !initial->not_null))
+    bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
   bridge.triggers.insert(bridge.triggers.begin(),
                          {{trigger_name('!', action, new_name_of(action), "named"), "UPDATE OF " + old_name, "named"},
                           {trigger_name('!', action, new_name_of(action), "sync"), "INSERT OR UPDATE", "first"}});
