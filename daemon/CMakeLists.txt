@@ -8,6 +8,7 @@ if(NO_COMMIT)
   endif()
 endif()
 configure_file(build.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/build.cpp @ONLY)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/build.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it changes with every commit
 
 # What an operator writes for it: flags, syzygyd.toml, the files that they name.
 syzygy_library(syzygy_daemon_config ${CMAKE_CURRENT_BINARY_DIR}/build.cpp config.cpp)
