@@ -763,7 +763,8 @@ TEST_F(SessionTest, ARoundThatExpiresAtItsDeadlineStillSaysWhatItWaitedFor) {
   await_round(session, [](const v1::Round& round) { return round.gate().shut(); });
   session.next(BootClock::now());
   daemon.move([](auto& t) { t.mutable_rounds(0)->set_state(v1::ROUND_STATE_EXPIRED); });
-  std::this_thread::sleep_for(session.deadline() - BootClock::now());  // the process is not scheduled until then
+  // Simulates a process that is suspended until its deadline. Waking later does not change the result.
+  std::this_thread::sleep_for(session.deadline() - BootClock::now());
 
   const auto over = await<DeadlineReached>(session);
   EXPECT_EQ(over.waits_for, WaitsFor::kGate);
