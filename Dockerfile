@@ -23,6 +23,9 @@ COPY . .
 ARG SOURCE_DATE_EPOCH=0
 # The commit that the programs name beside their version: --build-arg SYZYGY_COMMIT="$(git rev-parse --short=12 HEAD)"
 ARG SYZYGY_COMMIT=
+# The contact in the offer of the bundled libraries' source.
+ARG DEBFULLNAME
+ARG DEBEMAIL
 RUN ./dev package image
 
 FROM scratch AS programs

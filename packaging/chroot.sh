@@ -6,20 +6,12 @@
 # only in a private namespace, so the directory is always safe to delete. Only the setup runs as root; the build runs as the calling user.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
+source packaging/debian.sh
 cache=${XDG_CACHE_HOME:-$HOME/.cache}
 root=$cache/syzygy/debian-13
 compiler_cache=$(ccache --get-config cache_dir 2>/dev/null || echo "${CCACHE_DIR:-$cache/ccache}")
 
 say() { printf '\n== %s\n' "$*"; }
-
-fail() {
-  printf '%s\n' "$@" >&2
-  exit 1
-}
-
-as_root() {
-  if [ "$(id -u)" = 0 ]; then "$@"; else sudo --preserve-env=http_proxy,https_proxy,no_proxy "$@"; fi
-}
 
 require_privileges() {
   local detail
@@ -29,33 +21,21 @@ require_privileges() {
     "hint: run the command as root or with sudo installed. In a container, add --privileged, or use Debian 13, which needs no chroot."
 }
 
-# Prints the host's sources of Debian's own packages, rewritten for Debian 13.
-debian_13_sources() {
-  # shellcheck disable=SC2016
-  apt-get indextargets --format '$(REPO_URI) $(CODENAME)' 'Origin: Debian' 'Identifier: Packages' 'Component: main' |
-    sed -nE '/^(cdrom|file):/d; s/^(\S+) bookworm(-updates|-security)?$/deb \1 trixie\2 main/p' | sort -u
-}
-
-# Prints the host's settings for reaching those sources, such as a proxy.
-apt_settings() {
-  apt-config dump --no-empty Acquire | grep -E '^Acquire::(https?::|Check-|Retries|ForceIPv)' || true
-}
-
 create() {
   say "creating a Debian 13 chroot in $root"
   as_root rm -rf --one-file-system "$root.new"
-  as_root mmdebstrap --quiet --mode=root --format=directory --variant=apt --include=ca-certificates --dpkgopt=force-unsafe-io \
-    ${settings:+--aptopt="$settings"} trixie "$root.new" - <<<"$sources"
+  bootstrap trixie "$root.new" --format=directory --variant=apt
   as_root mv "$root.new" "$root"
 }
 
 copy_network_settings() {
-  local path
+  local path sources
+  sources=$(debian_sources trixie)
   for path in /etc/resolv.conf /etc/hosts /etc/apt/mirrors /usr/local/share/ca-certificates /etc/ssl/certs/ca-certificates.crt; do
     [ ! -e $path ] || as_root cp --recursive --dereference --parents $path "$root"
   done
   as_root tee "$root/etc/apt/sources.list" >/dev/null <<<"$sources"
-  as_root tee "$root/etc/apt/apt.conf.d/99mmdebstrap" >/dev/null <<<"$settings"
+  apt_settings | as_root tee "$root/etc/apt/apt.conf.d/99mmdebstrap" >/dev/null
 }
 
 # enter UID:GID COMMAND...: runs the command in /src of the chroot.
@@ -82,14 +62,6 @@ require_privileges
 mkdir -p "${root%/*}" "$compiler_cache" build/debian-13
 exec {lock}>"$root.lock"
 flock --nonblock "$lock" || { say "waiting for another build that uses $root"; flock "$lock"; }
-
-[ -n "$(debian_13_sources)" ] || as_root apt-get update -qq  # container images come without package lists
-sources=$(debian_13_sources)
-settings=$(apt_settings)
-grep -q ' trixie main$' <<<"$sources" || fail \
-  "error: cannot find a Debian mirror to install Debian 13 from" \
-  "detail: apt has no network source for the component main of Debian 12 (bookworm)." \
-  "hint: add one in /etc/apt/sources.list.d, run apt-get update, and rerun this command."
 
 [ -d "$root" ] || create
 copy_network_settings

@@ -47,7 +47,7 @@ jobs:
           grep -qx "## $(./dev version)" CHANGELOG.md || { echo "CHANGELOG.md has no heading '## $(./dev version)'"; exit 1; }
       - name: Every test
         run: ./dev test
-      - name: Build the packages, and try each in an empty system
+      - name: Build the packages and images, and try each in an empty system
         run: ./dev check package
       - name: Archive the contents of the images, because an artifact loses file modes
         run: tar -cf programs.tar -C dist image && rm -r dist/image

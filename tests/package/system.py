@@ -14,6 +14,7 @@ import unittest
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 DIST = os.path.join(ROOT, "dist")
 SYSTEMS = os.path.join(ROOT, "build", "systems")
+BUILD_SECONDS = 3600
 ENTER = """root=$1; shift
 mkdir -p "$root/proc" "$root/dev" "$root/tmp"
 mount -t proc proc "$root/proc" && mount --rbind /dev "$root/dev" && exec chroot "$root" "$@"
@@ -39,6 +40,8 @@ class System:
             for path in ["/etc/resolv.conf", "/etc/ssl/certs/ca-certificates.crt", *glob.glob("/etc/apt/apt.conf.d/99*")]:
                 if os.path.exists(path):
                     shutil.copyfile(path, self.root + path)
+            if os.path.isdir("/etc/apt/mirrors"):
+                shutil.copytree("/etc/apt/mirrors", self.root + "/etc/apt/mirrors")
         else:
             os.makedirs(os.path.join(self.root, "bin"))
             shutil.copy("/bin/busybox", os.path.join(self.root, "bin"))
@@ -49,9 +52,8 @@ class System:
         image = os.path.join(SYSTEMS, release + ".tar")
         if not os.path.exists(image):
             os.makedirs(SYSTEMS, exist_ok=True)
-            subprocess.run(
-                ["mmdebstrap", "--quiet", "--variant=minbase", "--include=ca-certificates", release, image + ".new.tar"], check=True
-            )
+            bootstrap = 'source packaging/debian.sh; bootstrap "$@" --variant=minbase'
+            subprocess.run(["bash", "-ec", bootstrap, "bash", release, image + ".new.tar"], cwd=ROOT, check=True)
             os.rename(image + ".new.tar", image)
         return image
 

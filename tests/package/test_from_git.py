@@ -21,10 +21,9 @@ from unittest import mock
 
 from tests.e2e.support.processes import Process, free_port, listens, wait_until
 from tests.package.readme import ReadmeTest, code_block
-from tests.package.system import ROOT, built
+from tests.package.system import BUILD_SECONDS, ROOT, built
 
 PARTIES = ("eu-west", "us-east", "ap-south")
-BUILD_SECONDS = 3600
 
 
 def documented(containing: str) -> str:
@@ -101,7 +100,7 @@ class DjangoTest(FromGitTest):
         self.assertEqual(sum("Applying shop.0001_initial" in output for output in outputs), 1, outputs)
         with closing(sqlite3.connect(self.directory / "db.sqlite3")) as database:
             self.assertEqual(database.execute("SELECT app, name FROM django_migrations").fetchall(), [("shop", "0001_initial")])
-        status = self.shell(f"release/bin/syzygy status --daemon {grpc} --target orders-prod")
+        status = self.shell(f"release/bin/syzygy status --daemon {grpc} --target orders-prod --verbose")
         for party in PARTIES:
             self.assertIn(party, status)
 
