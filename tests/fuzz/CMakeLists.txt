@@ -33,8 +33,6 @@ syzygy_fuzz(generated LINK syzygy_migration_rewrite TARGETS generated_sql)
 syzygy_fuzz(backfill LINK syzygy_migration_source TARGETS backfill)
 syzygy_fuzz(workload LINK syzygy_workload_core TARGETS workload_file workload_statement)
 syzygy_fuzz(placeholders LINK syzygy_migration_source TARGETS placeholders)
-# Its headers declare Filled and Environment, as those of rewrite and effects do.
-set_source_files_properties(placeholders.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 syzygy_fuzz(verify LINK syzygy_verify TARGETS repair plan_facts)
 syzygy_fuzz(schema LINK syzygy_schema_core syzygy_rows TARGETS definition row_clause)
 syzygy_fuzz(capture LINK syzygy_capture_core TARGETS capture_wire capture_statements record_marker)

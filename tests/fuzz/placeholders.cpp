@@ -11,9 +11,10 @@
 namespace syzygy::fuzz {
 namespace {
 
-const migration::Environment kEnvironment = {{"ROLE", "app"}, {"EMPTY", ""}, {"FLYWAY_PLACEHOLDERS_A", "$${b}"}};
+const migration::EnvironmentVariables kEnvironment = {
+    {"ROLE", "app"}, {"EMPTY", ""}, {"FLYWAY_PLACEHOLDERS_A", "$${b}"}};
 
-void require_placed(const migration::Filled& filled, std::string_view text) {
+void require_placed(const migration::FilledText& filled, std::string_view text) {
   if (filled) return;
   require(filled.error().offset < text.size(), "what cannot be filled in stands in the text", text);
   require(!filled.error().why.empty(), "and it is said why", text);
@@ -38,16 +39,16 @@ SYZYGY_FUZZ_TARGET(placeholders) {
     migration::read_flyway_conf(conf, kEnvironment, settings);
   }
   migration::read_flyway_environment(kEnvironment, settings);
-  const migration::Filled flyway = migration::fill_flyway(text, settings.placeholders);
+  const migration::FilledText flyway = migration::fill_flyway(text, settings.placeholders);
   require_placed(flyway, text);
   if (!settings.placeholders.prefix.empty() && !text.contains(settings.placeholders.prefix)) {
     require(flyway == std::string(text), "a text without placeholders stays as it is", text);
   }
   const migration::TernData data{{{"name", std::string(conf)}}, {{"shared/a.sql", std::string(text)}}, kEnvironment};
-  const migration::Filled tern = migration::fill_tern(text, data);
+  const migration::FilledText tern = migration::fill_tern(text, data);
   require_placed(tern, text);
   if (!text.contains("{{")) require(tern == std::string(text), "so it does for tern", text);
-  const migration::Filled goose = migration::fill_goose(text, kEnvironment);
+  const migration::FilledText goose = migration::fill_goose(text, kEnvironment);
   require_placed(goose, text);
   if (!text.contains('$') && !text.contains('\\')) require(goose == std::string(text), "so it does for goose", text);
 }

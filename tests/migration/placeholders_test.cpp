@@ -33,7 +33,7 @@ TEST(FlywayPlaceholders, AreFilledInEverywhereAndOnce) {
 }
 
 TEST(GoosePlaceholders, FollowTheShell) {
-  const Environment environment = {{"ROLE", "app"}, {"EMPTY", ""}, {"LONG", "abcdef"}};
+  const EnvironmentVariables environment = {{"ROLE", "app"}, {"EMPTY", ""}, {"LONG", "abcdef"}};
   const auto filled = [&](const std::string& line) {
     const auto text = fill_goose("-- +goose ENVSUB ON\n" + line, environment);
     return text ? text->substr(20) : "cannot: " + text.error().what + " " + text.error().why;
@@ -129,7 +129,8 @@ TEST(FlywaySettings, OfAPropertiesFile) {
 }
 
 TEST(FlywaySettings, OfATomlFileAndTheEnvironment) {
-  const Environment environment = {{"TENANT", "acme"}, {"FLYWAY_PLACEHOLDERS_SCHEMA", "late"}, {"FLYWAY_TABLE", "t"}};
+  const EnvironmentVariables environment = {
+      {"TENANT", "acme"}, {"FLYWAY_PLACEHOLDERS_SCHEMA", "late"}, {"FLYWAY_TABLE", "t"}};
   FlywaySettings settings;
   ASSERT_TRUE(
       read_flyway_toml("[environments.prod]\nurl = 'x'\nschemas = ['app', 'b']\n[flyway]\nenvironment = 'prod'\n"

@@ -11,7 +11,7 @@ namespace syzygy::migration {
 namespace {
 
 // Substitutes each `open`NAME} from the environment. As in Flyway, an unset variable is empty.
-std::string with_variables(std::string_view text, std::string_view open, const Environment& environment) {
+std::string with_variables(std::string_view text, std::string_view open, const EnvironmentVariables& environment) {
   std::string filled;
   while (true) {
     const auto at = text.find(open);
@@ -68,7 +68,7 @@ std::string text_of(const toml::node& node) {
 }
 
 // [flyway] or [environments.NAME], with its table of placeholders.
-void apply_table(const toml::table* table, const Environment& environment, FlywaySettings& settings) {
+void apply_table(const toml::table* table, const EnvironmentVariables& environment, FlywaySettings& settings) {
   if (table == nullptr) return;
   for (const auto& [key, node] : *table) {
     const std::string name(key.str());
@@ -86,7 +86,7 @@ void apply_table(const toml::table* table, const Environment& environment, Flywa
 
 }  // namespace
 
-void read_flyway_conf(std::string_view text, const Environment& environment, FlywaySettings& settings) {
+void read_flyway_conf(std::string_view text, const EnvironmentVariables& environment, FlywaySettings& settings) {
   const std::vector<Line> lines = lines_of(text);
   const auto part_of = [&](std::size_t i) {
     std::string_view part = lines[i].text;
@@ -116,7 +116,7 @@ void read_flyway_conf(std::string_view text, const Environment& environment, Fly
   }
 }
 
-Result<void> read_flyway_toml(std::string_view text, const std::string& path, const Environment& environment,
+Result<void> read_flyway_toml(std::string_view text, const std::string& path, const EnvironmentVariables& environment,
                               FlywaySettings& settings) {
   try {
     const toml::table file = toml::parse(text, path);
@@ -135,7 +135,7 @@ Result<void> read_flyway_toml(std::string_view text, const std::string& path, co
   }
 }
 
-void read_flyway_environment(const Environment& environment, FlywaySettings& settings) {
+void read_flyway_environment(const EnvironmentVariables& environment, FlywaySettings& settings) {
   constexpr std::string_view kPlaceholder = "FLYWAY_PLACEHOLDERS_";
   const std::map<std::string_view, std::string_view> known = {
       {"FLYWAY_PLACEHOLDER_PREFIX", "placeholderPrefix"},

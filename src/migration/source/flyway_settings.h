@@ -29,13 +29,13 @@ struct FlywaySettings {
   }
 };
 
-using Environment = std::map<std::string, std::string>;
+using EnvironmentVariables = std::map<std::string, std::string>;
 
 // A Java properties file as Flyway reads it: backslashes are kept, ${NAME} is the environment's NAME.
-void read_flyway_conf(std::string_view text, const Environment& environment, FlywaySettings& settings);
+void read_flyway_conf(std::string_view text, const EnvironmentVariables& environment, FlywaySettings& settings);
 // Errors: MIGRATIONS_FORMAT, naming the file and the line.
-Result<void> read_flyway_toml(std::string_view text, const std::string& path, const Environment& environment,
+Result<void> read_flyway_toml(std::string_view text, const std::string& path, const EnvironmentVariables& environment,
                               FlywaySettings& settings);
-void read_flyway_environment(const Environment& environment, FlywaySettings& settings);
+void read_flyway_environment(const EnvironmentVariables& environment, FlywaySettings& settings);
 
 }  // namespace syzygy::migration

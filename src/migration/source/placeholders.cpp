@@ -20,7 +20,7 @@ class LineFiller {
   LineFiller(std::string_view line, const std::map<std::string, std::string>& environment)
       : line_(line), environment_(environment) {}
 
-  Filled fill() { return text("", 0, true); }
+  FilledText fill() { return text("", 0, true); }
 
  private:
   [[nodiscard]] std::string_view rest() const { return line_.substr(at_); }
@@ -31,7 +31,7 @@ class LineFiller {
   }
 
   // Reads up to one of the `stops`. If `used` is false the text is only skipped, and its variables need not be set.
-  Filled text(std::string_view stops, int depth, bool used) {
+  FilledText text(std::string_view stops, int depth, bool used) {
     std::string filled;
     while (at_ < line_.size() && !stops.contains(line_[at_])) {
       if (rest().starts_with("\\\\") || rest().starts_with("$(")) {
@@ -57,7 +57,7 @@ class LineFiller {
     return std::string(line_.substr(start, at_ - start));
   }
 
-  Filled variable(int depth, bool used) {
+  FilledText variable(int depth, bool used) {
     const std::size_t start = at_++;
     if (depth > kDepthMax) return bad(start, "is nested too deeply; use fewer nested defaults");
     const bool braces = rest().starts_with('{');
@@ -75,7 +75,7 @@ class LineFiller {
       if (!set && used) return not_set();
       return value;
     }
-    Filled result = value;
+    FilledText result = value;
     if (rest().starts_with(":-") || rest().starts_with('-')) {
       const bool also_empty = rest().starts_with(':');
       at_ += also_empty ? 2 : 1;
@@ -136,7 +136,7 @@ class LineFiller {
 
 }  // namespace
 
-Filled fill_flyway(std::string_view text, const FlywayPlaceholders& placeholders) {
+FilledText fill_flyway(std::string_view text, const FlywayPlaceholders& placeholders) {
   if (!placeholders.filled_in || placeholders.prefix.empty()) return std::string(text);
   std::string filled;
   std::size_t done = 0;
@@ -160,7 +160,7 @@ Filled fill_flyway(std::string_view text, const FlywayPlaceholders& placeholders
   return filled;
 }
 
-Filled fill_goose(std::string_view text, const std::map<std::string, std::string>& environment) {
+FilledText fill_goose(std::string_view text, const std::map<std::string, std::string>& environment) {
   std::string filled;
   bool on = false;
   for (const Line& line : lines_of(text)) {
@@ -258,7 +258,7 @@ bool in_comment(std::string_view text, std::size_t at) {
 
 }  // namespace
 
-Filled fill_tern(std::string_view text, const TernData& data, const std::set<std::string>& within) {
+FilledText fill_tern(std::string_view text, const TernData& data, const std::set<std::string>& within) {
   std::string filled;
   std::size_t done = 0;
   for (auto at = text.find("{{"); at != std::string_view::npos; at = text.find("{{", done)) {

@@ -20,7 +20,7 @@ struct Unfilled {
   std::string what;  // "${table_prefix}"
   std::string why;
 };
-using Filled = std::expected<std::string, Unfilled>;
+using FilledText = std::expected<std::string, Unfilled>;
 
 struct FlywayPlaceholders {
   std::map<std::string, std::string> values;  // by lowercase name, since Flyway ignores case
@@ -29,12 +29,12 @@ struct FlywayPlaceholders {
   bool filled_in = true;  // placeholderReplacement
 };
 // Substitutes everywhere, including strings, function bodies and comments. Values are not expanded again.
-Filled fill_flyway(std::string_view text, const FlywayPlaceholders& placeholders);
+FilledText fill_flyway(std::string_view text, const FlywayPlaceholders& placeholders);
 
 // Substitutes line by line between `-- +goose ENVSUB ON` and `OFF`: $NAME, ${NAME}, ${NAME:-else}, ${NAME-else},
 // ${NAME?why} and ${NAME:from:length}; $$ and \$ are a dollar sign. Unlike in goose, an unset variable without a
 // fallback is an error, since one cluster could otherwise silently run different SQL.
-Filled fill_goose(std::string_view text, const std::map<std::string, std::string>& environment);
+FilledText fill_goose(std::string_view text, const std::map<std::string, std::string>& environment);
 
 // The data available to tern's templates.
 struct TernData {
@@ -45,7 +45,7 @@ struct TernData {
 // Supports {{.name}}, {{template "shared/v1.sql" .}}, {{env "NAME"}}, {{"text"}} and {{/* comments */}}; {{- and -}}
 // trim adjacent whitespace. Control flow and functions are not supported. `within` lists the shared files that include
 // the text.
-Filled fill_tern(std::string_view text, const TernData& data, const std::set<std::string>& within = {});
+FilledText fill_tern(std::string_view text, const TernData& data, const std::set<std::string>& within = {});
 
 // The checksum of a text with placeholders: half identifies the file, and half the substituted text. A file therefore
 // counts as unchanged when its values change (same_file()), but clusters with different values have different plans.
