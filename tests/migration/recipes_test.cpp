@@ -497,6 +497,22 @@ TEST(UniqueIndexes, ChangePlacesUnlessAForeignKeyCouldUseEither) {
               ElementsAre(pre_deploy("ADD n"), pre_deploy(" j "), post_deploy(" i ")));
 }
 
+TEST(Followers, OfAVarcharMustNotTreatItAsText) {
+  const auto files_with = [](const std::string& dependent, const std::string& type) {
+    Migration earlier;
+    earlier.up.text = "CREATE TABLE t (id int, c varchar(9)); " + dependent;
+    SplitOptions options = answering(Stage::kPostDeploy);
+    options.earlier = {&earlier, 1};
+    return files_of(earlier.up.text, "ALTER TABLE t ALTER c TYPE " + type + " USING length(c)", options);
+  };
+  for (const char* dependent : {"ALTER TABLE t ADD CHECK (c <> '')", "CREATE INDEX ON t (c, lower(c))"}) {
+    EXPECT_THAT(files_with(dependent, "int"), refusal("treats the column as text")) << dependent;
+    EXPECT_THAT(files_with(dependent, "text").front(), StartsWith("pre_deploy")) << dependent;
+  }
+  for (const char* dependent : {"CREATE INDEX ON t (c) WHERE c IS NOT NULL", "CREATE INDEX i ON t (id) INCLUDE (c)"})
+    EXPECT_THAT(files_with(dependent, "int").front(), StartsWith("pre_deploy")) << dependent;
+}
+
 constexpr const char* kEnumTable = "CREATE TYPE e AS ENUM ('a', 'b'); CREATE TABLE t (k e, n int NOT NULL, x int)";
 constexpr const char* kEnumReplacement = R"sql(CREATE TYPE e_new AS ENUM ('a');
 UPDATE t SET k = 'a' WHERE k = 'b';

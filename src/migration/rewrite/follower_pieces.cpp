@@ -24,6 +24,31 @@ bool divides(std::string_view expression) {
   return false;
 }
 
+// Whether the column is an operand of anything but IS [NOT] NULL.
+bool computes_with(const Dependent& one, const std::string& column) {
+  const std::string body = one.body.value_or("");
+  auto operands = one.is_index() ? -std::ranges::count(one.key, column) : 0;
+  bool in_include = false;
+  Lexer lexer(Dialect::kPostgres, body);
+  for (auto token = lexer.next_visible(); token;) {
+    const auto next = lexer.next_visible();
+    in_include = token->is("INCLUDE") || (in_include && token->text != ")");
+    const bool is_name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
+    if (is_name && !in_include && name_of(Dialect::kPostgres, *token) == column && !(next && next->is("IS")))
+      ++operands;
+    token = next;
+  }
+  return operands > 0;
+}
+
+// PostgreSQL stores an expression over a varchar with a cast to text, and the plain ALTER keeps that cast.
+bool needs_cast_to_text(const Schema& schema, const Action& change) {
+  const KnownColumn* known = schema.column(change.object, change.part);
+  const auto base_of = [&](const std::string& type) { return type_named(schema.stored_as(type)).name; };
+  const std::string to = base_of(change.get<op::AlterColumnType>().type);
+  return known != nullptr && base_of(known->type) == "varchar" && to != "text" && to != "varchar" && to != "bpchar";
+}
+
 // A NOT VALID constraint follows as it is.
 bool is_validated(const Schema& schema, const Dependent& one) {
   const KnownConstraint* known = schema.constraint(one.table, one.name);
@@ -78,6 +103,7 @@ std::string Rewriter::why_cannot_follow(const Dependent& one, const Action& acti
   if (joins_enums) return "both of its columns would have to change at once";
   if (is_lossless(action)) return {};
   if (one.kind == ConstraintKind::kForeignKey) return "the conversion may change the values that it compares";
+  if (needs_cast_to_text(schema_, action) && computes_with(one, action.part)) return "it treats the column as text";
   return divides(one.body.value_or("")) ? "its division may mean something else for the new type" : "";
 }
 
