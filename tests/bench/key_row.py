@@ -17,7 +17,6 @@ from servers import Postgres, Process, run, until
 
 ROWS = 5_000_000  # of orders; each referencing table has a fifth as many. SYZYGY_BENCH_ROWS overrides it.
 TRANSACTIONS_PER_SECOND = 100
-IDLE_SECONDS = 20
 EXTRA_WAIT = 50 * MS  # the goal
 
 TABLES = {"orders": "id, amount", "items": "order_id, amount", "payments": "order_id, amount"}
@@ -78,9 +77,6 @@ class Shop:
         commands = [word for statement in statements for word in ("-c", statement)]
         return run(self.postgres.bin / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *commands, self.url).strip()
 
-    def idle(self) -> None:
-        time.sleep(IDLE_SECONDS)
-
     def alter(self) -> None:
         self.psql(CHANGE)
 
@@ -140,19 +136,25 @@ def _read_waits(log: Path) -> list[int]:
 
 def key(bench: Bench) -> None:
     rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
-    ways = {"no migration": Shop.idle, "plain ALTER": Shop.alter, "**Syzygy**, killed once": Shop.split_and_migrate}
-    results: dict[str, KeyFigures] = {}
     with Postgres(bench) as postgres:
-        for number, (name, way) in enumerate(ways.items()):
-            shop = Shop(bench, postgres, f"key{number}", rows)
-            figures = results[name] = shop.measure(partial(way, shop))
+
+        def measure(name: str, work: Callable[[Shop], None]) -> KeyFigures:
+            shop = Shop(bench, postgres, name, rows)
+            figures = shop.measure(partial(work, shop))
             if differing := shop.differing_rows():
                 raise Failed(f"{name}: {differing} rows differ")
-            run(postgres.bin / "psql", "-Xq", "-c", f"DROP DATABASE key{number} WITH (FORCE)", postgres.url)
-            longest, limit = max(figures.waits), max(results["no migration"].waits) + EXTRA_WAIT
-            cells = (f"key to bigint, {rows:,} rows: {name}", f"longest wait {ms(longest)}", f"took {figures.took / 1e9:.1f} s")
-            if way is Shop.split_and_migrate:
-                bench.line(*cells, f"≤ {ms(limit)}", longest <= limit)
-            else:
-                bench.line(*cells)
-    bench.raw["key"] = {name: asdict(figures) for name, figures in results.items()}
+            run(postgres.bin / "psql", "-Xq", "-c", f"DROP DATABASE {name} WITH (FORCE)", postgres.url)
+            bench.raw.setdefault("key", {})[name] = asdict(figures)
+            return figures
+
+        online = measure("online", Shop.split_and_migrate)
+        idle = measure("idle", lambda _: time.sleep(online.took / 1e9))  # the longest wait grows with the time observed
+        plain = measure("plain", Shop.alter)
+
+    def cells(name: str, figures: KeyFigures) -> tuple[str, str, str]:
+        return f"key to bigint, {rows:,} rows: {name}", f"longest wait {ms(max(figures.waits))}", f"took {figures.took / 1e9:.1f} s"
+
+    limit = max(idle.waits) + EXTRA_WAIT
+    bench.line(*cells("no migration", idle))
+    bench.line(*cells("plain ALTER", plain))
+    bench.line(*cells("**Syzygy**, killed once", online), f"≤ {ms(limit)}", max(online.waits) <= limit)

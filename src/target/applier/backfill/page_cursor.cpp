@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::string_view kPage = "page ";
 constexpr std::string_view kAllFilled = "filled";
-constexpr std::uint64_t kPagesMin = 16;
+constexpr std::uint64_t kPagesMin = 4;  // up to a thousand narrow rows, which take about one --batch-time
 constexpr int kRowsMoved = 1'000;
 constexpr int kSearchesMax = 100;
 
