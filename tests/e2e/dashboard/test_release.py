@@ -102,7 +102,7 @@ class Release(DashboardCase):
         self.call("eu-west", "v42")
         self.report("ap-south", "v41")
         self.first_screen("Action required", "1 instance of v41 in ap-south is running", "no longer safe")
-        self.assertIn(self.target, self.browser.text('#targets [data-attention="NEEDS_SOMEBODY"]'))
+        self.browser.wait_text('#targets [data-attention="NEEDS_SOMEBODY"]', self.target)
 
 
 if __name__ == "__main__":
