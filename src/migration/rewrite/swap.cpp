@@ -9,6 +9,7 @@ namespace syzygy::migration {
 namespace {
 
 // PL/pgSQL that gives the copy what ALTER COLUMN ... TYPE keeps of a column, in the table and in each partition.
+// The option pg_attver is the server's own version of the column.
 std::string copy_attributes(const std::string& table, const std::string& column, const std::string& copy) {
   const std::string with_column = with_column_sql(table, column);
   return fmt::format(R"(  FOR given IN
@@ -16,7 +17,7 @@ std::string copy_attributes(const std::string& table, const std::string& column,
     SELECT format('ALTER TABLE ONLY %s ALTER COLUMN %I SET %s', attrelid::regclass, {1}, setting) AS statement
       FROM col LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum,
         unnest(ARRAY['DEFAULT ' || pg_get_expr(adbin, adrelid), 'STATISTICS ' || nullif(attstattarget, -1),
-          '(' || array_to_string(attoptions, ', ') || ')']) AS setting
+          (SELECT '(' || string_agg(one, ', ') || ')' FROM unnest(attoptions) AS one WHERE one !~ '^pg_attver=')]) AS setting
       WHERE setting IS NOT NULL
     UNION ALL SELECT format('COMMENT ON COLUMN %s.%I IS %L', attrelid::regclass, {1}, col_description(attrelid, attnum))
       FROM col WHERE col_description(attrelid, attnum) IS NOT NULL

@@ -246,6 +246,7 @@ from relations c join pg_attribute on attrelid = c.oid join pg_type t on t.oid =
     'storage=' || case nullif(attstorage, typstorage) when 'p' then 'plain' when 'e' then 'external' when 'm' then 'main'
                   when 'x' then 'extended' end], null))
 where attnum > 0 and relkind in ('r', 'p', 'f', 'm')
+  and option_name <> 'pg_attver' /* the server's own version of the column, which pg_dump omits too */
   and (attoptions is not null or attfdwoptions is not null or attstattarget >= 0 or attstorage <> typstorage))sql";
 
 // One part for each role. Routines and types are open to PUBLIC by default, so for them the exception is a part.

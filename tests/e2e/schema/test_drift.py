@@ -111,6 +111,12 @@ class DriftTest(SchemaCase):
         self.assertEqual(self.drift(), [])
         self.assertNotIn("goose", self.syzygy("schema").stdout)
 
+    def test_the_servers_own_version_of_a_column_is_left_out(self):
+        """PostgreSQL 15.20 keeps one. It is planted here, so that earlier servers test this too."""
+        self.migrated(USERS)
+        self.sql("UPDATE pg_attribute SET attoptions = '{pg_attver=7}' WHERE attrelid = 'users'::regclass AND attnum > 0")
+        self.assertEqual(self.drift(), [])
+
     def test_what_an_unfinished_step_changes_is_not_compared(self):
         self.migrated(USERS)
         self.sql("INSERT INTO users VALUES (1, 'a'), (2, 'a')")
