@@ -81,7 +81,7 @@ bool is_in_use(const std::filesystem::path& directory, const SourceOptions& opti
 
 Result<std::filesystem::path> find_directory(const std::filesystem::path& root, const std::vector<ProjectSign>& signs,
                                              const SourceOptions& options) {
-  const std::filesystem::path usual = usual_directory(root, signs, options.format);
+  std::filesystem::path usual = usual_directory(root, signs, options.format);
   if (is_in_use(usual, options)) return usual;
   auto found = search_migrations(root);
   if (found && found->empty()) return usual;
