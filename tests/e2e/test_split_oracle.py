@@ -103,7 +103,7 @@ class FaultySplitTest(ScratchTest):
         self.use_faulty_program(
             WITHOUT_TRIGGERS.replace("ENABLE ALWAYS TRIGGER/DISABLE TRIGGER", "BEGIN ANALYZE .*;( END)/BEGIN\\1/; s/last_value, is/1, is")
         )
-        results = Batch(SEED, "type_key").run(range(2 * CASES))
+        results = Batch(SEED, "type_key").run(range(4 * CASES))
         self.assertLessEqual({"a sequence moves", "a copy lacks statistics"}, {result.aspect for result in results})
 
     def test_a_bridge_without_triggers_violates_the_contract(self):
