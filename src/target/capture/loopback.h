@@ -1,4 +1,4 @@
-// loopback.h - a port on 127.0.0.1 that a tool is told is its database. Nothing here blocks.
+// loopback.h - a non-blocking listener on 127.0.0.1, whose address a migration tool gets as its database URL.
 #pragma once
 
 #include <cstdint>

@@ -75,7 +75,7 @@ db::Sql<void> lock_history(db::PostgresSession& session, const db::PostgresAddre
   return {};
 }
 
-// Listens where the tool is told that its database is, and never lets it log in.
+// Detects whether the tool connects to a test address. It accepts no login.
 class Decoy {
  public:
   explicit Decoy(LoopbackPort port) : port_(std::move(port)) {}
