@@ -185,6 +185,15 @@ TEST(Deparse, TheServersNamesAreCutAsItCutsThem) {
   EXPECT_EQ(servers_name({std::string(70, 'a'), "check"}), std::string(57, 'a') + "_check");
 }
 
+TEST(Deparse, TheServersNamesHaveIncludedAndRepeatedColumns) {
+  const auto name = [](const char* sql) {
+    return servers_name(analyze_statement(Dialect::kPostgres, sql).actions.front());
+  };
+  EXPECT_EQ(name("CREATE INDEX ON t (a, a) INCLUDE (b)"), "t_a_a1_b_idx");
+  EXPECT_EQ(name("ALTER TABLE t ADD UNIQUE (a) INCLUDE (b)"), "t_a_b_key");
+  EXPECT_EQ(name("ALTER TABLE t ADD PRIMARY KEY (a) INCLUDE (b)"), "t_pkey");
+}
+
 TEST(Deparse, NamesThatNeedQuotesGetThem) {
   EXPECT_EQ(sql_name("users"), "users");
   EXPECT_EQ(sql_name("user"), "\"user\"");

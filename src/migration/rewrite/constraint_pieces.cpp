@@ -18,11 +18,8 @@ std::string Rewriter::name_for(const Action& constraint, std::span<const std::st
     return schema_.constraint(constraint.object, name) != nullptr || std::ranges::count(also_taken, name) > 0 ||
            (has_index && schema_.exists({ObjectKind::kIndex, constraint.object.schema, name}));
   };
-  Action named = constraint;  // the columns of INCLUDE are part of the name
-  op::Constraint& key = *named.as<op::Constraint>();
-  key.columns.insert(key.columns.end(), key.included.begin(), key.included.end());
-  std::string name = servers_name(named);
-  for (int i = 1; is_taken(name); ++i) name = servers_name(named) + std::to_string(i);
+  std::string name = servers_name(constraint);
+  for (int i = 1; is_taken(name); ++i) name = servers_name(constraint) + std::to_string(i);
   return name;
 }
 

@@ -445,26 +445,15 @@ std::string name_of_index(const PgQuery__IndexStmt& index, const std::function<b
     for (std::size_t i = 0; i < count; ++i) {
       const PgQuery__IndexElem* element = params[i]->index_elem;
       bool weak = false;
-      std::string_view word = *element->name != '\0' ? element->name : word_for(element->expr, weak);
-      if (word.empty()) word = "expr";
-      std::string column(word);
-      for (int n = 1; std::ranges::find(columns, column) != columns.end(); ++n) {
-        column = std::string(word) + std::to_string(n);
-      }
-      columns.push_back(std::move(column));
+      const std::string_view word = *element->name != '\0' ? element->name : word_for(element->expr, weak);
+      columns.emplace_back(word.empty() ? "expr" : word);
     }
   };
   add(index.index_params, index.n_index_params);
   add(index.index_including_params, index.n_index_including_params);
-  std::vector<std::string_view> words{index.relation->relname};
-  words.insert(words.end(), columns.begin(), columns.end());
-  words.emplace_back("idx");
-  std::string name = servers_name(words);
-  for (int n = 1; is_taken && is_taken(name); ++n) {
-    const std::string label = "idx" + std::to_string(n);
-    words.back() = label;
-    name = servers_name(words);
-  }
+  const std::string_view table = index.relation->relname;
+  std::string name = servers_index_name(table, columns, "idx");
+  for (int n = 1; is_taken && is_taken(name); ++n) name = servers_index_name(table, columns, "idx" + std::to_string(n));
   return name;
 }
 

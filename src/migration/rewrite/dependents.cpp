@@ -162,11 +162,9 @@ void Dependents::add_constraint(const ConstraintText& text, const Action& owner)
   }
   Dependent added = dependent_for(owner.object, action.part, *definition);
   if (added.name.empty()) {
-    Action named = action;  // the columns of INCLUDE are part of the name
-    named.as<op::Constraint>()->columns = added.columns;
-    added.name = servers_name(named);
+    added.name = servers_name(action);
     for (int i = 1; !owner.if_exists && find(added.table, added.name) != nullptr; ++i)
-      added.name = servers_name(named) + std::to_string(i);
+      added.name = servers_name(action) + std::to_string(i);
   }
   if (find(added.table, added.name) != nullptr) return;
   added.is_constraint = true;

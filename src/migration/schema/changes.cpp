@@ -197,11 +197,8 @@ void Schema::disinherit(const Action& action) {
 // Uses the name that the server would generate. Names of expression indexes are not guessed.
 void Schema::create_unnamed_index(const Action& action) {
   const auto& index = action.get<op::CreateIndex>();
-  std::vector<std::string_view> words{action.on.name};
-  words.insert(words.end(), index.columns.begin(), index.columns.end());
-  words.emplace_back("idx");
   Action named = action;
-  named.object.name = servers_name(words);
+  named.object.name = servers_name(action);
   if (!exists(named.object) && std::ranges::find(index.columns, "") == index.columns.end()) return create(named);
   unnamed_indexes_ = true;
   touch(action.on).count_index({.columns = index.columns, .computed_from = index.computed_from}, 1);

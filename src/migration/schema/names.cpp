@@ -51,25 +51,36 @@ std::string servers_name(const std::vector<std::string_view>& words) {
          std::string(clipped(columns, rest)) + "_" + std::string(words.back());
 }
 
-std::string servers_name(const Action& constraint) {
-  const auto& added = constraint.get<op::Constraint>();
-  std::vector<std::string_view> words{constraint.object.name};
+std::string servers_index_name(std::string_view table, std::vector<std::string> columns, std::string_view suffix) {
+  std::vector<std::string_view> words{table};
+  for (std::string& column : columns) {
+    const std::string own = column;
+    for (int n = 1; std::find(words.begin() + 1, words.end(), column) != words.end(); ++n)
+      column = own + std::to_string(n);
+    words.emplace_back(column);
+  }
+  words.push_back(suffix);
+  return servers_name(words);
+}
+
+std::string servers_name(const Action& unnamed) {
+  const auto& added = unnamed.get<op::Constraint>();
+  const std::string& table = unnamed.object.name;
+  std::vector<std::string> columns = added.columns;
+  columns.insert(columns.end(), added.included.begin(), added.included.end());
+  if (unnamed.is<op::CreateIndex>()) return servers_index_name(unnamed.on.name, std::move(columns), "idx");
   switch (added.kind) {
     case ConstraintKind::kPrimaryKey:
-      words.emplace_back("pkey");
-      return servers_name(words);
+      return servers_name({table, "pkey"});
     case ConstraintKind::kCheck:
-      if (added.columns.size() == 1 && constraint.object.kind != ObjectKind::kDomain) {
-        words.push_back(added.columns.front());
-      }
-      words.emplace_back("check");
-      return servers_name(words);
+      if (columns.size() != 1 || unnamed.object.kind == ObjectKind::kDomain) return servers_name({table, "check"});
+      return servers_name({table, columns.front(), "check"});
+    case ConstraintKind::kForeignKey:
+      return servers_index_name(table, std::move(columns), "fkey");
+    case ConstraintKind::kExclude:
+      return servers_index_name(table, std::move(columns), "excl");
     default:
-      words.insert(words.end(), added.columns.begin(), added.columns.end());
-      words.emplace_back(added.kind == ConstraintKind::kForeignKey ? "fkey"
-                         : added.kind == ConstraintKind::kExclude  ? "excl"
-                                                                   : "key");
-      return servers_name(words);
+      return servers_index_name(table, std::move(columns), "key");
   }
 }
 

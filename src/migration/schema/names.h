@@ -26,7 +26,9 @@ ObjectName type_named(std::string_view spelled);
 // The name that PostgreSQL generates from a table, columns and a suffix, such as {"users", "email", "key"}, with the
 // same truncation.
 std::string servers_name(const std::vector<std::string_view>& words);
-// The generated name of an unnamed constraint.
-std::string servers_name(const Action& constraint);
+// The same for an index on these columns, of which a repeated one is numbered.
+std::string servers_index_name(std::string_view table, std::vector<std::string> columns, std::string_view suffix);
+// The generated name of a constraint, or of an index without expressions.
+std::string servers_name(const Action& unnamed);
 
 }  // namespace syzygy::migration

@@ -22,6 +22,8 @@ def add_dependents(rng: Random, table: Table, column: Column) -> None:
         [f"CREATE INDEX {index} ON {table.sql} ({name} DESC NULLS LAST, qty) WITH (fillfactor = 70)"],
         [f"CREATE INDEX ON {table.sql} (({name} IS NULL), qty) WHERE {qualified} IS NOT NULL OR qty > 1"],
         [f"CREATE INDEX ON {table.sql} ({name})"],
+        [f"CREATE INDEX ON {table.sql} (qty, qty) INCLUDE ({name})"],
+        [f"{alter} ADD UNIQUE (id{region}) INCLUDE ({name})"],
         [
             f"CREATE INDEX former_{number} ON {table.sql} (id) INCLUDE ({name})",
             f"ALTER INDEX {table.beside(f'former_{number}')} RENAME TO covering_{number}",
