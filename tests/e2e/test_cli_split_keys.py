@@ -83,6 +83,17 @@ class KeysTest(SplitFilesTest):
             self.migrate("--revert-to", file)
         self.assertEqual((self.definitions(), self.columns()), (before, ["id integer NOT NULL", "qty smallint"]))
 
+    def test_the_down_migration_of_a_swap_restores_its_sequence_and_constraints(self):
+        serial = SHOP.replace("int GENERATED ALWAYS AS IDENTITY", "serial")
+        widen, narrow = (f"ALTER SEQUENCE items_id_seq AS {name};\n" for name in ("bigint", "int"))
+        down = "-- syzygy:down\nALTER TABLE items ALTER COLUMN id TYPE int;\n"
+        for base, change in ((SHOP, KEY + down), (serial, KEY + down), (serial, KEY + widen + down + narrow)):
+            with self.subTest(base=base, change=change):
+                self.reset()
+                self.split(change, base=base)
+                done = syzygy("verify", "--down", "--dir", str(self.dir), "--from", "0001", "--scratch", self.project.database)
+                self.assertEqual(done.code, 0, done.out + done.err)
+
     def test_two_renamed_columns_share_their_index(self):
         change = RENAME + "ALTER TABLE items RENAME COLUMN qty TO amount;\nCREATE INDEX pair ON items (sku, amount);\n"
         self.split(change, "--bridge-renames")

@@ -132,8 +132,10 @@ bool inverse_kinds(const Action& undo, const Action& up) {
 }
 
 bool undoes(const Action& undo, const Action& up, Match match) {
+  // ALTER SEQUENCE and COMMENT ON COLUMN name their subject only in `other`.
+  const bool by_other = undo.object.name.empty() && up.object.name.empty() && related(undo.other, up.other);
   const bool same =
-      related(undo.object, up.object) || (up.is<op::RenameObject>() && undo.object.name == new_name_of(up));
+      by_other || related(undo.object, up.object) || (up.is<op::RenameObject>() && undo.object.name == new_name_of(up));
   const bool belongs = related(undo.on, up.object) || related(undo.object, up.on);
   if (match == Match::kThing) return same || belongs;
   const bool part = same && (undo.part == up.part || (!new_name_of(up).empty() && undo.part == new_name_of(up)));

@@ -236,6 +236,7 @@ void Rewriter::add_follower_pieces(Pieces& pieces, const Action& action, const s
   const auto is_searched = [](const Dependent& one) { return one.kind != ConstraintKind::kCheck; };
   if (std::ranges::any_of(followers.all, is_searched))
     pieces.push_back(statistics_of_copy(action, copy, action.part, verification));
+  if (!validation.text.empty()) swap.down += ";\n" + validation.text;
   pieces.push_back(std::move(swap));
   if (!validation.text.empty()) pieces.push_back(std::move(validation));
 }

@@ -153,4 +153,14 @@ std::string swap_sql(const Swap& swap, const Bridge& bridge, const Preconditions
   return guarded_block(guard, sql + compare_dependents(swap, preconditions) + "END");
 }
 
+std::string restore_sequence_sql(const Preconditions& preconditions) {
+  return guarded_block("", fmt::format(R"(  {}
+  SELECT format('ALTER SEQUENCE %s AS %s', seqrelid::regclass, atttypid::regtype) INTO problem
+    FROM col JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum
+      JOIN pg_sequence ON classid = 'pg_class'::regclass AND seqrelid = objid
+    WHERE atttypid IN ('int2'::regtype, 'int4'::regtype);
+  EXECUTE coalesce(problem, ''))",
+                                       with_column_sql(preconditions.table_sql, preconditions.column)));
+}
+
 }  // namespace syzygy::migration

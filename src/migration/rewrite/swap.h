@@ -26,4 +26,7 @@ struct Swap {
 // A DO statement.
 std::string swap_sql(const Swap& swap, const Bridge& bridge, const Preconditions& preconditions);
 
+// A DO statement for the down migration, which gives the column's sequence the type that the column has again.
+std::string restore_sequence_sql(const Preconditions& preconditions);
+
 }  // namespace syzygy::migration

@@ -18,6 +18,14 @@ bool has_length_limit(std::string_view type) {
   return type.contains('(') && (name == "varchar" || name == "bpchar" || name == "bit" || name == "varbit");
 }
 
+// Whether the column's sequence still has the type of a serial column, which ALTER COLUMN ... TYPE does not change.
+bool is_serial(const KnownColumn& column, std::span<const Analysis> migration) {
+  const auto alters_sequence = [](const Analysis& statement) {
+    return std::ranges::any_of(statement.actions, [](const Action& action) { return action.is<op::AlterSequence>(); });
+  };
+  return column.type.contains("serial") && std::ranges::none_of(migration, alters_sequence);
+}
+
 }  // namespace
 
 // The CHECK's text from an earlier migration, if it still matches the schema.
@@ -271,6 +279,8 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
                                 lossless + swap_sql(swap, bridge, preconditions), *stage);
   Piece& last = pieces.back();
   last.swaps = true;
+  if (followers->has_sequence && is_serial(*known, migration_))
+    last.down += ";\n" + restore_sequence_sql(preconditions);
   last.acts_as = analysis_of(action);
   // The original statement converts the rows as they are at this point of the migration: an earlier UPDATE may remove
   // values that do not convert, and a later one may change the other columns that USING reads.
