@@ -9,11 +9,6 @@
 namespace syzygy::migration {
 namespace {
 
-bool spells(const Lexeme& token, const std::string& name) {
-  const bool word = token.kind == LexemeKind::kWord || token.kind == LexemeKind::kQuotedName;
-  return word && name_of(Dialect::kPostgres, token) == name;
-}
-
 // The columns of an index or constraint begin at its first parenthesis.
 std::string substitute_in_definition(std::string_view statement, const std::string& from, const std::string& to) {
   std::string text;
@@ -26,7 +21,7 @@ std::string substitute_in_definition(std::string_view statement, const std::stri
     begun = begun || token->kind == LexemeKind::kOpen;
     const bool is_type = before.text == ":" || before.is("AS") || before.is("COLLATE");
     const bool is_prefix = next && (next->text == "(" || next->text == "." || next->kind == LexemeKind::kString);
-    if (begun && !is_type && !is_prefix && spells(*token, from)) {
+    if (begun && !is_type && !is_prefix && spells(Dialect::kPostgres, *token, from)) {
       text.append(statement.substr(copied, token->offset - copied)).append(sql_name(to));
       copied = token->end();
     }
@@ -41,7 +36,8 @@ std::string substitute_subject(std::string_view statement, const Action& action,
   Lexer lexer(Dialect::kPostgres, statement.substr(begin));
   std::string text(statement);
   while (const auto token = lexer.next_visible()) {
-    if (spells(*token, action.part)) return text.replace(begin + token->offset, token->text.size(), sql_name(to));
+    if (spells(Dialect::kPostgres, *token, action.part))
+      return text.replace(begin + token->offset, token->text.size(), sql_name(to));
   }
   return text;
 }

@@ -131,9 +131,7 @@ std::string without_table_name(std::string_view expression, const std::string& t
   Lexeme before;
   Lexeme name;
   while (const auto token = lexer.next_visible()) {
-    const bool is_word = name.kind == LexemeKind::kWord || name.kind == LexemeKind::kQuotedName;
-    if (token->text == "." && before.text != "." && before.text != ":" && is_word &&
-        name_of(Dialect::kPostgres, name) == table) {
+    if (token->text == "." && before.text != "." && before.text != ":" && spells(Dialect::kPostgres, name, table)) {
       text += expression.substr(copied, name.offset - copied);
       copied = token->end();
     }

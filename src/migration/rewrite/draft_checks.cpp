@@ -48,8 +48,7 @@ bool copies(const SplitDraft& draft, const Piece& piece, const Action& column) {
                                                     before[0].is("DISTINCT") || before[0].text == ",";
     if ((listed && token->text == "*") || (before[0].is("AS") && token->is("TABLE"))) return true;
     before = {*token, before[0], before[1]};
-    const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
-    if (name && name_of(draft.options.dialect, *token) == column.part) return true;
+    if (spells(draft.options.dialect, *token, column.part)) return true;
   }
   return false;
 }

@@ -33,9 +33,7 @@ bool computes_with(const Dependent& one, const std::string& column) {
   for (auto token = lexer.next_visible(); token;) {
     const auto next = lexer.next_visible();
     in_include = token->is("INCLUDE") || (in_include && token->text != ")");
-    const bool is_name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
-    if (is_name && !in_include && name_of(Dialect::kPostgres, *token) == column && !(next && next->is("IS")))
-      ++operands;
+    if (!in_include && spells(Dialect::kPostgres, *token, column) && !(next && next->is("IS"))) ++operands;
     token = next;
   }
   return operands > 0;

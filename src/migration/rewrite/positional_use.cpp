@@ -30,15 +30,10 @@ bool has_keyword(Tokens tokens, std::string_view keyword) {
   return std::ranges::any_of(tokens, [&](const Lexeme& token) { return token.is(keyword); });
 }
 
-bool is_named(const Lexeme& token, const std::string& name) {
-  const bool word = token.kind == LexemeKind::kWord || token.kind == LexemeKind::kQuotedName;
-  return word && name_of(Dialect::kPostgres, token) == name;
-}
-
 // The position after `table` or `schema.table`, if that is at position i; otherwise 0.
 std::size_t after_table(Tokens tokens, std::size_t i, const std::string& table) {
   if (token_at(tokens, i + 1).text == ".") i += 2;
-  return is_named(token_at(tokens, i), table) ? i + 1 : 0;
+  return spells(Dialect::kPostgres, token_at(tokens, i), table) ? i + 1 : 0;
 }
 
 // Whether the token is a * that expands to a list of columns, unlike those in count(*), to_jsonb(t.*) and EXISTS.
@@ -94,7 +89,8 @@ bool uses_by_position(std::string_view definition, const LayoutChange& change) {
     returns_rows = after_table(head, type, change.table) != 0;
   }
   const std::vector<Lexeme> body = visible_tokens(text);
-  if (std::ranges::none_of(body, [&](const Lexeme& token) { return is_named(token, change.table); })) return false;
+  if (std::ranges::none_of(body, [&](const Lexeme& token) { return spells(Dialect::kPostgres, token, change.table); }))
+    return false;
   // It builds rows of the table's type from a list of values.
   if (returns_rows && !text.contains('*') && has_keyword(body, "SELECT")) return true;
   for (auto first = body.begin(); first != body.end();) {

@@ -15,8 +15,7 @@ namespace {
 bool mentions(std::string_view statement, const std::string& name) {
   Lexer lexer(Dialect::kPostgres, statement);
   while (const auto token = lexer.next_visible()) {
-    const bool word = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
-    if (word && name_of(Dialect::kPostgres, *token) == name) return true;
+    if (spells(Dialect::kPostgres, *token, name)) return true;
   }
   return false;
 }

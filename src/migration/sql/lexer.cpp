@@ -208,6 +208,10 @@ std::string name_of(Dialect dialect, const Lexeme& token) {
   return name;
 }
 
+bool spells(Dialect dialect, const Lexeme& token, std::string_view name) {
+  return (token.kind == LexemeKind::kWord || token.kind == LexemeKind::kQuotedName) && name_of(dialect, token) == name;
+}
+
 std::optional<std::string> string_value(const Lexeme& token) {
   if (token.kind != LexemeKind::kString || token.text.size() < 2) return std::nullopt;
   if (token.text.front() == '$') {

@@ -74,6 +74,9 @@ class Lexer {
 // (PostgreSQL folds, SQLite compares without case).
 std::string name_of(Dialect dialect, const Lexeme& token);
 
+// Whether the token is that name, bare or quoted.
+bool spells(Dialect dialect, const Lexeme& token, std::string_view name);
+
 // A string literal's value; nullopt for forms whose value depends on escapes that we do not decode (E'', x'').
 std::optional<std::string> string_value(const Lexeme& token);
 
