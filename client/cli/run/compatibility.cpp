@@ -45,8 +45,7 @@ std::string advice_for_lacking(const Settings& settings, const v1::Compatibility
            "not started: " +
            presence_command(settings, {"gate", "--pause"});
   }
-  const std::string advice =
-      ". Deploy a release that contains that migration, or revert it first if it has a down migration";
+  std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
   if (answer.release().empty()) return advice;
   return advice + ". If it does not break this release, declare that: " +
          presence_command(settings, {"compatible", legible(answer.release()), "--applied"});

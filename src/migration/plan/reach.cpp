@@ -23,10 +23,12 @@ std::pair<std::string, RowChanges> change_at(const TokenList& tokens, std::size_
     how.updates = true;
   } else if (tokens.is_any(i, {"DELETE", "TRUNCATE"})) {
     how.deletes = true;
-  } else if (tokens.is_any(i, {"MERGE", "REPLACE"}) ? tokens[i + 1].is("INTO")
-                                                    : tokens[i].is("REFRESH") && tokens[++i].is("MATERIALIZED")) {
+  } else if (tokens.is_any(i, {"MERGE", "REPLACE"}) && tokens[i + 1].is("INTO")) {
     how = kAnyRowChange;
     ++i;
+  } else if (tokens[i].is("REFRESH") && tokens[i + 1].is("MATERIALIZED")) {
+    how = kAnyRowChange;
+    i += 2;
   } else {
     return {};
   }

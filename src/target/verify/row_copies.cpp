@@ -30,7 +30,8 @@ std::vector<std::string> row_copies_in(std::string_view body, std::string_view t
     if (!tokens[i].is("INSERT") || !tokens[i + 1].is("INTO")) continue;
     std::string insert(tokens[i].text);
     bool copies_row = false;
-    while (++i < tokens.size() && tokens[i].kind != migration::LexemeKind::kSemicolon && !tokens[i].is("RETURNING")) {
+    for (++i; i < tokens.size(); ++i) {
+      if (tokens[i].kind == migration::LexemeKind::kSemicolon || tokens[i].is("RETURNING")) break;
       copies_row = copies_row || expands_row(tokens, i);
       if (tokens[i - 1].end() != tokens[i].offset) insert += ' ';
       insert += outside_trigger(tokens, i, table);
