@@ -117,6 +117,16 @@ class KeysTest(SplitFilesTest):
 
 
 class PartitionTest(SplitFilesTest):
+    def test_new_code_omits_a_dropped_column_that_a_table_and_its_partitions_require(self):
+        base = """CREATE TABLE items (id int, qty int NOT NULL) PARTITION BY LIST (id);
+            CREATE TABLE rest PARTITION OF items (qty NOT NULL) DEFAULT PARTITION BY LIST (id);
+            CREATE TABLE leaf PARTITION OF rest (qty NOT NULL) DEFAULT;"""
+        self.split("ALTER TABLE items DROP COLUMN qty;", base=base)
+        self.migrate("--pre-deploy")
+        self.execute("INSERT INTO items (id) VALUES (1)")
+        self.migrate("--post-deploy")
+        self.assertEqual((self.columns(), self.values("id")), (["id integer"], [1]))
+
     def test_new_code_omits_a_dropped_column_that_only_a_partition_requires(self):
         base = """CREATE TABLE items (id int, qty int) PARTITION BY LIST (id);
             CREATE TABLE rest PARTITION OF items DEFAULT;

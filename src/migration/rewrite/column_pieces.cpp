@@ -1,4 +1,6 @@
 // Adding and dropping columns, defaults and NOT NULL.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <ranges>
 #include <utility>
@@ -11,6 +13,20 @@
 #include "migration/sql/lexer.h"
 
 namespace syzygy::migration {
+namespace {
+
+// Since PostgreSQL 18, DROP NOT NULL on the table leaves one that a partition has also declared itself.
+std::string relax_partitions_sql(const std::string& table, const std::string& column) {
+  return guarded_block("", fmt::format(R"(  FOR given IN
+    SELECT relid FROM pg_partition_tree(to_regclass({0})) JOIN pg_attribute ON attrelid = relid
+      WHERE attname = {1} AND attnotnull ORDER BY level
+  LOOP
+    EXECUTE format('ALTER TABLE %s ALTER COLUMN %I DROP NOT NULL', given.relid, {1});
+  END LOOP)",
+                                       as_sql_text(table), as_sql_text(column)));
+}
+
+}  // namespace
 
 // SET NOT NULL without a scan under its lock, by validating a CHECK first.
 void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
@@ -264,6 +280,11 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
     if (column != nullptr) pieces.back().down = alter_column(action) + " DROP DEFAULT";
   } else {
     pieces.push_back(drop_prelude(action, alter_column(action) + " DROP NOT NULL"));
+    if (is_partitioned(action.object)) {
+      pieces.push_back(pieces.back());
+      pieces.back().text = relax_partitions_sql(table_of(action), action.part);
+      pieces.back().acts_as = analysis_of(action_on(op::DropNotNull{}, action.object, action.part));
+    }
   }
   if (column == nullptr) {
     notes_.push_back(place_ + ": the definition of " + described(action) +
