@@ -245,6 +245,7 @@ class _Composer:
         edit = self._edited([])
         row = {name: literal(value) for name, value in self._row.items() if name not in generated} | edit
         key = self._primary_key().columns if any(key.primary for key in self._schema.keys) else ()
-        if self._rng.random() < 0.4 or not key or edit.keys() & set(map(self._alias, key)):
+        finds_row = key and generated.isdisjoint(key) and edit.keys().isdisjoint(map(self._alias, key))  # or an upsert would copy it
+        if self._rng.random() < 0.4 or not finds_row:
             return self._update(row)
         return self._on_conflict(row, f"({self._list(key)})", list(row))

@@ -81,7 +81,7 @@ class Change:
     def is_everyday(self) -> bool:
         columns = self.edits[0].columns
         troubled = any(c.has_dependents or c.has_outliers or (c.has_nulls and self.kind == "set_not_null") for c in columns)
-        unusual = any(column.type.sql in ("required", "positive") for column in columns)
+        unusual = any(f" added {name} " in self.sql or name in (c.type.sql for c in columns) for name in ("required", "positive"))
         if self.kind in ("type_key", "add_primary_key"):  # without a sequence, `split` asks about upserts
             unusual = self.table.partitioned or (self.kind == "type_key" and not self.table.key_sequence)
         return self.kind in _EVERYDAY and not (self.table.features or troubled or unusual)

@@ -1,5 +1,6 @@
 """Takes one case through its release, and gives the verdict."""
 
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
@@ -215,11 +216,9 @@ class _Trial:
     def _lost_values(self) -> Iterator[Difference]:
         """Needs the old reference as it was before the original migration."""
         table, edits, reference = self._change.table, self._change.edits, self._servers.old
-        parts = [*edits, *(replace(edit, subcommands=edit.subcommands[:-1]) for edit in edits if edit.kind == "type_and_not_null")]
-        outcomes = [
-            reference.try_migration(self._case.migrator, sql)
-            for sql in {self._traffic.original, *(Change(table, [], render(table, part)).atomic_sql for part in parts)}
-        ]
+        parts = {Change(table, [], render(table, edit)).atomic_sql for edit in edits}
+        parts |= {re.sub(r",\n  ALTER COLUMN .* SET NOT NULL", "", sql) for sql in parts}  # that may follow the swap
+        outcomes = [reference.try_migration(self._case.migrator, sql) for sql in parts | {self._traffic.original}]
         exempt = {name for name in self._volatile_columns() if self._columns().get(name) != self._initial_columns.get(name)}
         if self._release.has_flag("--allow-triggers") or self._change.updates_rows:
             exempt.add(REVISION)
