@@ -60,8 +60,8 @@ TEST(RedactError, LeavesTheCurrentWordingToo) {
         "aborted: the command was stopped, but the end of its database sessions cannot be verified",
         "step 0002 may be partly applied: it runs outside a transaction, and its connection was lost",
         "shop.0002 runs outside a transaction, and its connection was lost: it may be partly applied",
-        "1.sql:1: timed out after 5 min (--lock-patience) waiting for a lock on public.users, held by session 7 "
-        "(psql)"}) {
+        ("1.sql:1: timed out after 5 min (--lock-patience) waiting for a lock on public.users, held by session 7 "
+         "(psql)")}) {
     EXPECT_EQ(redact_error(message), message);
   }
   for (const std::string state : {"The migration was rolled back", "The migration is partly applied",
@@ -136,11 +136,10 @@ TEST(RedactNote, KeepsTheCurrentWordingToo) {
   for (const char* note :
        {"timed out after 500 ms waiting for a lock; attempt 2 in 100 ms",
         "timed out after 500 ms waiting for a lock, held by session 7 (psql): ALTER TABLE users; attempt 7 in 4000 ms",
-        "waiting for a lock on public.users, held by session 7 (app (eu), active, for 2 s) and 2 more; no queries are "
-        "blocked; giving up in 4 min 58 s (--lock-patience)",
-        "still running after 10 s: REINDEX INDEX i; blocked by session 7 (psql); blocking 2 sessions for 3 s: session "
-        "8 "
-        "(app) and others",
+        ("waiting for a lock on public.users, held by session 7 (app (eu), active, for 2 s) and 2 more; no queries are "
+         "blocked; giving up in 4 min 58 s (--lock-patience)"),
+        ("still running after 10 s: REINDEX INDEX i; blocked by session 7 (psql); blocking 2 sessions for 3 s: "
+         "session 8 (app) and others"),
         "blocked by the old applier: an unidentified session", "terminated: session 7 (syzygy)", "running ./migrate.sh",
         "resuming at statement 2 of 3; an earlier run applied the preceding ones",
         "dropped the INVALID index i left by an earlier build; rebuilding it",

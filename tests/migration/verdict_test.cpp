@@ -72,13 +72,13 @@ TEST(Verdict, OrdinaryMigrationsShip) {
            "ALTER TABLE users ADD phone text, ADD vip boolean NOT NULL DEFAULT false",
            "ALTER TABLE users ADD seen timestamptz; UPDATE users SET seen = now() WHERE seen IS NULL",
            "ALTER TABLE users ADD plan text; UPDATE users SET plan = 'free'",
-           "UPDATE users u SET fax = name FROM teams WHERE teams.id = team AND u.fax IS NULL; ALTER TABLE users ALTER "
-           "fax SET NOT NULL",
-           "DELETE FROM users WHERE fax IS NULL OR users.age IS NULL; ALTER TABLE users ALTER fax SET NOT NULL, ALTER "
-           "age SET NOT NULL",
+           ("UPDATE users u SET fax = name FROM teams WHERE teams.id = team AND u.fax IS NULL; ALTER TABLE users ALTER "
+            "fax SET NOT NULL"),
+           ("DELETE FROM users WHERE fax IS NULL OR users.age IS NULL; ALTER TABLE users ALTER fax SET NOT NULL, ALTER "
+            "age SET NOT NULL"),
            "ALTER TABLE badges DROP CONSTRAINT badges_team_fkey; ALTER TABLE badges DROP team",
-           "ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
-           "REFERENCES teams ON DELETE CASCADE",
+           ("ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
+            "REFERENCES teams ON DELETE CASCADE"),
            "ALTER TABLE users ALTER score TYPE numeric(8,2)",
            "ALTER TABLE users DROP fax, DROP level, DROP team",
            "ALTER TABLE users ALTER level DROP DEFAULT; ALTER TABLE users DROP level",
