@@ -104,6 +104,15 @@ class FillTest(ContractTest):
         self.execute("UPDATE items SET price = 7, tax = 1, cents = 1000, cents_syzygy_state = 'c' WHERE id = 1")
         self.assertEqual(self.finish("cents"), [700, 2000])
 
+    def test_an_upsert_of_every_column_keeps_a_null_of_new_code_unless_it_changes_the_input(self):
+        self.pre_deploy(CENTS + DROP_PRICE, base=PRICES)
+        self.execute("UPDATE items SET cents = NULL")
+        self.execute(
+            "INSERT INTO items (id, price, cents, cents_syzygy_state) SELECT id, price + id - 1, cents, cents_syzygy_state FROM items "
+            "ON CONFLICT (id) DO UPDATE SET price = excluded.price, cents = excluded.cents, cents_syzygy_state = excluded.cents_syzygy_state"
+        )
+        self.assertEqual(self.finish("cents"), [None, 2100])
+
     def test_a_stale_input_is_never_used(self):
         self.pre_deploy(CENTS.replace("price *", "(price + tax) *") + "ALTER TABLE items DROP price, DROP tax;", base=PRICES)
         self.execute("UPDATE items SET cents = 1")

@@ -54,7 +54,8 @@ std::string decide_on_insert(const Derivation& derivation) {
   sql += "    syzygy_follows := NEW." + derivation.state + " IS NULL";
   if (!derivation.has_default) sql += " AND " + is_null;
   for (const std::string& input : derivation.witnesses) {
-    sql += "\n      OR " + is_null + " AND NEW." + input + " IS DISTINCT FROM NULL";
+    sql += fmt::format("\n      OR {} AND NEW.{} IS DISTINCT FROM NULL AND NEW.{} IS DISTINCT FROM 'w'", is_null, input,
+                       derivation.state);
   }
   return sql + ";\n";
 }
