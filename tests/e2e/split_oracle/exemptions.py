@@ -94,9 +94,13 @@ def old_code_actions(change: Change) -> Collection[Action]:
 
 def new_code_actions(change: Change, old: Schema) -> Collection[Action]:
     """A foreign key that is not yet enforced has no ON DELETE action either. Its validation reports the orphans. Until a
-    RESTRICT is enforced, the earlier action applies."""
-    is_enforced = old.parents and "ON DELETE RESTRICT" not in change.sql
-    return _without_changed_shape(change, set(Action) - (set() if is_enforced else {Action.DELETE_PARENT}))
+    RESTRICT is enforced, the earlier action applies. A function may count the NULLs that a cleanup has yet to replace."""
+    actions = set(Action)
+    if not old.parents or "ON DELETE RESTRICT" in change.sql:
+        actions.remove(Action.DELETE_PARENT)
+    if "tally" in old.functions and any(edit.cleaned for edit in change.edits):
+        actions.remove(Action.CALL)
+    return _without_changed_shape(change, actions)
 
 
 def _without_changed_shape(change: Change, actions: set[Action]) -> set[Action]:
