@@ -192,6 +192,8 @@ TEST(Deparse, TheServersNamesHaveIncludedAndRepeatedColumns) {
   EXPECT_EQ(name("CREATE INDEX ON t (a, a) INCLUDE (b)"), "t_a_a1_b_idx");
   EXPECT_EQ(name("ALTER TABLE t ADD UNIQUE (a) INCLUDE (b)"), "t_a_b_key");
   EXPECT_EQ(name("ALTER TABLE t ADD PRIMARY KEY (a) INCLUDE (b)"), "t_pkey");
+  EXPECT_EQ(servers_index_name("t", std::vector<std::string>(100'000, "a"), "idx"),
+            "t_a_a1_a2_a3_a4_a5_a6_a7_a8_a9_a10_a11_a12_a13_a14_a15_a16__idx");
 }
 
 TEST(Deparse, NamesThatNeedQuotesGetThem) {

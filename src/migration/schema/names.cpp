@@ -52,6 +52,7 @@ std::string servers_name(const std::vector<std::string_view>& words) {
 }
 
 std::string servers_index_name(std::string_view table, std::vector<std::string> columns, std::string_view suffix) {
+  columns.resize(std::min(columns.size(), kServersNameMax));  // the others cannot fit, and numbering is cubic
   std::vector<std::string_view> words{table};
   for (std::string& column : columns) {
     const std::string own = column;
