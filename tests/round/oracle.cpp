@@ -1414,6 +1414,8 @@ void Oracle::gather_for_votes() {
       if (const auto vote = votes_.find(seat.party); vote != votes_.end() && borrows(was.plan)) {
         replaced = vote->second.voter.vote_until <= now_;
         for (const Step& step : was.plan.steps) replaced = replaced || !has(vote->second.contents, migration(step));
+        const bool other_quorum = effective(vote->second.asked) != effective(was.asked);
+        replaced = replaced || (other_quorum && std::ranges::count(vote->second.replaced, seat.who) > 0);
       } else if (vote != votes_.end()) {
         replaced = std::ranges::count(vote->second.replaced, seat.who) > 0;
       }

@@ -243,7 +243,7 @@ bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& ask
     for (const auto& [one, stage] : stages_) {
       if (pending(one) && backs(before, one) && backs(vote, one)) vote.since[one] = backed_since(before, one);
     }
-    const bool differs = before.voter.release != voter.release || before.contents != contents;
+    const bool differs = before.voter.release != voter.release || before.contents != contents || before.asked != asked;
     vote.replaced = before.replaced;
     for (const IncarnationId& who : before.casters) {
       if (who != voter.who) keep_newest(differs ? vote.replaced : vote.casters, who);

@@ -81,7 +81,8 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked)
     const Ballot& before = found->second;
     inherit(draft, before, ballot);
     ballot.replaced = before.replaced;
-    const bool same = before.voter.release == ballot.voter.release && before.steps == ballot.steps;
+    const bool same =
+        before.voter.release == ballot.voter.release && before.steps == ballot.steps && before.asked == asked;
     for (const IncarnationId& caster : before.casters) {
       if (caster != ballot.voter.incarnation) append(same ? ballot.casters : ballot.replaced, caster);
     }

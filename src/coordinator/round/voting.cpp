@@ -100,10 +100,12 @@ bool must_stay(const Record& record, const Round& round, const Member& voter) {
 }
 
 // A vote that was cast while its round was running may have been replaced since.
-bool still_supports(const Record& record, const Member& member, const Plan& plan) {
+bool still_supports(const Record& record, const Member& member, const Plan& plan, const Quorum& effective) {
   const auto ballot = record.ballots.find(member.party);
   if (ballot == record.ballots.end()) return true;
-  if (!takes_ballots(plan)) return std::ranges::count(ballot->second.replaced, member.incarnation) == 0;
+  const bool replaced = std::ranges::count(ballot->second.replaced, member.incarnation) > 0;
+  if (!takes_ballots(plan)) return !replaced;
+  if (replaced && effective_quorum(record, ballot->second.asked) != effective) return false;  // it is lent instead
   return std::ranges::all_of(plan.steps, [&](const Step& step) {
     return ballot->second.is_current(record.now) && record.catalog->contains(ballot->second.steps, key_of(step));
   });
@@ -240,16 +242,16 @@ void reopen_with_votes(Draft& draft) {
     if (was == nullptr || !plan_is_still_wanted(record, *was)) continue;
     Plan plan = remaining_plan(*was);
     PlanHash hash = was_stopped(*was) ? plan_hash(plan) : was->hash;
+    const Quorum effective = effective_quorum(record, was->asked);
     std::vector<Member> votes;
     for (const Member& member : was->members) {
       if (member.standing != Standing::kLive || member.vote_until <= draft.now) continue;
-      if (!still_supports(record, member, plan)) continue;
+      if (!still_supports(record, member, plan, effective)) continue;
       votes.push_back(member);
       votes.back().absent = true;
       votes.back().declined_until = Instant{};
       votes.back().has_from = 0;
     }
-    const Quorum effective = effective_quorum(record, was->asked);
     const bool gathers = std::ranges::any_of(
         record.rounds, [&](const Round& round) { return round.state == State::kGathering && round.hash == hash; });
     if (votes.empty() || effective.parties == 0 || gathers) continue;
