@@ -45,11 +45,4 @@ check_tidy() {
 
 check_tidy_changed() { run_tidy tidy_changes.py; }
 
-# The analyzer follows paths only in the file that it is given, so it reads each file by itself. It cannot follow Asio's coroutines (post.cpp).
-check_analyzer() {
-  local enabled='-*,clang-analyzer-*,-clang-analyzer-optin.core.EnumCastOutOfRange,-clang-analyzer-optin.performance.Padding'
-  install_packages build unit tidy
-  build dev
-  find src client daemon -name '*.cpp' -not -path '*/example/*' -not -path src/coordinator/notify/post.cpp -print0 |
-    xargs -0 -P "$jobs" -n 4 clang-tidy-19 -p build/dev --quiet --warnings-as-errors='*' --checks="$enabled" 2>/dev/null
-}
+check_analyzer() { run_tidy analyzer.py; }
