@@ -290,6 +290,15 @@ TEST(OwnTransactions, AreKeptWholeAndCutBetween) {
               ElementsAre("TRANSACTION_CONTROL"));
 }
 
+// Otherwise `migrate` would send the author to `split`, which would have nothing to do.
+TEST(OwnTransactions, AreRefusedIfOnlyTheWholeFileLacksAStage) {
+  const std::string replaces =
+      "BEGIN; ALTER TABLE u ADD CONSTRAINT k CHECK (a > 1) NOT VALID; ALTER TABLE t DROP CONSTRAINT k; COMMIT;\n"
+      "BEGIN; ALTER TABLE t ADD CONSTRAINT k CHECK (a > 1) NOT VALID; COMMIT;\n";
+  EXPECT_THAT(parts_of(replaces), ElementsAre("TRANSACTION_CONTROL"));
+  EXPECT_THAT(parts_of("-- syzygy:stage post_deploy\n" + replaces), IsEmpty());
+}
+
 TEST(Backfill, IsPostDeployAndNotReportedAsUnbatched) {
   const std::string update = "UPDATE users SET cents = 0 WHERE cents IS NULL;";
   const std::string marked = "-- syzygy:backfill\n" + update;

@@ -27,7 +27,7 @@ std::string_view tie_of(const Action& action, Dialect dialect) {
 class TransactionSplitter {
  public:
   TransactionSplitter(const Migration& migration, const Schema& before, const SplitOptions& options)
-      : migration_(migration), directory_(before), options_(options) {
+      : migration_(migration), directory_(before), file_rules_(options.stages), options_(options) {
     // Settings for the whole file say nothing about a part of it.
     options_.stages = {};
     options_.stages.new_constraint = options.stages.new_constraint;
@@ -41,7 +41,9 @@ class TransactionSplitter {
     analyses_ = analyses_of(options_.dialect, statements_, directory_, migration_.schema);
     chunks_ = cut_chunks(options_.dialect, migration_.up.text, statements_);
     if (auto separable = check_separable(); !separable) return std::unexpected(separable.error());
-    whole_ = inferred_stage();
+    const StageDecision inferred = decide_unsplit(part_of_file(0, statements_.size()), options_.stages);
+    if (!inferred.question) whole_ = inferred.stage;
+    const StageDecision unsplit = decide_unsplit(migration_, file_rules_);
     for (std::size_t first = 0, end = 0; first < statements_.size(); first = end) {
       end = first + 1;
       while (end < statements_.size() && !analyses_[end].actions.front().is<op::Begin>() &&
@@ -52,6 +54,7 @@ class TransactionSplitter {
       if (auto added = add_parts(first, end, block); !added) return std::unexpected(added.error());
     }
     if (!rewritten_ && result_.parts.front().stage == result_.parts.back().stage) {
+      if (unsplit.question) return refuse(0, "TRANSACTION_CONTROL", "the file has no single stage: it " + unsplit.why);
       result_.why_not = "its transactions all belong to one stage, and split does not rewrite them";
       result_.parts.clear();
       return std::move(result_);
@@ -107,13 +110,11 @@ class TransactionSplitter {
     return part;
   }
 
-  // The stage that `migrate` infers for the unsplit file, if there is one.
-  [[nodiscard]] std::optional<Stage> inferred_stage() const {
-    const Migration file = part_of_file(0, statements_.size());
+  // REQUIRES: `file` has all the statements, and no part has been added.
+  [[nodiscard]] StageDecision decide_unsplit(const Migration& file, const StageRules& rules) const {
     Schema after = directory_;
-    const auto classified = classify(analyses_, false, options_.stages.new_constraint, after);
-    const StageDecision decision = decide_stage(file, file.up, statements_, analyses_, classified, options_.stages);
-    return decision.question ? std::nullopt : std::optional(decision.stage);
+    const auto classified = classify(analyses_, false, rules.new_constraint, after);
+    return decide_stage(file, file.up, statements_, analyses_, classified, rules);
   }
 
   Result<void> add_parts(std::size_t first, std::size_t end, bool block) {
@@ -161,6 +162,7 @@ class TransactionSplitter {
   const Migration& migration_;
   Schema directory_;                // before the next part
   std::optional<Schema> database_;  // likewise
+  StageRules file_rules_;
   SplitOptions options_;
   std::vector<Statement> statements_;
   std::vector<Analysis> analyses_;
