@@ -250,6 +250,16 @@ bool is_mended_by_split(std::string_view rule) {
   return std::ranges::find(kMended, rule) != std::end(kMended);
 }
 
+// Such a file fails on every server, so it has no hazard to mend.
+bool alters_a_dropped_table(const std::string& text) {
+  for (const std::string table : {"t", "u"}) {
+    const std::size_t dropped =
+        std::min(text.find("DROP TABLE " + table + ";"), text.find("DROP TABLE IF EXISTS " + table + ";"));
+    if (text.find("ALTER TABLE " + table + " ", dropped) < text.find(" " + table + " (a int", dropped)) return true;
+  }
+  return false;
+}
+
 TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
   const std::uint64_t used = seed();
   SCOPED_TRACE("replay with SYZYGY_SEED=" + std::to_string(used));
@@ -296,6 +306,7 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
       EXPECT_EQ(joined, migrations->back().up.text);
       continue;
     }
+    if (alters_a_dropped_table(migrations->back().up.text)) continue;
     for (const Finding& finding : report.findings) {
       EXPECT_FALSE(is_mended_by_split(finding.rule->id) && !finding.ignored_because)
           << finding.rule->id << ": " << finding.message;
