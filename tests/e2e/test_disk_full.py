@@ -108,10 +108,13 @@ class DiskFull(unittest.TestCase):
         said = self.pin_until_refused()
         self.assertIn("out of space", said)
         self.assertIn("Nothing was stored", said)
-        status, ready = ask(self.daemon, "/readyz")
-        self.assertEqual(status, 503, ready)
-        self.assertIn("out of space", ready)
-        self.assertIn("syzygy_ready 0", ask(self.daemon, "/metrics")[1])
+
+        def reports_it() -> bool:
+            self.pin()  # a renewal may have fitted into a page meanwhile, which makes the daemon ready again
+            status, ready = ask(self.daemon, "/readyz")
+            return status == 503 and "out of space" in ready and "syzygy_ready 0" in ask(self.daemon, "/metrics")[1]
+
+        wait_until("/readyz and /metrics say that the store is out of space", reports_it)
         self.assertTrue(self.site.runs[f"{PARTIES[0]}-0"].running(), "who waits goes on waiting")
         self.disk.free()
         self.nothing_is_lost_and_all_goes_on()
