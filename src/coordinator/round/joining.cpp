@@ -447,6 +447,7 @@ Reply route(Draft& draft, const Join& join) {
 void note_caller(Draft& draft, const Join& join) {
   Record& record = draft.record;
   auto& callers = record.annex.callers;
+  const auto pinned_or = [&](const Quorum& asked) { return record.pin ? record.pin->quorum.parties : asked.parties; };
   const auto note = [&](const PartyName& party, std::uint32_t asked) {
     if (callers.size() >= draft.settings.parties_max && !callers.contains(party)) return;
     std::uint32_t& last = callers[party];
@@ -458,10 +459,10 @@ void note_caller(Draft& draft, const Join& join) {
       for (const Member& member : record.past->members) note(member.party, 0);
     }
     for (const Round& round : record.rounds) {
-      for (const Member& member : round.members) note(member.party, round.asked.parties);
+      for (const Member& member : round.members) note(member.party, pinned_or(round.asked));
     }
   }
-  note(join.party, record.pin ? record.pin->quorum.parties : join.quorum.value_or(Quorum{}).parties);
+  note(join.party, pinned_or(join.quorum.value_or(Quorum{})));
 }
 
 // Learns what the joiner's release ships. Returns the steps that its vote is for, if it votes.
