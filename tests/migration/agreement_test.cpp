@@ -250,12 +250,19 @@ bool is_mended_by_split(std::string_view rule) {
   return std::ranges::find(kMended, rule) != std::end(kMended);
 }
 
-// Such a file fails on every server, so it has no hazard to mend.
-bool alters_a_dropped_table(const std::string& text) {
-  for (const std::string table : {"t", "u"}) {
-    const std::size_t dropped =
-        std::min(text.find("DROP TABLE " + table + ";"), text.find("DROP TABLE IF EXISTS " + table + ";"));
-    if (text.find("ALTER TABLE " + table + " ", dropped) < text.find(" " + table + " (a int", dropped)) return true;
+// Whether it alters a table that it has dropped, or adds a column that exists. No server runs it, so it has no hazard.
+bool must_fail(const Migration& migration, Schema schema) {
+  schema.begin_migration();
+  std::set<std::string> dropped;
+  const std::vector<Statement> statements = *statements_of(Dialect::kPostgres, migration.up);
+  for (const Analysis& analysis : analyses_of(Dialect::kPostgres, statements, schema, migration.schema)) {
+    for (const Action& action : analysis.actions) {
+      if (action.is<op::Drop>()) dropped.insert(action.object.name);
+      const bool gone = dropped.contains(action.object.name) && !schema.exists(action.object);
+      if (gone && !action.part.empty()) return true;
+      if (action.is<op::AddColumn>() && schema.column(action.object, action.part) != nullptr) return true;
+    }
+    schema.apply(analysis);
   }
   return false;
 }
@@ -306,7 +313,7 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
       EXPECT_EQ(joined, migrations->back().up.text);
       continue;
     }
-    if (alters_a_dropped_table(migrations->back().up.text)) continue;
+    if (must_fail(migrations->back(), before)) continue;
     for (const Finding& finding : report.findings) {
       EXPECT_FALSE(is_mended_by_split(finding.rule->id) && !finding.ignored_because)
           << finding.rule->id << ": " << finding.message;
