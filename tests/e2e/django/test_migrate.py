@@ -140,6 +140,8 @@ class MigrateTest(unittest.TestCase):
     def test_a_released_party_that_dies_keeps_nobody_waiting(self) -> None:
         clusters = self.all_three("--pre-deploy", SHOP_SQL="SELECT pg_sleep(20)")
         wait_until("two are released", lambda: self.said(clusters, "Waiting for migrations to be applied by remote party") == 2)
+        # django-syzygy says so before it enters the second barrier.
+        wait_until("both have entered it", lambda: "2 of 3 here" in str(get_json(f"{self.daemon.url}/v1/barriers?prefix=staging/post")))
         dead = next(process for process in clusters if "Waiting for migrations" in process.output())
         dead.stop(9)
         for code, output in self.ended([process for process in clusters if process is not dead]):
