@@ -147,7 +147,7 @@ check_rows() {
 # The cases mostly wait for leases and timeouts.
 check_faults() {
   prepare_programs dev
-  in_venv -m tests.e2e.fault_oracle --seed "$SYZYGY_SEED" --jobs $((jobs * 4))
+  in_venv -m tests.e2e.fault_oracle --seed "$SYZYGY_SEED" --jobs $((jobs * 16))
 }
 
 check_formats() {

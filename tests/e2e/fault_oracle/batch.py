@@ -1,9 +1,10 @@
 """Runs many cases in parallel processes, and summarizes them."""
 
+import multiprocessing
 from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ProcessPoolExecutor, as_completed
 from contextlib import closing
+from functools import partial
 
 from ..support.replication import Image
 from .cases import Case, Fault, Route, cases_of
@@ -17,23 +18,25 @@ _CASES_PER_PROCESS = 50
 class Batch:
     def __init__(self, jobs: int) -> None:
         self._image = Image()
-        self._pool = ProcessPoolExecutor(jobs, max_tasks_per_child=_CASES_PER_PROCESS)
+        # A ProcessPoolExecutor does not replace the processes that reach their limit, and hangs (Python 3.11).
+        self._pool = multiprocessing.get_context("spawn").Pool(jobs, maxtasksperchild=_CASES_PER_PROCESS)
 
     def matrix(self, seed: int, kinds: tuple[str, ...] = tuple(PLANS), routes: tuple[Route, ...] = tuple(Route)) -> list[Case]:
         """Every case. The number of round trips is measured, so the matrix follows the applier when it changes."""
         measured = {
-            (kind, route): self._pool.submit(round_trips_to_test, self._image.data, kind, route) for kind in kinds for route in routes
+            (kind, route): self._pool.apply_async(round_trips_to_test, (self._image.data, kind, route))
+            for kind in kinds
+            for route in routes
         }
-        return [case for (kind, route), future in measured.items() for case in cases_of(kind, route, future.result(), seed)]
+        return [case for (kind, route), trips in measured.items() for case in cases_of(kind, route, trips.get(), seed)]
 
     def run(self, cases: list[Case]) -> Iterator[Result]:
         """Yields the results as they finish."""
-        for future in as_completed([self._pool.submit(run_case, self._image.data, case) for case in cases]):
-            yield future.result()
+        return self._pool.imap_unordered(partial(run_case, self._image.data), cases)
 
     def close(self) -> None:
         with closing(self._image):
-            self._pool.shutdown(cancel_futures=True)
+            self._pool.terminate()
 
 
 def describe(result: Result) -> str:
