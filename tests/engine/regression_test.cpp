@@ -38,6 +38,15 @@ class TimeMachine final : public store::Store {
     const std::lock_guard lock(mutex_);
     now_ = old;
   }
+  // Continues on a copy. The function that is returned puts back the original, with its versions.
+  auto branch() {
+    const auto original = current();
+    restore(backup());
+    return [this, original] {
+      const std::lock_guard lock(mutex_);
+      now_ = original;
+    };
+  }
   void flush() {
     const std::lock_guard lock(mutex_);
     now_ = std::make_shared<store::MemoryStore>();
@@ -168,6 +177,30 @@ TEST(Regression, ASuccessThatWasToldIsToldAgain) {
   EXPECT_EQ(world.record().rounds.front().state, State::kSucceeded);
   EXPECT_EQ(world.record().rounds.front().outcome->message,
             "this outcome was reported before the store was rolled back");
+}
+
+TEST(Regression, IsNoticedIfItReturnsToWhatTheLastPollFound) {
+  HandClock clock;
+  TimeMachine store;
+  auto engine = make_stepped_engine(store, quick_options(), clock);
+  const auto join = [&](const std::string& party) {
+    engine->submit(TargetName{"orders"}, join_of("orders", party, party + "-1", 3), [](const auto&) {});
+    engine->turn();
+  };
+  const auto poll = [&] {
+    clock.awake += quick_options().poll;
+    engine->turn();
+    engine->turn();  // loads what the poll found
+  };
+  ASSERT_TRUE(engine->start().has_value());
+  join("eu");
+  poll();
+  const auto go_back = store.branch();
+  join("us");
+  go_back();
+  EXPECT_EQ(engine->health().resynchronising_targets, 0u);
+  poll();
+  EXPECT_EQ(engine->health().resynchronising_targets, 1u);
 }
 
 TEST(Regression, NobodyIsElectedWhileAnotherServerIsSuspected) {

@@ -75,11 +75,12 @@ class EngineOfLanes final : public SteppedEngine {
     counters_->format = options_.rounds.format;
     const std::size_t lanes = std::max<std::size_t>(1, options_.lanes);
     const auto liveness = std::make_shared<StoreLiveness>(store_.shared());
+    const auto seen = std::make_shared<SeenVersions>();
     for (std::size_t i = 0; i < lanes; ++i) {
       std::function<void(Moved)> route;
       if (i == 0 && store_.shared()) route = [this](Moved moved) { route_moved(std::move(moved)); };
       lanes_.push_back(
-          std::make_shared<Lane>(store_, options_, time_, counters_, liveness, *audience_, std::move(route)));
+          std::make_shared<Lane>(store_, options_, time_, counters_, liveness, seen, *audience_, std::move(route)));
     }
   }
   ~EngineOfLanes() override { stop(); }
@@ -157,7 +158,6 @@ Result<void> EngineOfLanes::start() {
         outcome = std::unexpected(page.error());
         break;
       }
-      if (store_.shared()) lanes_.front()->put(Listing{*page});  // it is the one that polls
       for (const store::Listed& listed : *page) route_moved(Moved{listed.key, std::nullopt});
       if (page->size() < kScanPage) break;
       after = page->back().key;

@@ -21,8 +21,6 @@ constexpr Duration kIdleWake{100};
 // A sidecar's attempt to report outlasts a shorter stall.
 constexpr Duration kReportPatience{5'000};
 
-std::string commit_of(const store::Listed& listed) { return listed.version.epoch + listed.version.commit; }
-
 // "engine.before_commit" and, for what this commit means, "engine.before_commit.ELECTED".
 void pass_kill_points([[maybe_unused]] const char* moment, [[maybe_unused]] const std::vector<Slot*>& slots) {
 #ifdef SYZYGY_KILL_POINTS
@@ -72,12 +70,14 @@ std::size_t Audience::announce(const Update& update) const {
 // ---- Lane: from outside ----
 
 Lane::Lane(store::Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
-           std::shared_ptr<StoreLiveness> liveness, Audience& audience, std::function<void(Moved)> route)
+           std::shared_ptr<StoreLiveness> liveness, std::shared_ptr<SeenVersions> seen, Audience& audience,
+           std::function<void(Moved)> route)
     : store_(store),
       options_(options),
       time_(time),
       counters_(std::move(counters)),
       liveness_(std::move(liveness)),
+      seen_(std::move(seen)),
       audience_(audience),
       route_(std::move(route)),
       mailbox_(options.mailbox_max) {}
@@ -352,10 +352,6 @@ void Lane::take(Moved& item) {
   const bool known =
       found != slots_.end() && found->second->loaded() && item.version && found->second->version() == item.version;
   if (!known) moved_.push_back(std::move(item));
-}
-void Lane::take(Listing& item) {
-  // Keep newer versions from a poll that ran first.
-  for (const store::Listed& listed : item.page) polled_.try_emplace(listed.key, commit_of(listed));
 }
 void Lane::take(Recovered& item) { recovered_.push_back(std::move(item.done)); }
 void Lane::take(Stop&) { stopping_ = true; }
@@ -734,11 +730,7 @@ void Lane::poll() {
     }
     liveness_->answered(sent, time_.boot());
     for (const store::Listed& listed : *page) {
-      std::string& known = polled_[listed.key];
-      std::string at = commit_of(listed);
-      if (known == at) continue;
-      known = std::move(at);
-      route_(Moved{listed.key, listed.version});
+      if (seen_->note(listed.key, listed.version)) route_(Moved{listed.key, listed.version});
     }
     if (page->size() < kScanPage) break;
     after = page->back().key;
@@ -758,6 +750,7 @@ void Lane::finish_touched() {
   for (Slot* slot : std::exchange(sweeps_, {})) static_cast<TargetSlot*>(slot)->sweep_closed_sinks();
   for (Slot* slot : std::exchange(touched_, {})) {
     slot->is_touched = false;
+    if (store_.shared() && slot->loaded()) seen_->note(slot->key(), slot->version());
 
     std::optional<Instant> wake = slot->wake_at();
     if (wake && *wake <= now_) wake = now_ + kIdleWake;

@@ -22,6 +22,7 @@
 #include "engine/clock_watch.h"
 #include "engine/counters.h"
 #include "engine/mailbox.h"
+#include "engine/seen_versions.h"
 #include "engine/target_slot.h"
 
 namespace syzygy::engine {
@@ -72,10 +73,6 @@ struct Moved {
   std::string key;
   std::optional<store::Version> version;
 };
-// The store's versions before any record was loaded. The poll detects changes relative to them.
-struct Listing {
-  std::vector<store::Listed> page;
-};
 // Completes when all earlier items have been processed, with the store's error if one failed.
 struct Recovered {
   std::shared_ptr<std::promise<Result<void>>> done;
@@ -83,7 +80,7 @@ struct Recovered {
 struct Stop {};
 
 using Item = std::variant<ToTarget, ToBarrier, ReadTarget, WaitForTarget, WatchTarget, Unwatch, CancelWait, Moved,
-                          Listing, Recovered, Stop>;
+                          Recovered, Stop>;
 
 // The watchers of all targets. Shared by the lanes.
 class Audience {
@@ -105,9 +102,10 @@ class Audience {
 class Lane final : public LaneSide {
  public:
   // `route` forwards changes found by this lane's poll to the lane that owns them; if it is empty, this lane does not
-  // poll. All lanes of an engine share `liveness`.
+  // poll. All lanes of an engine share `liveness` and `seen`.
   Lane(store::Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
-       std::shared_ptr<StoreLiveness> liveness, Audience& audience, std::function<void(Moved)> route);
+       std::shared_ptr<StoreLiveness> liveness, std::shared_ptr<SeenVersions> seen, Audience& audience,
+       std::function<void(Moved)> route);
   ~Lane() override;
 
   void start();
@@ -168,7 +166,6 @@ class Lane final : public LaneSide {
   void take(Unwatch& item);
   void take(CancelWait& item);
   void take(Moved& item);
-  void take(Listing& item);
   void take(Recovered& item);
   void take(Stop& item);
   void touch(Slot& slot);
@@ -213,6 +210,7 @@ class Lane final : public LaneSide {
   const Clock& time_;
   const std::shared_ptr<Counters> counters_;
   const std::shared_ptr<StoreLiveness> liveness_;
+  const std::shared_ptr<SeenVersions> seen_;
   Audience& audience_;
   const std::function<void(Moved)> route_;
   std::uint64_t slots_made_ = 0;
@@ -258,7 +256,6 @@ class Lane final : public LaneSide {
   std::optional<Steady> probe_at_;    // set while something needs a retry
   std::optional<Steady> down_since_;  // set while the store is unreachable
   std::optional<Steady> poll_at_;
-  std::unordered_map<std::string, std::string> polled_;  // the commit at which each record was at the last poll
   bool stopping_ = false;
 
   mutable std::mutex trouble_mutex_;
