@@ -10,9 +10,11 @@ from pathlib import Path
 
 from tidy import ROOT, Unit, product_units, sources_of
 
-CHECKS = "-*,clang-analyzer-*,-clang-analyzer-optin.core.EnumCastOutOfRange,-clang-analyzer-optin.performance.Padding"
 # By default the analyzer spends most of each function's budget inside the standard library, and a run takes hours.
 SETTINGS = "c++-stdlib-inlining=false,max-nodes=75000"
+# With those settings, unix.Stream does not see that a unique_ptr closes its file.
+DISABLED = ("optin.core.EnumCastOutOfRange", "optin.performance.Padding", "unix.Stream")
+CHECKS = ",".join(["-*", "clang-analyzer-*", *(f"-clang-analyzer-{name}" for name in DISABLED)])
 SKIPPED = {ROOT / "src/coordinator/notify/post.cpp"}  # the analyzer cannot follow Asio's coroutines
 
 

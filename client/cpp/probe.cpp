@@ -131,7 +131,7 @@ Connected connect_any(const addrinfo* addresses, const Until& until) {
 bool send_all(int fd, std::string_view bytes, const Until& until) {
   while (!bytes.empty()) {
     const ssize_t n = ::send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (n > 0) {
+    if (n >= 0) {
       bytes.remove_prefix(static_cast<std::size_t>(n));
     } else if (errno == EAGAIN || errno == EINTR) {
       if (!until.ready(fd, POLLOUT)) return false;

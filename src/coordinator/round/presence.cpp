@@ -259,7 +259,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
 
   Reply reply = done();
   reply.lease_until = presence.lease_until;
-  if (presence.held_back) {
+  if (running != nullptr && presence.held_back) {
     reply.verdict = Verdict::kStop;
     reply.round = running->id;
     reply.notice = "round " + running->id.value + " " + danger + ", which may break release " + attend.release.value +

@@ -368,6 +368,7 @@ void RedisConnection::cancel() {
 bool RedisConnection::reusable() const {
   if (stream_->broken || stream_->reading || stream_->arrived) return false;
   char byte = 0;
+  // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): MSG_DONTWAIT
   const ssize_t pending = ::recv(stream_->socket.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
   return pending < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
 }

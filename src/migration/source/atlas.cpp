@@ -161,7 +161,8 @@ Result<Sums> verified(const Listing& listing) {
 Result<bool> read_directives(const SourceFile& file) {
   bool none = false;
   for (const auto& [name, given] : directives(file.text)) {
-    const auto& [value, line] = given;
+    const std::string& value = given.first;
+    const std::size_t line = given.second;
     const auto refuse = [&](const std::string& why) { return bad_line("MIGRATIONS_FORMAT", file, line, why); };
     if (name == "txmode") {
       if (value != "none" && value != "file") {

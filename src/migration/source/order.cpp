@@ -146,7 +146,7 @@ void assign_ids(std::vector<Migration>& migrations, const std::vector<RecordedId
   for (const auto& [number, group] : groups) {
     const Migration* holder = holder_of_number(group, recorded);
     for (Migration* one : group) {
-      StepId id = one == holder ? StepId{one->number} : long_id(*one);
+      StepId id = holder != nullptr && one == holder ? StepId{one->number} : long_id(*one);
       renamed.emplace(one->id, id);
       one->id = std::move(id);
     }

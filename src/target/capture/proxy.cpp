@@ -41,7 +41,8 @@ struct Proxy::Client {
       : socket(std::move(accepted)), conversation(proxy.login_, proxy.transcript_, proxy.filter_) {}
   ~Client() {
     conversation.end();
-    if (server != nullptr) ::shutdown(server_socket(), SHUT_RDWR);  // libpq must not write into a partial message
+    // libpq must not write into a partial message.
+    if (const int to_server = server_socket(); to_server >= 0) ::shutdown(to_server, SHUT_RDWR);
   }
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -100,13 +101,14 @@ void Proxy::serve(Duration wait, const std::stop_token& quit) {
       const auto bytes = receive_available(client.socket->get());
       bytes ? conversation.from_client(*bytes) : conversation.end();
     }
-    if (is_readable(*events++)) {
-      const auto bytes = receive_available(client.server_socket());
+    if (const pollfd& server = *events++; is_readable(server)) {
+      const auto bytes = receive_available(server.fd);
       bytes ? conversation.from_server(*bytes) : conversation.end();
     }
     if (conversation.state() == Conversation::State::kNeedsServer) connect_server(client, quit);
-    if (conversation.state() == Conversation::State::kRelaying) {
-      send_available(client.server_socket(), conversation.to_server());
+    if (const int server = client.server_socket();
+        server >= 0 && conversation.state() == Conversation::State::kRelaying) {
+      send_available(server, conversation.to_server());
     }
     send_available(client.socket->get(), conversation.to_client());
   }

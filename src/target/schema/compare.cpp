@@ -51,12 +51,12 @@ bool matches_pattern(const std::string& pattern, const std::string& text) {
 std::vector<Difference> compare(const Description& expected, const Description& actual) {
   std::vector<Difference> found;
   for_each_key(expected.objects, actual.objects, [&](const Key& key, const Object* a, const Object* b) {
-    if (a == nullptr) {
-      found.push_back({key, std::nullopt, std::nullopt, b->definition});
-    } else if (b == nullptr) {
-      found.push_back({key, std::nullopt, a->definition, std::nullopt});
-    } else {
+    if (a != nullptr && b != nullptr) {
       compare_objects(key, *a, *b, found);
+    } else if (a != nullptr) {
+      found.push_back({key, std::nullopt, a->definition, std::nullopt});
+    } else if (b != nullptr) {
+      found.push_back({key, std::nullopt, std::nullopt, b->definition});
     }
   });
   return found;
