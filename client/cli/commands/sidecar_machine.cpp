@@ -130,6 +130,7 @@ bool PidFileWatch::is_running() {
 // Binds an abstract socket, which needs no writable directory and is released when this process ends.
 bool PidFileWatch::claim(const std::string& process) {
   if (claim_ < 0) claim_ = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (claim_ < 0) return true;  // only another sidecar's claim is a reason not to report
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   ("syzygy-sidecar-" + sha256_hex(process + " " + target_)).copy(address.sun_path + 1, sizeof address.sun_path - 1);
