@@ -1,6 +1,7 @@
 """Runs many cases in parallel processes, and summarizes them."""
 
 import multiprocessing
+import os
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing
@@ -32,7 +33,12 @@ class Batch:
 
     def run(self, cases: list[Case]) -> Iterator[Result]:
         """Yields the results as they finish."""
-        return self._pool.imap_unordered(partial(run_case, self._image.data), cases)
+        run = partial(run_case, self._image.data)
+        yield from self._pool.imap_unordered(run, [case for case in cases if case.kind != "large"])
+        # These compute instead of waiting. With too little CPU, the applier times out before it reaches the fault.
+        large, cores = [case for case in cases if case.kind == "large"], len(os.sched_getaffinity(0))
+        for first in range(0, len(large), cores):
+            yield from self._pool.imap_unordered(run, large[first : first + cores])
 
     def close(self) -> None:
         with closing(self._image):
