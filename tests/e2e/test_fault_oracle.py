@@ -8,7 +8,7 @@ from contextlib import closing
 
 from .fault_oracle import accounts
 from .fault_oracle.batch import Batch, describe, summarize
-from .fault_oracle.cases import Case, Fault, Moment, sample
+from .fault_oracle.cases import Case, Fault, Moment, Route, sample
 from .fault_oracle.plans import DIRECTIVE_KINDS, PLANS
 from .support.postgres import Postgres
 
@@ -31,14 +31,22 @@ class FaultOracleTest(unittest.TestCase):
     def test_no_fault_breaks_a_backfill(self) -> None:
         self.check_sample(DIRECTIVE_KINDS, BACKFILL_CASES)
 
+    def test_a_queued_backfill_that_is_lost_before_the_exit_is_noticed(self) -> None:
+        with closing(Batch(JOBS)) as batch:
+            matrix = batch.matrix(SEED, ("queue",), (Route.POOLED,))
+            cases = [case for case in matrix if case.fault is Fault.FAILOVER and case.moment is Moment.REQUEST]
+            self.check(list(batch.run(cases[-JOBS:])))
+
     def check_sample(self, kinds: tuple[str, ...], count: int) -> None:
         with closing(Batch(JOBS)) as batch:
             cases = sample([case for case in batch.matrix(SEED, kinds) if is_quick(case)], count, SEED)
-            results = list(batch.run(cases))
+            self.check(list(batch.run(cases)))
+
+    def check(self, results) -> None:
         print(summarize(results))
         failures = [f"{describe(result)}\n{result.output}" for result in results if result.violations]
         self.assertFalse(failures, "\n" + "\n".join(failures))
-        self.assertGreater(sum(result.injected for result in results), count // 2, "most runs ended before their fault")
+        self.assertGreater(sum(result.injected for result in results), len(results) // 2, "most runs ended before their fault")
 
     def test_the_row_oracle_notices_each_kind_of_damage(self) -> None:
         with closing(Postgres()) as server, server.connect("postgres") as connection:

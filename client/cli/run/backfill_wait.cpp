@@ -48,8 +48,9 @@ void name_incomplete(Ended& ended, const history::Snapshot& snapshot, const Migr
 
 bool BackfillWait::runs_again(Ended& ended) {
   const Migrations::SeenBackfills seen = migrations_.take_seen_backfills();
-  const bool succeeded = ended.exit_code == kExitOk && ended.outcome != "voted" && ended.outcome != "pending";
-  const bool again = succeeded && seen.incomplete && await(ended, seen.waiting);
+  const bool only_voted = ended.outcome == "voted" || ended.outcome == "vote_replaced" || ended.outcome == "pending";
+  const bool succeeded = ended.exit_code == kExitOk && !only_voted;
+  const bool again = succeeded && seen.incomplete && await(ended, seen);
   context_.reporter.show("");
   static_cast<void>(migrations_.take_seen_backfills());
   ended.steps_done += earlier_steps_;
@@ -57,10 +58,13 @@ bool BackfillWait::runs_again(Ended& ended) {
   return again;
 }
 
-bool BackfillWait::await(Ended& ended, bool left_out) {
+bool BackfillWait::await(Ended& ended, const Migrations::SeenBackfills& seen) {
   const migration::CommandFlags flags = command_flags(context_.settings);
-  if (!left_out) {
-    if (const auto snapshot = migrations_.target().snapshot()) name_incomplete(ended, *snapshot, migrations_, flags);
+  if (!seen.waiting) {
+    const auto snapshot = migrations_.target().snapshot();
+    if (!snapshot) return false;
+    if (seen.queued && !history::is_done(*snapshot, *seen.queued)) return true;  // lost in a failover
+    name_incomplete(ended, *snapshot, migrations_, flags);
     return false;
   }
   std::optional<migration::MigrationPlan> plan;

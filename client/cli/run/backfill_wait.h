@@ -17,12 +17,13 @@ class BackfillWait {
   BackfillWait(const Context& context, Migrations& migrations, Duration timeout)
       : context_(context), migrations_(migrations), until_(BootClock::now() + timeout) {}
 
-  // Call it after each run. True: migrations that were left out can now be applied by another run. Otherwise `ended` is
-  // final: it names the backfills that are incomplete, and is a failure if a migration is still waiting for one.
+  // Call it after each run. True: another run can apply migrations that were left out, or that the database has lost
+  // since. Otherwise `ended` is final: it names the backfills that are incomplete, and is a failure if a migration is
+  // still waiting for one.
   bool runs_again(Ended& ended);
 
  private:
-  bool await(Ended& ended, bool left_out);
+  bool await(Ended& ended, const Migrations::SeenBackfills& seen);
 
   const Context& context_;
   Migrations& migrations_;

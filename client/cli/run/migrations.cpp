@@ -244,8 +244,12 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   }
   auto plan = migration::make_plan(directory_, applied, request);
   if (auto runs = plan ? default_schema_.check(*plan) : Result<void>{}; !runs) return std::unexpected(runs.error());
-  const auto queues = [](const migration::PlannedStep& step) { return step.backfill && step.backfill->background; };
-  seen_.incomplete |= !snapshot.backfills.empty() || (plan && std::ranges::any_of(plan->steps, queues));
+  if (plan) {
+    for (const migration::PlannedStep& one : plan->steps) {
+      if (one.backfill && one.backfill->background) seen_.queued = one.step;
+    }
+  }
+  seen_.incomplete |= !snapshot.backfills.empty() || seen_.queued.has_value();
   seen_.waiting |= plan && !plan->waiting.empty();
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;

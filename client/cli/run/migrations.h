@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -53,8 +54,9 @@ class Migrations {
 
   // What the plans since the last call have shown of backfills.
   struct SeenBackfills {
-    bool incomplete = false;  // one is incomplete, or was to be queued
-    bool waiting = false;     // a migration was left out because of one
+    bool incomplete = false;     // one is incomplete, or was to be queued
+    bool waiting = false;        // a migration was left out because of one
+    std::optional<Step> queued;  // the last one that was to be queued
   };
   SeenBackfills take_seen_backfills() { return std::exchange(seen_, {}); }
 
