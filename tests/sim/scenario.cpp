@@ -397,7 +397,9 @@ void Scenario::deploy_the_last() {
     }
   };
   (*dying)();
-  run_until_done(kDeploymentMost);
+  Ms slowest_step = 0;
+  for (const auto& pipeline : pipelines_) slowest_step = std::max(slowest_step, 2 * pipeline->job.step_takes);
+  run_until_done(kDeploymentMost + slowest_step * std::ssize(directory_));  // every step may still be pending
   *dying = nullptr;
 }
 
