@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from functools import partial
 
+from ..support.processes import BOUND
 from ..support.replication import Image
 from .cases import Case, Fault, Route, cases_of
 from .plans import PLANS
@@ -14,6 +15,8 @@ from .trial import Result, round_trips_to_test, run_case
 
 # Each case keeps its ports, and so some file descriptors, until its process ends.
 _CASES_PER_PROCESS = 50
+# Longer than all the bounded waits of one case. A pool never reports the task of a process that was killed.
+_RESULT_SECONDS = 20 * BOUND
 
 
 class Batch:
@@ -29,16 +32,26 @@ class Batch:
             for kind in kinds
             for route in routes
         }
-        return [case for (kind, route), trips in measured.items() for case in cases_of(kind, route, trips.get(), seed)]
+        return [case for (kind, route), trips in measured.items() for case in cases_of(kind, route, trips.get(_RESULT_SECONDS), seed)]
 
     def run(self, cases: list[Case]) -> Iterator[Result]:
         """Yields the results as they finish."""
-        run = partial(run_case, self._image.data)
-        yield from self._pool.imap_unordered(run, [case for case in cases if case.kind != "large"])
+        yield from self._run_together([case for case in cases if case.kind != "large"])
         # These compute instead of waiting. With too little CPU, the applier times out before it reaches the fault.
         large, cores = [case for case in cases if case.kind == "large"], len(os.sched_getaffinity(0))
         for first in range(0, len(large), cores):
-            yield from self._pool.imap_unordered(run, large[first : first + cores])
+            yield from self._run_together(large[first : first + cores])
+
+    def _run_together(self, cases: list[Case]) -> Iterator[Result]:
+        results = self._pool.imap_unordered(partial(run_case, self._image.data), cases)
+        unfinished = {case.name for case in cases}
+        for _ in cases:
+            try:
+                result = results.next(_RESULT_SECONDS)
+            except multiprocessing.TimeoutError:
+                raise AssertionError(f"a worker hangs or was killed; no result for {', '.join(sorted(unfinished))}") from None
+            unfinished.discard(result.case.name)
+            yield result
 
     def close(self) -> None:
         with closing(self._image):
