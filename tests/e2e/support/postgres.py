@@ -102,8 +102,8 @@ class Postgres:
         return os.path.join(_binaries(), name)
 
     def create_database(self, name: str) -> None:
-        with self.connect("postgres") as connection:
-            connection.execute(psycopg.sql.SQL("CREATE DATABASE {}").format(psycopg.sql.Identifier(name)))
+        with self.connect("postgres") as connection:  # without fsync, copying the files takes a third of the default strategy's time
+            connection.execute(psycopg.sql.SQL("CREATE DATABASE {} STRATEGY FILE_COPY").format(psycopg.sql.Identifier(name)))
 
     @property
     def url(self) -> str:
