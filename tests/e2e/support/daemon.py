@@ -59,9 +59,12 @@ class Daemon:
 
     def copy_store(self, directory: str) -> None:
         """Of the embedded store, to be put back by put_back(). The daemon stands still meanwhile."""
-        self.kill()
-        shutil.copytree(os.path.join(self._directory.path, "state"), directory)
-        self.start()
+        self.process.popen.send_signal(signal.SIGSTOP)  # a restart could outlast the leases of its clients
+        try:
+            os.waitid(os.P_PID, self.process.popen.pid, os.WSTOPPED)
+            shutil.copytree(os.path.join(self._directory.path, "state"), directory)
+        finally:
+            self.process.popen.send_signal(signal.SIGCONT)
 
     def put_back(self, directory: str) -> None:
         self.kill()
