@@ -347,8 +347,8 @@ class BadFiles(CliTest):
         self.check(0, lint_code=0)
         self.write(b'DROP TABLE "a\x1b[31m\x07b", "c\nd";')
         self.check(0, lint_code=0)
-        self.write(b"DROP TABLE a \x1b[31m;")
-        self.check(65, "0001_bad.sql:1:14", lint_code=1)
+        self.write(b"-- syzygy:no-transaction\nDROP TABLE a \x1b[31m;")  # in a transaction, a newer server judges the syntax
+        self.check(65, "0001_bad.sql:2:14", lint_code=1)
 
     def test_what_only_psql_knows(self) -> None:
         for text, line, word in (("SELECT 1;\n\\i other.sql\n", 2, "that file's statements"), ("\\copy t FROM 'x.csv'\n", 1, "INSERT"), ("COPY t FROM STDIN;\n1\n\\.\n", 1, "INSERT"),

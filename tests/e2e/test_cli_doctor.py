@@ -109,7 +109,8 @@ class Doctor(CliTest):
         self.assertIn(site.dir, self.look(site)["migrations"])
 
     def test_a_migration_cannot_be_planned(self) -> None:
-        site = self.site(True, m0001_users=USERS, m0002_typo="ALTER TABLE users ADD COLUM phone text;")
+        # In a transaction, a server that is newer than the grammar judges the syntax.
+        site = self.site(True, m0001_users=USERS, m0002_typo="-- syzygy:no-transaction\nALTER TABLE users ADD COLUM phone text;")
         wrong = self.look(site)
         self.assertEqual(list(wrong), ["plan"], wrong)
         self.assertIn("ADD COLUM phone", wrong["plan"])
