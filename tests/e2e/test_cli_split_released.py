@@ -8,6 +8,8 @@ from .support.site import syzygy
 from .support.split import ROWS, STEP_FAILED, SplitFilesTest
 
 FIXTURES = Path(__file__).parent / "fixtures" / "released_split"
+UPGRADE_GUIDE = Path(__file__).parents[2] / "docs" / "upgrade.md"
+IGNORE_NOT_NULL = "AND d.objid NOT IN (SELECT oid FROM pg_constraint WHERE contype = 'n')"
 # Computed by syzygy 0.1.0 for the fixture "widen" and the target "released".
 RELEASED_PLAN_HASH = "86648084b073b02fbd5c4a2b16cf41d4a3aa6173962621cc4fb7bc974b282d92"
 RELEASED_CHECKSUMS = [
@@ -31,6 +33,20 @@ class ReleasedFilesTest(SplitFilesTest):
         self.migrate("--to", "0001")
         self.execute(setup)
         return self.migrate("--pre-deploy")
+
+    def pre_deploy_not_null(self, setup: str) -> None:
+        """On PostgreSQL 18, the file's own check rejects a NOT NULL column until it is edited as the manual says."""
+        if self.column("SELECT current_setting('server_version_num')::int")[0] < 180000:
+            self.pre_deploy("quoted", setup)
+            return
+        self.copy("quoted")
+        self.migrate("--to", "0001")
+        self.execute(setup)
+        self.assertIn("would be lost with it", self.migrate("--pre-deploy", code=STEP_FAILED))
+        self.assertIn(IGNORE_NOT_NULL, UPGRADE_GUIDE.read_text())
+        check = self.dir / "0002_change.sql"
+        check.write_text(check.read_text().replace("LIMIT 1", f"{IGNORE_NOT_NULL} LIMIT 1"))
+        self.migrate("--pre-deploy")
 
     def assert_stops(self, table: str = "items") -> str:
         """The post-deploy run fails and changes nothing. Returns its output."""
@@ -129,7 +145,7 @@ class ReleasedFilesTest(SplitFilesTest):
 
     def test_quoted_names(self) -> None:
         table = '"My Shop"."Order Items"'
-        self.pre_deploy("quoted", f"INSERT INTO {table} VALUES (1, 10)")
+        self.pre_deploy_not_null(f"INSERT INTO {table} VALUES (1, 10)")
         self.execute(f'SET session_replication_role = replica; UPDATE {table} SET "Unit Count" = 11')
         self.repair_and_finish(self.assert_stops(table))
         self.assertEqual(self.values('"Unit Count"', table), [11])
@@ -149,7 +165,7 @@ class ReleasedFilesTest(SplitFilesTest):
 
     def test_not_null_column_with_a_row_that_was_not_copied(self) -> None:
         table = '"My Shop"."Order Items"'
-        self.pre_deploy("quoted", f"CREATE TABLE child () INHERITS ({table})")
+        self.pre_deploy_not_null(f"CREATE TABLE child () INHERITS ({table})")
         self.execute("INSERT INTO child VALUES (1, 10)")
         output = self.assert_stops(table)
         self.execute("INSERT INTO child VALUES (2, 20)")
