@@ -9,7 +9,7 @@ from .support.split import ROWS, STEP_FAILED, SplitFilesTest
 
 FIXTURES = Path(__file__).parent / "fixtures" / "released_split"
 UPGRADE_GUIDE = Path(__file__).parents[2] / "docs" / "upgrade.md"
-IGNORE_NOT_NULL = "AND d.objid NOT IN (SELECT oid FROM pg_constraint WHERE contype = 'n')"
+IGNORE_NOT_NULL = "AND (d.classid, d.objid) NOT IN (SELECT tableoid, oid FROM pg_constraint WHERE contype = 'n')"
 # Computed by syzygy 0.1.0 for the fixture "widen" and the target "released".
 RELEASED_PLAN_HASH = "86648084b073b02fbd5c4a2b16cf41d4a3aa6173962621cc4fb7bc974b282d92"
 RELEASED_CHECKSUMS = [
