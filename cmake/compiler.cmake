@@ -10,6 +10,9 @@ option(SYZYGY_WERROR "Treat warnings as errors; the presets do" OFF)
 option(SYZYGY_FUZZ "libFuzzer's programs (clang): everything is instrumented for its coverage" OFF)
 option(SYZYGY_KILL_POINTS "Kill points for the restart tests; never in a release" OFF)
 
+# A violated precondition of the standard library, such as front() of an empty vector, ends the program before it reads or writes other memory.
+add_compile_definitions(_GLIBCXX_ASSERTIONS)
+
 add_library(syzygy_options INTERFACE)
 # clang's -Wshadow lets a constructor's parameter bear its member's name, g++ calls that =local.
 target_compile_options(syzygy_options INTERFACE -Wall -Wextra -Wpedantic
