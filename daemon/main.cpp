@@ -1,6 +1,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "base/crash_report.h"
 #include "base/standard_streams.h"
 #include "daemon/config.h"
 #include "daemon/run.h"
@@ -8,6 +9,7 @@
 
 int main(int argc, char** argv) {
   using namespace syzygy::daemon;
+  syzygy::report_crashes("syzygyd", "Restart the daemon; it continues from its store.");
   syzygy::hold_standard_streams();  // before the first file
   hold_signals();                   // before the first thread
   const Parsed parsed = parse(argc, argv, [](const char* name) { return std::getenv(name); });

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "base/crash_report.h"
 #include "base/standard_streams.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/config/command_line.h"
@@ -141,6 +142,7 @@ int run(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   syzygy::hold_standard_streams();
+  syzygy::report_crashes("syzygy", "If it was applying migrations, `syzygy list` shows which of them are applied.");
   std::atexit(on_exit_in_parser);
   return syzygy::cli::end(run(argc, argv));
 }
