@@ -181,7 +181,6 @@ SYZYGY_FUZZ_TARGET(meaning) {
   const migration::Dialect dialect = dialect_of(choices.byte());
   const std::string_view text = choices.rest();
   const migration::Analysis meaning = migration::analyze_statement(dialect, text);
-  require(!meaning.actions.empty(), "a statement means something, if only that it is not understood");
   require(meaning.stopped_at <= text.size(), "the grammar stops in the statement", text);
   for (const migration::Action& action : meaning.actions) {
     require(migration::offset_of(dialect, text, action) <= text.size(), "an action stands in its statement", text);

@@ -39,9 +39,9 @@ TEST(LikeStatements, AMillionRowsAreToldByAFew) {
     EXPECT_EQ(whole, *plain);
     ASSERT_EQ(meanings.size(), whole.size());
     for (std::size_t i = 0; i < whole.size(); ++i) {
-      if (!meanings[i].actions.empty()) EXPECT_EQ(meanings[i], analyze_statement(dialect, whole[i].text)) << i;
+      EXPECT_EQ(meanings[i], analyze_statement(dialect, whole[i].text)) << i;
     }
-    EXPECT_EQ(std::ranges::count_if(meanings, [](const Analysis& one) { return !one.actions.empty(); }), 12);
+    EXPECT_EQ(meanings.distinct().size(), 12);
   }
 }
 

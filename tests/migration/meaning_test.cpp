@@ -319,7 +319,7 @@ TEST(PostgresDetail, ClausesBeginWhereTheyStand) {
         "CREATE TABLE t (a int, b numeric(3,2) CHECK (b > 0), UNIQUE (a, b)) PARTITION BY RANGE (a, b)",
         "DROP TABLE a, b.c, d", "DO $$\nBEGIN\n  DELETE FROM t;\n\tDROP TABLE u;\nEND $$"}) {
     const Analysis meaning = analyze_statement(Dialect::kPostgres, sql);
-    std::vector<Action> actions = meaning.actions;
+    std::vector<Action> actions(meaning.actions.begin(), meaning.actions.end());
     actions.insert(actions.end(), parts_of(meaning.actions.front()).begin(), parts_of(meaning.actions.front()).end());
     ASSERT_GT(actions.size(), 1U) << sql;
     Clauses rising(Dialect::kPostgres, sql);

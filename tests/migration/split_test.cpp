@@ -294,7 +294,7 @@ TEST(SplitRandom, AnswersAnyBytesAndAgreesWithPostgres) {
     if (!split) continue;
     for (const auto& statement : *split) {
       EXPECT_EQ(sql.substr(statement.offset, statement.text.size()), statement.text);
-      EXPECT_FALSE(analyze_statement(Dialect::kPostgres, statement.text).actions.empty());
+      EXPECT_LE(analyze_statement(Dialect::kPostgres, statement.text).stopped_at, statement.text.size());
     }
     if (!is_utf8(sql)) continue;
     const auto theirs = split_by_parser(sql);
@@ -318,7 +318,7 @@ TEST(SplitRandom, AnswersAnyBytesAndAgreesWithSqlite) {
     if (!split) continue;
     for (const auto& statement : *split) {
       EXPECT_EQ(sql.substr(statement.offset, statement.text.size()), statement.text);
-      EXPECT_FALSE(analyze_statement(Dialect::kSqlite, statement.text).actions.empty());
+      EXPECT_LE(analyze_statement(Dialect::kSqlite, statement.text).stopped_at, statement.text.size());
       // sqlite3_complete() takes CREATE TRIGGER anywhere after EXPLAIN for one; SQLite's parser does not.
       if (statement.text.starts_with("EXPLAIN")) continue;
       ++compared;

@@ -97,7 +97,8 @@ std::vector<StepId> GatedTarget::backfills_before(const migration::PlannedStep& 
     if (!definitions) definitions = definitions_of(dialect, {directory_.data(), own + 1});
     migration::BackfillDependents dependents;
     dependents.add(earlier.id, statements->front().text, earlier.up.backfill->by, *definitions);
-    if (dependents.find(*own, step.statements, step.analyses, *definitions)) found.push_back(earlier.id);
+    if (dependents.find(*own, step.analyses.representatives(step.statements), step.analyses.distinct(), *definitions))
+      found.push_back(earlier.id);
   }
   return found;
 }

@@ -18,6 +18,7 @@
 #include "migration/plan/first_deployment.h"
 #include "migration/plan/suggestion.h"
 #include "migration/source/source.h"
+#include "migration/sql/shared_analyses.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 
@@ -63,7 +64,7 @@ struct PlannedStep {
   std::string name;  // "add_email"
   std::string file;
   std::vector<Statement> statements;  // to run, in order; empty for a migration without statements
-  std::vector<Analysis> analyses;     // of the statements, at the same positions
+  SharedAnalyses analyses;            // of the statements, at the same positions
   bool no_transaction = false;        // runs outside a transaction; then step.atomic is false
   StageDecision decision;
   bool overtakes = false;                       // an earlier migration of the directory is deferred

@@ -101,13 +101,9 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   planned.name = migration.name;
   planned.file = script.path;
   const TransactionMode mode = read.mode;
-  std::tie(planned.statements, planned.analyses) = std::move(read).whole();
-  if (mode.unwrap) {  // only settings precede it, and those are never deduplicated
-    planned.statements.erase(planned.statements.begin() + static_cast<std::ptrdiff_t>(mode.begin));
-    planned.statements.pop_back();
-    planned.analyses.erase(planned.analyses.begin() + static_cast<std::ptrdiff_t>(mode.begin));
-    planned.analyses.pop_back();
-  }
+  std::vector<std::size_t> wrapper;
+  if (mode.unwrap) wrapper = {mode.begin, read.statements.size() - 1};
+  std::tie(planned.statements, planned.analyses) = std::move(read).whole(wrapper);
   planned.no_transaction = !mode.atomic;
   planned.decision = std::move(decision);
   planned.backfill = script.backfill;

@@ -324,7 +324,7 @@ Result<void> first_refusal(const SplitDraft& draft, std::initializer_list<Result
 
 Result<void> check_columns(const SplitDraft& draft) {
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
-    const std::vector<Action>& actions = draft.effects[i].actions;
+    const Actions& actions = draft.effects[i].actions;
     for (const Action& dropped : actions) {
       const auto again = [&](const Action& added) {
         return added.is<op::AddColumn>() && added.object == dropped.object && added.part == dropped.part;

@@ -22,7 +22,7 @@ bool is_kept_unique(const SplitDraft& draft, const Piece& piece) {
   const Action& index = piece.analysis.actions.front();
   if (!piece.outside || piece.stage != Stage::kPreDeploy || constraint_kind(index) != ConstraintKind::kUnique)
     return false;
-  const std::vector<Action>& written = draft.effects[piece.statement].actions;
+  const Actions& written = draft.effects[piece.statement].actions;
   for (std::size_t i = 0; i < written.size(); ++i) {
     const bool breaks = draft.classified[piece.statement].actions[i].classification.verdict == Verdict::kPostDeploy;
     if (breaks && constraint_kind(written[i]) == ConstraintKind::kUnique)

@@ -85,7 +85,7 @@ class EnumReader {
     found_.first_change = statements_.size();
     for (const Restated& one : statements_) note_names(one.analysis.actions.front());
     for (std::size_t i = 0; i < statements_.size(); ++i) {
-      const std::vector<Action>& actions = statements_[i].analysis.actions;
+      const Actions& actions = statements_[i].analysis.actions;
       if (is_complete() && actions.size() > 1) continue;  // it may set a default beside other changes
       const auto taken = std::ranges::count_if(actions, [&](const Action& action) { return take(action, i); });
       if (taken == 0) continue;

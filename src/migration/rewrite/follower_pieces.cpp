@@ -216,7 +216,6 @@ void Rewriter::add_follower_pieces(Pieces& pieces, const Action& action, const s
   const Piece verification = pieces.back();
   Piece validation = outside(piece(swap.stage, swap.step + 1, {}));
   validation.confirms = true;
-  validation.acts_as = Analysis();
   for (const Dependent& one : followers.all) {
     swap.acts_as.value().actions.push_back(replacement_of(one));
     if (one.is_index()) {
@@ -227,7 +226,12 @@ void Rewriter::add_follower_pieces(Pieces& pieces, const Action& action, const s
     } else if (is_validated(schema_, one)) {
       validation.text += (validation.text.empty() ? "ALTER TABLE " : ";\nALTER TABLE ") + name_of_table(one.table) +
                          " VALIDATE CONSTRAINT " + sql_name(one.name);
-      validation.acts_as->actions.push_back(action_on(op::ValidateConstraint{}, one.table, one.name));
+      Action validates = action_on(op::ValidateConstraint{}, one.table, one.name);
+      if (validation.acts_as) {
+        validation.acts_as->actions.push_back(std::move(validates));
+      } else {
+        validation.acts_as = Analysis{{}, Actions(std::move(validates))};
+      }
     }
     note_follower(action, one);
   }

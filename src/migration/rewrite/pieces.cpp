@@ -88,7 +88,7 @@ bool Rewriter::begins_with(std::string_view keyword) const {
 
 Analysis Rewriter::analysis_of(const Action& action) const {
   Analysis analysis;
-  analysis.actions = {action};
+  analysis.actions = Actions(action);
   analysis.names = analysis_->names;
   return analysis;
 }

@@ -62,7 +62,7 @@ std::optional<std::string> command_with_old_name(const SplitDraft& draft, const 
 
 // The statement as it would be written before the rename.
 std::optional<std::string> with_old_name(const SplitDraft& draft, const Restated& later, const Restated& rename) {
-  const std::vector<Action>& actions = later.analysis.actions;
+  const Actions& actions = later.analysis.actions;
   const Action& renamed = rename.analysis.actions.front();
   if (later.analysis.is_block) return std::nullopt;
   if (actions.size() == 1) return command_with_old_name(draft, later, renamed);

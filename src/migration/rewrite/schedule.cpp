@@ -150,7 +150,7 @@ void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
 // A view that is recreated around a type change exists until the swap, and again when the swap commits.
 void keep_views_with_swaps(std::vector<Piece>& pieces) {
   for (auto drop = pieces.end(); drop != pieces.begin();) {
-    const std::vector<Action>& dropped = (--drop)->analysis.actions;
+    const Actions& dropped = (--drop)->analysis.actions;
     if (!std::ranges::all_of(dropped, [](const Action& action) { return drops(action, ObjectKind::kView); })) continue;
     const auto again = std::find_if(
         drop + 1, pieces.end(), [&](const Piece& piece) { return does_to<op::CreateView>(piece, dropped.front()); });

@@ -23,7 +23,7 @@ void check_column_twice(const Action& action, const Subject& subject, Report& re
     }
   }
   if (!action.is<op::AddColumn>() || action.if_exists) return;
-  const std::vector<Action>& same = subject.analyses[subject.index].actions;
+  const Actions& same = subject.analyses[subject.index].actions;
   const Action* first = subject.done.find<op::AddColumn>(action.object, action.part);
   const bool before = first != nullptr && !std::less<>()(first, same.data()) && std::less<>()(first, &action);
   if (before) refused(action);

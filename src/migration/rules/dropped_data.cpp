@@ -10,7 +10,7 @@ namespace {
 // The rename by which split gives the dropped column's name to another one; nullptr if there is none.
 const Action* successor_of(const Action& drop, const Subject& subject) {
   if (!is_split_block(subject.statement().text)) return nullptr;
-  const std::vector<Action>& actions = subject.analyses[subject.index].actions;
+  const Actions& actions = subject.analyses[subject.index].actions;
   const auto found = std::ranges::find_if(actions, [&](const Action& action) {
     return action.is<op::RenameColumn>() && new_name_of(action) == drop.part && same_object(action.object, drop.object);
   });

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/sql/action.h"
+#include "migration/sql/actions.h"
 #include "migration/sql/dialect.h"
 
 namespace syzygy::migration {
@@ -20,8 +20,8 @@ namespace syzygy::migration {
 // journal_mode).
 enum class InTransaction : std::uint8_t { kAllowed, kRefused, kIgnored };
 
-struct Analysis {
-  std::vector<Action> actions;  // in the order written; at least one
+// What is known of a statement besides its actions.
+struct StatementTraits {
   InTransaction in_transaction = InTransaction::kAllowed;
   std::string transaction_note;      // for messages: "CREATE INDEX CONCURRENTLY"
   bool frees_session_locks = false;  // DISCARD ALL, pg_advisory_unlock_all(): also releases the step's lock
@@ -31,6 +31,12 @@ struct Analysis {
   bool is_block = false;             // its actions are those of a DO block, so any of them may be skipped
   // The relations, types and functions that it names, once each, as written; not pg_catalog's.
   std::vector<ObjectName> names;
+
+  friend bool operator==(const StatementTraits&, const StatementTraits&) = default;
+};
+
+struct Analysis : StatementTraits {
+  Actions actions;  // in the order written
 
   friend bool operator==(const Analysis&, const Analysis&) = default;
 };

@@ -114,22 +114,24 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
   return read;
 }
 
-std::pair<std::vector<Statement>, std::vector<Analysis>> ReadStatements::whole() && {
-  if (others_.empty()) return {std::move(statements), std::move(analyses)};
+std::pair<std::vector<Statement>, SharedAnalyses> ReadStatements::whole(std::span<const std::size_t> omitted) && {
   std::vector<Statement> script;
-  std::vector<Analysis> known(which_.size());
   script.reserve(which_.size());
-  std::size_t next = 0;  // among the kept statements
-  std::size_t other = 0;
-  for (const std::uint32_t who : which_) {
-    if (who == next) {
-      known[script.size()] = std::move(analyses[next]);
-      script.push_back(std::move(statements[next++]));
+  SharedAnalyses shared;
+  std::vector<std::uint32_t> positions;  // in `shared`, of the kept statements so far
+  auto other = others_.begin();
+  for (const std::uint32_t kept : which_) {
+    if (kept < positions.size()) {
+      script.push_back(std::move(*other++));
+      shared.repeat(positions[kept]);
+    } else if (std::ranges::find(omitted, kept) == omitted.end()) {
+      script.push_back(std::move(statements[kept]));
+      positions.push_back(shared.push_back(std::move(analyses[kept])));
     } else {
-      script.push_back(std::move(others_[other++]));
+      positions.emplace_back();
     }
   }
-  return {std::move(script), std::move(known)};
+  return {std::move(script), std::move(shared)};
 }
 
 }  // namespace syzygy::migration

@@ -2,12 +2,13 @@
 //
 // A dump can repeat INSERT INTO t VALUES (...) a million times. Statements that differ only in plain literals have the
 // same analysis until something other than data changes. So an analysis (about a kilobyte) is kept only for the first
-// few statements of each shape, and the others keep only their text. Pure.
+// few statements of each shape, and the others share the last of those. Pure.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,7 @@
 
 #include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
+#include "migration/sql/shared_analyses.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::migration {
@@ -27,9 +29,9 @@ struct ReadStatements {
   std::vector<Analysis> analyses;     // theirs
   std::vector<std::size_t> times;     // how many statements each one represents
 
-  // Returns the whole script in order, with an analysis per statement. Those of deduplicated statements have no
-  // actions. Consumes this object.
-  std::pair<std::vector<Statement>, std::vector<Analysis>> whole() &&;
+  // Returns the whole script in order, without the kept statements at the positions in `omitted`. Consumes this object.
+  // REQUIRES: an omitted statement represents no other.
+  std::pair<std::vector<Statement>, SharedAnalyses> whole(std::span<const std::size_t> omitted = {}) &&;
 
  private:
   friend ReadStatements read_statements(Dialect, std::vector<Statement>, const std::function<bool()>&);

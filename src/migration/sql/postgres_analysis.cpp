@@ -47,12 +47,11 @@ Analysis read_tree(const JsonValue& tree, std::string_view statement, int depth)
   if (const auto validation = tree.contains("DoStmt") ? read_validation(statement) : std::nullopt) {
     return read_as_statements(*validation, depth);
   }
-  Analysis analysis;
-  read_statement(tree, analysis);
-  look_into_body(tree, statement, analysis, depth);
-  if (analysis.actions.empty()) add(analysis, op::AlterOther{});
-  add_names(tree, analysis);
-  return analysis;
+  Reading reading;
+  read_statement(tree, reading);
+  look_into_body(tree, statement, reading, depth);
+  add_names(tree, reading);
+  return std::move(reading).finish();
 }
 
 op::Unknown why_not_understood(std::string_view statement, const NotParsed& error,
@@ -74,16 +73,21 @@ bool are_all(const JsonValue& parsed, const std::vector<std::size_t>& begins) {
 
 }  // namespace
 
-Action& add(Analysis& analysis, Operation operation, ObjectName object) {
+Analysis Reading::finish() && {
+  Actions found(std::move(actions), Action(op::AlterOther{}));
+  return {std::move(static_cast<StatementTraits&>(*this)), std::move(found)};
+}
+
+Action& add(Reading& analysis, Operation operation, ObjectName object) {
   return analysis.actions.emplace_back(std::move(operation), std::move(object));
 }
 
-void refused_in_transaction(Analysis& analysis, std::string what) {
+void refused_in_transaction(StatementTraits& analysis, std::string what) {
   analysis.in_transaction = InTransaction::kRefused;
   analysis.transaction_note = std::move(what);
 }
 
-void read_statement(const JsonValue& statement, Analysis& analysis) {
+void read_statement(const JsonValue& statement, Reading& analysis) {
   if (statement.empty()) {
     add(analysis, op::Unknown{op::Unknown::Reason::kEmpty});
     return;
@@ -120,11 +124,11 @@ Analysis read_nested(std::string_view statement, int depth) {
     const Lexeme first = lexer.next_visible().value_or(Lexeme{});
     if (first.is("COMMIT") || first.is("END") || first.is("ROLLBACK") || first.is("ABORT") || first.is("BEGIN") ||
         first.is("START")) {
-      add(analysis, op::Commit{.keyword = std::string(first.text)});
+      analysis.actions.front().operation = op::Commit{.keyword = std::string(first.text)};
       return analysis;
     }
     analysis.stopped_at = refused->position;
-    add(analysis, why_not_understood(statement, *refused, newer));
+    analysis.actions.front().operation = why_not_understood(statement, *refused, newer);
     return analysis;
   }
   analysis = read_tree(tree->root(), older.empty() ? statement : older, depth);

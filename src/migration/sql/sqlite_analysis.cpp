@@ -215,7 +215,7 @@ Analysis read_pragma(Tokens& tokens) {
     analysis.transaction_note = "PRAGMA " + name;
   }
   const op::HiddenCode writable{{}, op::HiddenCode::Reason::kWritableSchema};
-  analysis.actions.emplace_back(sets && name == "writable_schema" ? Operation(writable) : op::OtherSession{});
+  analysis.actions = Actions(Action(sets && name == "writable_schema" ? Operation(writable) : op::OtherSession{}));
   return analysis;
 }
 
@@ -225,7 +225,7 @@ Analysis read_sqlite(std::string_view statement) {
   Tokens tokens(statement);
   Analysis analysis;
   const auto means = [&](Action action) {
-    analysis.actions.push_back(std::move(action));
+    analysis.actions = Actions(std::move(action));
     return analysis;
   };
   const auto refused = [&](Operation operation, const char* what) {

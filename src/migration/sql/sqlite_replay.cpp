@@ -123,7 +123,7 @@ void compare(ConstraintKind kind, const ObjectName& table, const Set& before, co
   }
 }
 
-std::vector<Action> difference(const ObjectName& table, const Shape& before, const Shape& after) {
+Actions difference(const ObjectName& table, const Shape& before, const Shape& after) {
   std::vector<Action> actions;
   compare_columns(table, before, after, actions);
   const auto as_they_are = [](const std::vector<std::string>& columns) { return columns; };
@@ -131,8 +131,7 @@ std::vector<Action> difference(const ObjectName& table, const Shape& before, con
   compare(ConstraintKind::kUnique, table, before.unique, after.unique, as_they_are, actions);
   compare(ConstraintKind::kForeignKey, table, before.foreign_keys, after.foreign_keys, none, actions);
   compare(ConstraintKind::kCheck, table, before.checks, after.checks, none, actions);
-  if (actions.empty()) actions.push_back(nothing());
-  return actions;
+  return {std::move(actions), nothing()};
 }
 
 int authorize(void*, int what, const char* first, const char*, const char*, const char*) {
@@ -428,7 +427,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     Action& action = analysis.actions.front();
     // An index is dropped and recreated with its table. Any new uniqueness shows in the comparison.
     if (action.is<op::CreateIndex>() && rebuilt.contains(to_lower(action.on.name))) {
-      analysis.actions = {nothing()};
+      analysis.actions = Actions(nothing());
       continue;
     }
     if (!is_table(action.object)) continue;
@@ -441,7 +440,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     if (goes && rebuilt.contains(name) && reported.insert(name).second) {
       analysis.actions = difference(action.object, before.at(name), after.at(name));
     } else {
-      analysis.actions = {nothing()};
+      analysis.actions = Actions(nothing());
     }
   }
   return analyses;

@@ -128,7 +128,6 @@ std::vector<std::size_t> transactions_of(std::span<const Analysis> migration, bo
   for (const Analysis& analysis : migration) {
     if (as_written && !open) ++transaction;
     numbers.push_back(transaction);
-    if (analysis.actions.empty()) continue;
     const Action& first = analysis.actions.front();
     if (first.is<op::Begin>()) open = true;
     if (first.is<op::Commit, op::Rollback>()) open = false;

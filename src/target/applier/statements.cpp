@@ -101,7 +101,7 @@ bool changes_syntax(const migration::PlannedStep& step) {
 }
 
 bool changes_session(const migration::PlannedStep& step) {
-  return std::ranges::any_of(step.analyses, [](const migration::Analysis& analysis) {
+  return std::ranges::any_of(step.analyses.distinct(), [](const migration::Analysis& analysis) {
     return std::ranges::any_of(analysis.actions, &migration::Action::is<migration::op::Session>);
   });
 }

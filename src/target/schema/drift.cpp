@@ -71,7 +71,7 @@ bool creates_working_schema(const migration::PlannedStep& step, const Inspection
     if (action.object.kind != migration::ObjectKind::kSchema || !creates_new(action) || action.if_exists) return false;
     return inspection.working_schema == (action.object.name.empty() ? inspection.migrating_role : action.object.name);
   };
-  return std::ranges::any_of(step.analyses,
+  return std::ranges::any_of(step.analyses.distinct(),
                              [&](const auto& one) { return std::ranges::any_of(one.actions, creates_it); });
 }
 

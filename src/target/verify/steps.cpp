@@ -57,7 +57,8 @@ Result<migration::PlannedStep> read_dump(std::string text, const std::string& pa
   migration::PlannedStep dump;
   dump.step.atomic = false;
   dump.file = path;
-  dump.analyses = migration::analyze_statements(migration::Dialect::kPostgres, *statements);
+  for (migration::Analysis& analysis : migration::analyze_statements(migration::Dialect::kPostgres, *statements))
+    dump.analyses.push_back(std::move(analysis));
   dump.statements = std::move(*statements);
   return dump;
 }

@@ -95,7 +95,7 @@ Action alter_command(const ObjectName& object, const JsonValue& command) {
   return action;
 }
 
-void read_alter_table(const JsonValue& node, Analysis& analysis) {
+void read_alter_table(const JsonValue& node, Reading& analysis) {
   const ObjectName object = relation(child(node, "relation"), kind_of(text(node, "objtype")));
   analysis.alters_table = true;
   analysis.actions.reserve(list(node, "cmds").size());

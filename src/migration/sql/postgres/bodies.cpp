@@ -41,9 +41,9 @@ class Body {
       for (const JsonValue& item : list(child(node, "List"), "items")) atomic(item);
       return;
     }
-    Analysis found;
+    Reading found;
     read_statement(node, found);
-    take(std::move(found), {}, 0);
+    take(std::move(found).finish(), {}, 0);
   }
 
   // A tree of PL/pgSQL's parser, in the order written. Its depth is bounded by kParseDepthMax.
@@ -182,7 +182,7 @@ std::string option_text(const JsonValue& options, std::string_view name) {
 
 }  // namespace
 
-void look_into_body(const JsonValue& tree, std::string_view statement, Analysis& analysis, int depth) {
+void look_into_body(const JsonValue& tree, std::string_view statement, Reading& analysis, int depth) {
   const bool is_do = tree.contains("DoStmt");
   if (!is_do && !tree.contains("CreateFunctionStmt")) return;
   const auto& node = child(tree, is_do ? "DoStmt" : "CreateFunctionStmt");

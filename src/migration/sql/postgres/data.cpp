@@ -17,7 +17,7 @@ bool is_harmless_function(const JsonValue& call) {
 }
 
 // SELECT or VALUES, including its WITH clause: records what it writes and any unknown functions that it calls.
-void read_query(const JsonValue& node, Analysis& analysis) {
+void read_query(const JsonValue& node, Reading& analysis) {
   if (const auto& into = child(node, "intoClause"); !into.empty()) {
     op::SelectInto copy;
     copy.repeated_column = given_twice(node, list(into, "colNames"));
@@ -67,7 +67,7 @@ std::string first_assigned_twice(const JsonValue& node, std::string_view targets
   return column;
 }
 
-void read_insert(const JsonValue& node, Analysis& analysis) {
+void read_insert(const JsonValue& node, Reading& analysis) {
   const ObjectName table = relation(child(node, "relation"));
   const auto& select = child(child(node, "selectStmt"), "SelectStmt");
   op::Insert insert;
@@ -91,7 +91,7 @@ op::ChangeRows changed_rows(const JsonValue& node) {
   return change;
 }
 
-void read_update(const JsonValue& node, Analysis& analysis) {
+void read_update(const JsonValue& node, Reading& analysis) {
   op::Update update{changed_rows(node), {}, inputs_of_update(node), null_filled_by(node)};
   for (const auto& target : list(node, "targetList"))
     update.assigned.push_back(text(child(target, "ResTarget"), "name"));
@@ -99,12 +99,12 @@ void read_update(const JsonValue& node, Analysis& analysis) {
   add_inner_changes(node, analysis);
 }
 
-void read_delete(const JsonValue& node, Analysis& analysis) {
+void read_delete(const JsonValue& node, Reading& analysis) {
   add(analysis, op::Delete{changed_rows(node)}, relation(child(node, "relation")));
   add_inner_changes(node, analysis);
 }
 
-void read_truncate(const JsonValue& node, Analysis& analysis) {
+void read_truncate(const JsonValue& node, Reading& analysis) {
   for (const auto& item : list(node, "relations")) {
     Action& action = add(analysis, op::Truncate{}, relation(child(item, "RangeVar")));
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
@@ -113,12 +113,12 @@ void read_truncate(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_copy(const JsonValue& node, Analysis& analysis) {
+void read_copy(const JsonValue& node, Reading& analysis) {
   add(analysis, flag(node, "is_from") ? Operation(op::Insert{}) : op::Select{}, relation(child(node, "relation")));
   add_inner_changes(node, analysis);
 }
 
-void read_explain(const JsonValue& node, Analysis& analysis) {
+void read_explain(const JsonValue& node, Reading& analysis) {
   if (has_option(list(node, "options"), "analyze")) {
     read_statement(child(node, "query"), analysis);
   } else {
@@ -126,13 +126,13 @@ void read_explain(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_call(const JsonValue& node, Analysis& analysis) {
+void read_call(const JsonValue& node, Reading& analysis) {
   add(analysis, op::Call{{}, true}, qualified(list(child(node, "funccall"), "funcname"), ObjectKind::kFunction));
 }
 
 }  // namespace
 
-void add_inner_changes(const JsonValue& node, Analysis& analysis) {
+void add_inner_changes(const JsonValue& node, Reading& analysis) {
   node.walk([&](std::string_view key, const JsonValue& found) {
     if (!key.ends_with("Stmt")) return true;
     const ObjectName table = relation(child(found, "relation"));

@@ -22,7 +22,7 @@ Operation domain_command(const JsonValue& node) {
   return op::AlterOther{};
 }
 
-void read_alter_domain(const JsonValue& node, Analysis& analysis) {
+void read_alter_domain(const JsonValue& node, Reading& analysis) {
   const ObjectName domain = qualified(list(node, "typeName"), ObjectKind::kDomain);
   const auto& constraint = child(child(node, "def"), "Constraint");
   if (view(node, "subtype") == "C" && view(constraint, "contype") != "CONSTR_NOTNULL") {
@@ -33,7 +33,7 @@ void read_alter_domain(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_alter_enum(const JsonValue& node, Analysis& analysis) {
+void read_alter_enum(const JsonValue& node, Reading& analysis) {
   const ObjectName type = qualified(list(node, "typeName"), ObjectKind::kType);
   if (const std::string old_value = text(node, "oldVal"); !old_value.empty()) {
     add(analysis, op::RenameEnumValue{{text(node, "newVal")}}, type).part = old_value;
@@ -44,7 +44,7 @@ void read_alter_enum(const JsonValue& node, Analysis& analysis) {
   action.if_exists = flag(node, "skipIfNewValExists");
 }
 
-void read_view(const JsonValue& node, Analysis& analysis) {
+void read_view(const JsonValue& node, Reading& analysis) {
   op::CreateView created;
   created.or_replace = flag(node, "replace");
   read_view_columns(child(node, "query"), list(node, "aliases"), created);
@@ -53,7 +53,7 @@ void read_view(const JsonValue& node, Analysis& analysis) {
   add(analysis, std::move(created), relation(name, ObjectKind::kView)).temporary = is_temporary(name);
 }
 
-void read_trigger(const JsonValue& node, Analysis& analysis) {
+void read_trigger(const JsonValue& node, Reading& analysis) {
   constexpr std::int64_t kUpdateEvent = 1 << 4;  // TRIGGER_TYPE_UPDATE
   op::CreateTrigger trigger;
   trigger.or_replace = flag(node, "replace");
@@ -79,7 +79,7 @@ std::optional<bool> declared_stable(const JsonValue& options) {
   return said.empty() ? std::nullopt : std::optional(said != "volatile");
 }
 
-void read_alter_function(const JsonValue& node, Analysis& analysis) {
+void read_alter_function(const JsonValue& node, Reading& analysis) {
   const auto& routine = child(node, "func");
   op::AlterRoutine change;
   change.signature = signature_of(routine);
@@ -88,7 +88,7 @@ void read_alter_function(const JsonValue& node, Analysis& analysis) {
   add(analysis, std::move(change), qualified(list(routine, "objname"), ObjectKind::kFunction));
 }
 
-void read_function(const JsonValue& node, Analysis& analysis) {
+void read_function(const JsonValue& node, Reading& analysis) {
   op::CreateRoutine routine;
   routine.or_replace = flag(node, "replace");
   const auto& result = child(node, "returnType");
@@ -128,7 +128,7 @@ void put_into(const std::string& schema, Action& action) {
   }
 }
 
-void read_create_schema(const JsonValue& node, Analysis& analysis) {
+void read_create_schema(const JsonValue& node, Reading& analysis) {
   const std::string schema =
       node.contains("schemaname") ? text(node, "schemaname") : text(child(node, "authrole"), "rolename");
   add(analysis, op::CreateOther{}, {ObjectKind::kSchema, "", schema}).if_exists = flag(node, "if_not_exists");
@@ -139,7 +139,7 @@ void read_create_schema(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_drop(const JsonValue& node, Analysis& analysis) {
+void read_drop(const JsonValue& node, Reading& analysis) {
   const std::string type = text(node, "removeType");
   const ObjectKind kind = kind_of(type);
 
@@ -183,7 +183,7 @@ Operation renamed_part(std::string_view type, const op::Rename& rename) {
   return type == "OBJECT_ATTRIBUTE" ? Operation(op::RenameAttribute{rename}) : op::RenameColumn{rename};
 }
 
-void read_rename(const JsonValue& node, Analysis& analysis) {
+void read_rename(const JsonValue& node, Reading& analysis) {
   const std::string_view type = view(node, "renameType");
   const ObjectKind kind = type == "OBJECT_DOMCONSTRAINT" ? ObjectKind::kDomain : kind_of(type);
   const op::Rename rename{text(node, "newname")};
@@ -208,14 +208,14 @@ void read_rename(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_set_schema(const JsonValue& node, Analysis& analysis) {
+void read_set_schema(const JsonValue& node, Reading& analysis) {
   const ObjectKind kind = kind_of(text(node, "objectType"));
   add(analysis, op::SetSchema{text(node, "newschema")},
       node.contains("relation") ? relation(child(node, "relation"), kind)
                                 : altered_object(child(node, "object"), kind));
 }
 
-void read_create_domain(const JsonValue& node, Analysis& analysis) {
+void read_create_domain(const JsonValue& node, Reading& analysis) {
   const ObjectName name = qualified(list(node, "domainname"), ObjectKind::kDomain);
   op::CreateDomain domain;
   domain.base_type = type_name(child(node, "typeName"));
@@ -229,7 +229,7 @@ void read_create_domain(const JsonValue& node, Analysis& analysis) {
   add(analysis, std::move(domain), name);
 }
 
-void read_define(const JsonValue& node, Analysis& analysis) {
+void read_define(const JsonValue& node, Reading& analysis) {
   const ObjectName name = qualified(list(node, "defnames"), kind_of(text(node, "kind")));
   const op::Create create{.or_replace = flag(node, "replace")};
   op::CreateRoutine aggregate;
@@ -238,13 +238,13 @@ void read_define(const JsonValue& node, Analysis& analysis) {
       flag(node, "if_not_exists");
 }
 
-void read_create_enum(const JsonValue& node, Analysis& analysis) {
+void read_create_enum(const JsonValue& node, Reading& analysis) {
   add(analysis, op::CreateEnum{{}, strings(list(node, "vals"))}, qualified(list(node, "typeName"), ObjectKind::kType));
 }
 
 // One whose name is a list of String nodes, or a RangeVar, under a key.
 template <ObjectKind object, const char* key>
-void created(const JsonValue& node, Analysis& analysis) {
+void created(const JsonValue& node, Reading& analysis) {
   const bool is_list = node.contains(key) && node.find(key)->is_array();
   const ObjectName name = is_list ? qualified(list(node, key), object) : relation(child(node, key), object);
   add(analysis, op::CreateOther{}, name).if_exists = flag(node, "if_not_exists");
@@ -253,7 +253,7 @@ void created(const JsonValue& node, Analysis& analysis) {
 constexpr char kExtensionName[] = "extname", kServerName[] = "servername", kTypeName[] = "typeName",
                kTypeVar[] = "typevar", kSequence[] = "sequence";
 
-void read_comment(const JsonValue& node, Analysis& analysis) {
+void read_comment(const JsonValue& node, Reading& analysis) {
   const JsonValue& names = list(child(child(node, "object"), "List"), "items");
   if (view(node, "objtype") == "OBJECT_COLUMN" && !names.empty()) {
     add(analysis, op::CommentOnColumn{{}, string_of(names.back())}).other = qualified(names, ObjectKind::kTable, 1);
@@ -262,11 +262,11 @@ void read_comment(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_alter_sequence(const JsonValue& node, Analysis& analysis) {
+void read_alter_sequence(const JsonValue& node, Reading& analysis) {
   add(analysis, op::AlterSequence{}).other = relation(child(node, "sequence"), ObjectKind::kSequence);
 }
 
-void read_rule(const JsonValue& node, Analysis& analysis) {
+void read_rule(const JsonValue& node, Reading& analysis) {
   add(analysis, op::CreateRule{}, {ObjectKind::kRule, "", text(node, "rulename")}).on =
       relation(child(node, "relation"));
 }

@@ -24,7 +24,7 @@ ObjectName commented(const JsonValue& comment) {
 
 }  // namespace
 
-void add_names(const JsonValue& tree, Analysis& analysis) {
+void add_names(const JsonValue& tree, Reading& analysis) {
   std::vector<std::string> here;  // what WITH names
   const auto note = [&](auto&& name) {
     if (name.name.empty() || name.schema == "pg_catalog") return;

@@ -5,7 +5,7 @@
 namespace syzygy::migration::postgres {
 namespace {
 
-void read_policy(const JsonValue& node, Analysis& analysis) {
+void read_policy(const JsonValue& node, Reading& analysis) {
   const ObjectName table = relation(child(node, "table"));
   add(analysis, flag(node, "permissive") ? Operation(op::CreatePolicy{}) : op::CreateRestrictivePolicy{},
       {ObjectKind::kPolicy, table.schema, text(node, "policy_name")})
@@ -42,7 +42,7 @@ op::Rights rights_of(const JsonValue& grant) {
   return rights;
 }
 
-void read_grant(const JsonValue& node, Analysis& analysis) {
+void read_grant(const JsonValue& node, Reading& analysis) {
   const Operation operation = flag(node, "is_grant") ? Operation(op::Grant{{}, rights_of(node)})
                                                      : op::Revoke{{}, rights_of(node), flag(node, "grant_option")};
   for (const auto& entry : list(node, node.contains("granted_roles") ? "granted_roles" : "objects")) {
@@ -54,22 +54,22 @@ void read_grant(const JsonValue& node, Analysis& analysis) {
   if (analysis.actions.empty()) add(analysis, operation);
 }
 
-void read_default_privileges(const JsonValue& node, Analysis& analysis) {
+void read_default_privileges(const JsonValue& node, Reading& analysis) {
   const auto& grant = child(node, "action");
   const bool on_tables = flag(grant, "is_grant") && view(grant, "objtype") == "OBJECT_TABLE";
   add(analysis, op::DefaultPrivileges{{}, on_tables ? rights_of(grant) : op::Rights{}});
 }
 
-void read_create_role(const JsonValue& node, Analysis& analysis) {
+void read_create_role(const JsonValue& node, Reading& analysis) {
   add(analysis, op::CreateOther{}, {ObjectKind::kRole, "", text(node, "role")});
 }
 
-void read_drop_role(const JsonValue& node, Analysis& analysis) {
+void read_drop_role(const JsonValue& node, Reading& analysis) {
   for (const std::string& role : roles_in(list(node, "roles")))
     add(analysis, op::Drop{}, {ObjectKind::kRole, "", role});
 }
 
-void read_drop_owned(const JsonValue& node, Analysis& analysis) {
+void read_drop_owned(const JsonValue& node, Reading& analysis) {
   for (const std::string& role : roles_in(list(node, "roles"))) {
     Action& action =
         add(analysis, op::DropOwned{{}, role}, {ObjectKind::kOther, "", role.empty() ? "the current role" : role});
@@ -78,11 +78,11 @@ void read_drop_owned(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_reassign_owned(const JsonValue& node, Analysis& analysis) {
+void read_reassign_owned(const JsonValue& node, Reading& analysis) {
   add(analysis, op::ReassignOwned{{}, roles_in(list(node, "roles"))});
 }
 
-void read_alter_policy(const JsonValue& node, Analysis& analysis) {
+void read_alter_policy(const JsonValue& node, Reading& analysis) {
   add(analysis, op::AlterPolicy{}).on = relation(child(node, "table"));
 }
 

@@ -4,7 +4,7 @@
 namespace syzygy::migration::postgres {
 namespace {
 
-void read_vacuum(const JsonValue& node, Analysis& analysis) {
+void read_vacuum(const JsonValue& node, Reading& analysis) {
   const Operation operation =
       has_option(list(node, "options"), "full") ? Operation(op::VacuumFull{}) : op::OtherMaintenance{};
   for (const auto& item : list(node, "rels"))
@@ -13,12 +13,12 @@ void read_vacuum(const JsonValue& node, Analysis& analysis) {
   if (flag(node, "is_vacuumcmd")) refused_in_transaction(analysis, "VACUUM");
 }
 
-void read_cluster(const JsonValue& node, Analysis& analysis) {
+void read_cluster(const JsonValue& node, Reading& analysis) {
   add(analysis, op::Cluster{}, relation(child(node, "relation")));
   if (!node.contains("relation")) refused_in_transaction(analysis, "CLUSTER without a table");
 }
 
-void read_reindex(const JsonValue& node, Analysis& analysis) {
+void read_reindex(const JsonValue& node, Reading& analysis) {
   const std::string kind = text(node, "kind");
   Action& action =
       add(analysis, op::Reindex{},
@@ -28,12 +28,12 @@ void read_reindex(const JsonValue& node, Analysis& analysis) {
   if (!node.contains("relation")) refused_in_transaction(analysis, "REINDEX of a schema, a database or the system");
 }
 
-void read_refresh(const JsonValue& node, Analysis& analysis) {
+void read_refresh(const JsonValue& node, Reading& analysis) {
   const ObjectName name = relation(child(node, "relation"), ObjectKind::kMaterializedView);
   add(analysis, op::Refresh{{}, flag(node, "skipData")}, name).concurrently = flag(node, "concurrent");
 }
 
-void read_create_subscription(const JsonValue& node, Analysis& analysis) {
+void read_create_subscription(const JsonValue& node, Reading& analysis) {
   add(analysis, op::CreateOther{}, {ObjectKind::kOther, "", text(node, "subname")});
   const JsonValue& options = list(node, "options");
   if (!option_is_off(options, "connect") && !option_is_off(options, "create_slot")) {
@@ -41,7 +41,7 @@ void read_create_subscription(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_alter_subscription(const JsonValue& node, Analysis& analysis) {
+void read_alter_subscription(const JsonValue& node, Reading& analysis) {
   add(analysis, op::AlterOther{}, {ObjectKind::kOther, "", text(node, "subname")});
   const std::string kind = text(node, "kind");
   const bool refreshes = kind == "ALTER_SUBSCRIPTION_REFRESH" ||
@@ -49,19 +49,19 @@ void read_alter_subscription(const JsonValue& node, Analysis& analysis) {
   if (refreshes) refused_in_transaction(analysis, "ALTER SUBSCRIPTION that refreshes");
 }
 
-void read_drop_subscription(const JsonValue& node, Analysis& analysis) {
+void read_drop_subscription(const JsonValue& node, Reading& analysis) {
   add(analysis, op::Drop{}, {ObjectKind::kOther, "", text(node, "subname")});
   refused_in_transaction(analysis, "DROP SUBSCRIPTION");
 }
 
-void read_alter_database(const JsonValue& node, Analysis& analysis) {
+void read_alter_database(const JsonValue& node, Reading& analysis) {
   add(analysis, op::AlterOther{}, {ObjectKind::kDatabase, "", text(node, "dbname")});
   if (has_option(list(node, "options"), "tablespace"))
     refused_in_transaction(analysis, "ALTER DATABASE SET TABLESPACE");
 }
 
 template <class Kind, ObjectKind object, const char* key, const char* what>
-void outside(const JsonValue& node, Analysis& analysis) {
+void outside(const JsonValue& node, Reading& analysis) {
   named<Kind, object, key>(node, analysis);
   refused_in_transaction(analysis, what);
 }

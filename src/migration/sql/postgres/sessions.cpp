@@ -8,7 +8,7 @@
 namespace syzygy::migration::postgres {
 namespace {
 
-void read_transaction(const JsonValue& node, Analysis& analysis) {
+void read_transaction(const JsonValue& node, Reading& analysis) {
   const std::string kind = text(node, "kind");
   const auto is = [&](std::string_view what) { return kind == what; };
   if (is("TRANS_STMT_BEGIN") || is("TRANS_STMT_START")) {
@@ -26,7 +26,7 @@ void read_transaction(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_set(const JsonValue& node, Analysis& analysis) {
+void read_set(const JsonValue& node, Reading& analysis) {
   if (view(node, "kind") == "VAR_RESET_ALL") return plain<op::ResetAll>(node, analysis);
   op::Set set;
   set.name = text(node, "name");
@@ -40,7 +40,7 @@ void read_set(const JsonValue& node, Analysis& analysis) {
   add(analysis, std::move(set));
 }
 
-void read_lock(const JsonValue& node, Analysis& analysis) {
+void read_lock(const JsonValue& node, Reading& analysis) {
   const auto mode = std::min(static_cast<LockMode>(number(node, "mode")), LockMode::kAccessExclusive);
   for (const auto& item : list(node, "relations")) {
     Action& action = add(analysis, op::Lock{{}, mode}, relation(child(item, "RangeVar")));
@@ -49,7 +49,7 @@ void read_lock(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_discard(const JsonValue& node, Analysis& analysis) {
+void read_discard(const JsonValue& node, Reading& analysis) {
   add(analysis, op::OtherSession{});
   if (text(node, "target") != "DISCARD_ALL") return;
   refused_in_transaction(analysis, "DISCARD ALL");
@@ -58,7 +58,7 @@ void read_discard(const JsonValue& node, Analysis& analysis) {
 
 }  // namespace
 
-void add_setting(const JsonValue& call, Analysis& analysis) {
+void add_setting(const JsonValue& call, Reading& analysis) {
   const JsonValue& given = list(call, "args");
   if (given.size() != 3 || qualified(list(call, "funcname"), ObjectKind::kFunction).name != "set_config") return;
   const auto& name = child(given.front(), "A_Const");

@@ -47,7 +47,7 @@ std::vector<Action> elements_of(const ObjectName& table, const JsonValue& elemen
   return parts;
 }
 
-void read_create_table(const JsonValue& node, Analysis& analysis) {
+void read_create_table(const JsonValue& node, Reading& analysis) {
   Action& action = add(analysis, op::CreateTable{}, relation(child(node, "relation")));
   action.temporary = is_temporary(child(node, "relation"));
   action.if_exists = flag(node, "if_not_exists");
@@ -72,11 +72,11 @@ void read_create_table(const JsonValue& node, Analysis& analysis) {
   }
 }
 
-void read_create_foreign_table(const JsonValue& node, Analysis& analysis) {
+void read_create_foreign_table(const JsonValue& node, Reading& analysis) {
   read_create_table(child(node, "base"), analysis);
 }
 
-void read_create_table_as(const JsonValue& node, Analysis& analysis) {
+void read_create_table_as(const JsonValue& node, Reading& analysis) {
   const auto& into = child(node, "into");
   const auto& select = child(child(node, "query"), "SelectStmt");
   op::AsQuery query;
@@ -96,7 +96,7 @@ void read_create_table_as(const JsonValue& node, Analysis& analysis) {
   add_inner_changes(node, analysis);
 }
 
-void read_index(const JsonValue& node, Analysis& analysis) {
+void read_index(const JsonValue& node, Reading& analysis) {
   op::CreateIndex index;
   index.method = text(node, "accessMethod");
   if (flag(node, "unique")) {

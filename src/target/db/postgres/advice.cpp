@@ -22,7 +22,7 @@ class MissingPrivileges {
  public:
   explicit MissingPrivileges(Driver& db) : db_(db) {}
 
-  std::vector<std::string> lacking(const std::vector<migration::Action>& actions) {
+  std::vector<std::string> lacking(const migration::Actions& actions) {
     look(actions);
     return std::move(grants_);
   }
