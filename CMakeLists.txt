@@ -11,6 +11,7 @@ enable_language(C)
 include(CTest)
 include(cmake/compiler.cmake)
 include(cmake/libraries.cmake)
+include(cmake/pg_query.cmake)
 
 # One target per folder, in the order of dependency (see CONTRIBUTING.md for the arrows).
 foreach(folder IN ITEMS

@@ -17,17 +17,6 @@ pkg_check_modules(PQXX REQUIRED IMPORTED_TARGET libpqxx)
 pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
-# libpg_query ships neither a .pc file nor a CMake package.
-find_path(PG_QUERY_INCLUDE pg_query.h REQUIRED)
-if(SYZYGY_SANITIZE)
-  find_library(PG_QUERY_LIBRARY pg_query REQUIRED)
-else()
-  find_library(PG_QUERY_LIBRARY NAMES libpg_query.a pg_query REQUIRED)
-endif()
-add_library(pg_query INTERFACE IMPORTED)
-set_target_properties(pg_query PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${PG_QUERY_INCLUDE}
-  INTERFACE_LINK_LIBRARIES ${PG_QUERY_LIBRARY})
-
 # gRPC comes as some sixty shared objects, and a process that lives for 30 ms spends a third of them in the dynamic loader. What Debian has
 # as archives too is linked from those. Not with sanitizers: their suppressions name the shared objects.
 function(link_from_archive)

@@ -31,7 +31,7 @@ create() {
 copy_network_settings() {
   local path sources
   sources=$(debian_sources trixie)
-  for path in /etc/resolv.conf /etc/hosts /etc/apt/mirrors /usr/local/share/ca-certificates /etc/ssl/certs/ca-certificates.crt; do
+  for path in /etc/resolv.conf /etc/hosts /etc/pip.conf /etc/apt/mirrors /usr/local/share/ca-certificates /etc/ssl/certs/ca-certificates.crt; do
     [ ! -e $path ] || as_root cp --recursive --dereference --parents $path "$root"
   done
   as_root tee "$root/etc/apt/sources.list" >/dev/null <<<"$sources"
@@ -41,7 +41,7 @@ copy_network_settings() {
 # enter UID:GID COMMAND...: runs the command in /src of the chroot.
 enter() {
   local name variables=(PATH=/usr/sbin:/usr/bin HOME=/tmp LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive CCACHE_DIR=/ccache)
-  for name in TERM SOURCE_DATE_EPOCH SYZYGY_COMMIT DEBFULLNAME DEBEMAIL CCACHE_MAXSIZE {http,https,no}_proxy; do
+  for name in TERM SOURCE_DATE_EPOCH SYZYGY_COMMIT DEBFULLNAME DEBEMAIL CCACHE_MAXSIZE PIP_INDEX_URL {http,https,no}_proxy; do
     [ -z "${!name:-}" ] || variables+=("$name=${!name}")
   done
   # shellcheck disable=SC2016

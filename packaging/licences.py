@@ -1,7 +1,8 @@
 """licences.py BUILD PROGRAM DIRECTORY: writes the licence texts, versions and source offer for the third-party code in a program.
 
 The list is derived from the build: the archives on the program's link line, the system headers that its objects include, and the shared
-libraries that are shipped beside it. A file that no Debian package owns, or a package without a copyright file, is an error.
+libraries that are shipped beside it. A file that no Debian package owns, or a package without a copyright file, is an error. A library that
+the build compiles itself has its notice in the build tree (cmake/pg_query.cmake).
 """
 
 import os
@@ -16,7 +17,8 @@ _COMMON_LICENCES = Path("/usr/share/common-licenses")
 _INTRODUCTION = """\
 Syzygy contains or is shipped with code from the Debian packages below, unmodified. The file
 named after each package has its copyright notices. Where a notice refers to
-/usr/share/common-licenses, that text is in the folder "common".
+/usr/share/common-licenses, that text is in the folder "common". The client also contains
+libpg_query, which is not from Debian; its notices are in the file of that name.
 
 Some of this code is under the GNU LGPL or GPL. Its complete source is the Debian source
 package listed here; fetch it with "apt-get source SOURCE=VERSION", or from Debian's snapshot
@@ -85,6 +87,8 @@ def write_licences(build: str, programs: Iterable[str], shipped: Iterable[str], 
         for name in re.findall(r"common-licenses/([\w.+-]*\w)", notice.read_text(errors="replace")):
             if (_COMMON_LICENCES / name).exists():
                 shutil.copyfile(_COMMON_LICENCES / name, common / name)
+    for notice in Path(build).glob("*/*.notice"):
+        shutil.copyfile(notice, Path(directory, notice.stem))
     versions = _output("dpkg-query", "--show", "--showformat=${Package} ${Version} ${source:Package}=${source:Version}\n", *packages)
     Path(directory, "README").write_text(_INTRODUCTION.format(contact=maintainer()) + versions)
 

@@ -84,11 +84,12 @@ TEST(Fingerprints, OfUnreadableFilesMatchTheReleasedOnes) {
   }
 }
 
-// The message names the parser's version, so its fingerprint differs between builds.
+// The message names the parser's version, which differed between the released builds.
 TEST(Fingerprints, OfSyntaxErrorsHashTheReleasedWording) {
   const Finding finding = lint({plain_migration("1", "ALTER TABEL t")}, {true}, {}).findings.at(0);
   const std::string released = released_wording(kNotUnderstood, finding.message);
-  EXPECT_TRUE(released.starts_with("is not understood by PostgreSQL 1")) << released;
+  EXPECT_TRUE(released.starts_with("is not understood by PostgreSQL 17")) << released;
+  EXPECT_EQ(finding.other_fingerprint, "064a7d9d4088ff1d");
   EXPECT_TRUE(released.ends_with(R"('s grammar (syntax error at or near "TABEL"): mend it, unless it is newer syntax)"))
       << released;
 }

@@ -1,10 +1,14 @@
-// What PostgreSQL 16, 17 and 18 read and 15's grammar does not: each statement was taken by a server of version 18.
+// Syntax of PostgreSQL 16 and later. A server of version 18 has accepted each statement that is expected to be
+// understood.
 #include <gtest/gtest.h>
 
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "migration/effects/effects.h"
+#include "migration/rules/verdict.h"
+#include "migration/source/markers.h"
 #include "migration/sql/analysis.h"
 
 namespace syzygy::migration {
@@ -116,7 +120,8 @@ TEST(NewerSyntax, KeepsWhatMatters) {
   const Action computed =
       analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD c int GENERATED ALWAYS AS (a * 2)").actions.front();
   EXPECT_TRUE(computed.get<op::AddColumn>().fills_itself);
-  EXPECT_FALSE(computed.get<op::AddColumn>().generated);  // nothing is stored: the table is not written anew
+  EXPECT_TRUE(computed.get<op::AddColumn>().is_virtual);
+  EXPECT_FALSE(effects(computed, Dialect::kPostgres)->rewrites());
   const Analysis two = analyze_statement(
       Dialect::kPostgres, "ALTER TABLE t ALTER a SET DEFAULT 1, ALTER g SET EXPRESSION AS (f(a, 2) * 3)");
   ASSERT_EQ(two.actions.size(), 2U);
@@ -125,13 +130,71 @@ TEST(NewerSyntax, KeepsWhatMatters) {
   EXPECT_EQ(two.actions[1].part, "g");
 }
 
-// A later version's syntax of which 15 has nothing alike is no mistake of its author.
+// The rules that object to the second file.
+std::vector<std::string> objections_to(const std::string& before, const std::string& change) {
+  std::vector<Migration> directory(2);
+  directory[0].id = StepId{"1"};
+  directory[0].up = read_markers(Dialect::kPostgres, before, "1.sql").value().up;
+  directory[1].id = StepId{"2"};
+  directory[1].up = read_markers(Dialect::kPostgres, change, "2.sql").value().up;
+  std::vector<std::string> rules;
+  for (const Objection& one : judge_release(directory, {false, true}, {}).objections) rules.emplace_back(one.rule);
+  return rules;
+}
+
+TEST(NewerSyntax, DroppingANotNullByItsNameIsAQuestion) {
+  const std::vector<std::string> asks{"late-addition"};
+  const std::string nullable = "CREATE TABLE t (a int);";
+  const std::string drop = "ALTER TABLE t DROP CONSTRAINT given";
+  EXPECT_EQ(objections_to("CREATE TABLE t (a int CONSTRAINT given NOT NULL)", drop), asks);
+  EXPECT_EQ(objections_to(nullable + "ALTER TABLE t ADD CONSTRAINT given NOT NULL a", drop), asks);
+  const std::string required = "CREATE TABLE t (a int NOT NULL);";
+  EXPECT_EQ(objections_to(required + "ALTER TABLE t RENAME CONSTRAINT t_a_not_null TO given", drop), asks);
+  EXPECT_EQ(objections_to(required, "ALTER TABLE t DROP CONSTRAINT IF EXISTS t_a_not_null"), asks);
+  EXPECT_EQ(objections_to(required + "ALTER TABLE t RENAME a TO b", "ALTER TABLE t DROP CONSTRAINT t_a_not_null"), asks);
+  EXPECT_EQ(objections_to("", "ALTER TABLE t DROP CONSTRAINT t_a_not_null"), asks);
+
+  const std::vector<std::string> ships;
+  EXPECT_EQ(objections_to(required, "-- syzygy:stage pre_deploy\nALTER TABLE t DROP CONSTRAINT t_a_not_null"), ships);
+  EXPECT_EQ(objections_to(required, "ALTER TABLE t ALTER a DROP NOT NULL"), ships);
+  EXPECT_EQ(objections_to(nullable + "ALTER TABLE t ADD CONSTRAINT given NOT NULL a NOT VALID", drop), ships);
+}
+
+TEST(NewerSyntax, ARequiredVirtualColumnIsAQuestion) {
+  const std::string add = "ALTER TABLE t ADD b int GENERATED ALWAYS AS (a * 2) VIRTUAL";
+  EXPECT_EQ(objections_to("CREATE TABLE t (a int)", add), std::vector<std::string>{});
+  EXPECT_EQ(objections_to("CREATE TABLE t (a int)", add + " NOT NULL"), std::vector<std::string>{"required-generated-column"});
+}
+
+// The parser has no catalog, so it knows none of these types.
+TEST(NewerSyntax, BodiesWithUserDefinedTypesAreRead) {
+  for (const char* type : {"mood", "billing.mood", "billing.mood[]", "public.mood", "vector(3)", "t.a%TYPE"}) {
+    const std::string body =
+        "DECLARE a " + std::string(type) + "; b int; BEGIN SELECT 1, 2 INTO a, b; DELETE FROM t; END";
+    const Analysis block = analyze_statement(Dialect::kPostgres, "DO $$ " + body + " $$");
+    EXPECT_TRUE(block.actions.back().is<op::Delete>()) << type;
+    const Analysis routine =
+        analyze_statement(Dialect::kPostgres, "CREATE FUNCTION f(x " + std::string(type) + ", OUT y " + type +
+                                                  ") LANGUAGE plpgsql AS $$ " + body + " $$");
+    EXPECT_TRUE(parts_of(routine.actions.front()).back().is<op::Delete>()) << type;
+  }
+}
+
+TEST(NewerSyntax, AMissingBodyIsHiddenCode) {
+  EXPECT_TRUE(analyze_statement(Dialect::kPostgres, "DO LANGUAGE plpgsql").actions.front().is<op::HiddenCode>());
+  const Analysis routine =
+      analyze_statement(Dialect::kPostgres, "CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql RETURN 1");
+  EXPECT_TRUE(parts_of(routine.actions.front()).front().is<op::HiddenCode>());
+}
+
+// A later version's syntax is no mistake of its author.
 TEST(NewerSyntax, IsNamedWhereNothingCanBeSaidOfIt) {
   for (const char* newer :
        {"ALTER TABLE t SPLIT PARTITION p INTO (PARTITION a FOR VALUES IN (1))",
         "ALTER TABLE t MERGE PARTITIONS (a, b) INTO c", "REPACK t", "REPACK (VERBOSE) t USING INDEX i",
         "CREATE PROPERTY GRAPH g VERTEX TABLES (t)", "DROP PROPERTY GRAPH g",
         "UPDATE t FOR PORTION OF valid FROM '2024-01-01' TO '2025-01-01' SET a = 1",
+        "SELECT * FROM GRAPH_TABLE (g MATCH (a IS t) COLUMNS (a.id))",
         "INSERT INTO t VALUES (1) ON CONFLICT (a) DO SELECT RETURNING *"}) {
     const Action action = analyze_statement(Dialect::kPostgres, newer).actions.front();
     ASSERT_TRUE(action.is<op::Unknown>()) << newer;

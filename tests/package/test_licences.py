@@ -35,6 +35,8 @@ class LicencesTest(unittest.TestCase):
             self.assertEqual((directory / package).read_bytes(), Path("/usr/share/doc", package, "copyright").read_bytes())
         self.assertIn("GNU LESSER GENERAL PUBLIC LICENSE", (directory / "common" / "LGPL-2.1").read_text())
         self.assertNotIn("libgtest-dev", packages)
+        for holder in ("Lukas Fittl", "Dave Benson", "Yann Collet"):
+            self.assertIn(holder, (directory / "libpg_query").read_text())
 
     def test_the_client(self):
         self.check(os.environ["SYZYGY"], ["/usr/include/CLI/CLI.hpp"])

@@ -26,7 +26,8 @@ void name_by_repository(std::deque<migration::Finding>& findings, const std::str
 void count_findings(const migration::LintReport& report, const Fingerprints& known, LintView& view) {
   for (std::size_t i = 0; i < report.findings.size(); ++i) {
     const migration::Finding& finding = report.findings[i];
-    view.shown[i] = !finding.ignored_because && !known.contains(finding.fingerprint);
+    view.shown[i] =
+        !finding.ignored_because && !known.contains(finding.fingerprint) && !known.contains(finding.other_fingerprint);
     auto& count = finding.ignored_because                             ? view.counts.ignored
                   : !view.shown[i]                                    ? view.counts.known
                   : finding.severity == migration::Severity::kError   ? view.counts.errors

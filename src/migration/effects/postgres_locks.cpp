@@ -114,7 +114,8 @@ class PostgresLocks {
   void operator()(const OneOf<op::DropConstraint> auto&) {
     lock_with_partners(action_.cascade ? Partners::kAll : Partners::kOfConstraint).certain.partners &= !action_.cascade;
   }
-  void operator()(const OneOf<op::ValidateConstraint> auto&) {
+  void operator()(const OneOf<op::ValidateConstraint> auto& validation) {
+    if (validation.enforces) return enforce();
     lock_table(LockMode::kShareUpdateExclusive, Below::kPerhaps, false);
     check_domain();
   }
@@ -241,16 +242,20 @@ class PostgresLocks {
     }
   }
 
+  void add_foreign_key() {
+    lock_table(LockMode::kShareRowExclusive, Below::kAlways);
+    lock(action_.other, LockMode::kShareRowExclusive, Below::kPerhaps, true);
+  }
+
   void add_constraint(const op::AddConstraint& added) {
-    if (added.kind == ConstraintKind::kForeignKey) {
-      lock_table(LockMode::kShareRowExclusive, Below::kAlways);
-      lock(action_.other, LockMode::kShareRowExclusive, Below::kPerhaps, true);
-      return;
-    }
+    if (added.kind == ConstraintKind::kForeignKey) return add_foreign_key();
     // The index of a key takes a weaker lock on partitions.
     lock_table(LockMode::kAccessExclusive, added.kind == ConstraintKind::kCheck ? Below::kAlways : Below::kPerhaps);
     if (!added.not_valid) check_domain();
   }
+
+  // The foreign key gets triggers on both of its tables.
+  void enforce() { lock_with_partners(Partners::kOfConstraint).certain.partners = false; }
 
   // A domain's new constraint is checked in every table that uses it.
   void check_domain() {
@@ -276,8 +281,10 @@ class PostgresLocks {
     using Property = op::AlterRelation::Property;
     const bool is_index = action_.object.kind == ObjectKind::kIndex;
     if (!blocks_queries(change)) return;
+    if (change.property == Property::kEnforcement) return enforce();
+    if (change.property == Property::kUnenforcedKey) return add_foreign_key();
     const bool recurses = change.property == Property::kColumnStorage || change.property == Property::kConstraint ||
-                          change.property == Property::kIdentity;
+                          change.property == Property::kIdentity || change.property == Property::kUnenforcedCheck;
     lock_table(LockMode::kAccessExclusive, recurses ? Below::kPerhaps : Below::kNo, !is_index);
   }
 

@@ -38,7 +38,8 @@ class PostgresPasses {
     const TypeWork work = type_work(schema_, action_, situation_.environment.utc);
     if (work != TypeWork::kNone) pass(work == TypeWork::kRewrite ? Cause::kType : Cause::kTypeDependents);
   }
-  void operator()(const OneOf<op::ValidateConstraint> auto&) {
+  void operator()(const OneOf<op::ValidateConstraint> auto& validation) {
+    if (validation.enforces) return pass(Cause::kForeignKey);
     const KnownConstraint* known = schema_.constraint(action_.object, action_.part);
     if (known == nullptr || !known->valid) pass(Cause::kValidation);
   }
@@ -88,7 +89,8 @@ class PostgresPasses {
 
   void add_column(const op::AddColumn& column) {
     if (action_.if_exists && schema_.column(action_.object, action_.part) != nullptr) return;
-    if (column.generated) pass(Cause::kGenerated);
+    if (column.generated && !column.is_virtual) pass(Cause::kGenerated);
+    if (column.is_virtual && column.not_null) pass(Cause::kNotNull);
     if (column.identity) pass(Cause::kIdentity);
     if (column.serial) pass(Cause::kSerial);
     if (schema_.is_constrained_domain(column.type)) pass(Cause::kDomain);
@@ -155,6 +157,7 @@ class PostgresPasses {
   void alter(const op::AlterRelation& change) {
     using Property = op::AlterRelation::Property;
     const Property property = change.property;
+    if (property == Property::kEnforcement) return pass(Cause::kForeignKey);
     if (is_partitioned()) return;
     if (property == Property::kTablespace || property == Property::kLogged || property == Property::kUnlogged ||
         property == Property::kAccessMethod)

@@ -1,5 +1,4 @@
-# Splits a change into its pre- and post-deploy parts. The headers of libpg_query's trees need those of protobuf-c
-# (headers only: its functions are in libpg_query).
+# Splits a change into its pre- and post-deploy parts.
 syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp bridge_pieces.cpp chunks.cpp column_pieces.cpp constraint_pieces.cpp conversion.cpp
   deparse.cpp fill_pieces.cpp layout.cpp own_transactions.cpp pieces.cpp preconditions.cpp rename_pieces.cpp schedule.cpp split.cpp sqlite_pieces.cpp
   staged_write.cpp type_pieces.cpp derived_pieces.cpp positional_use.cpp purpose.cpp split_verdict.cpp lineage.cpp

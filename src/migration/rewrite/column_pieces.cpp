@@ -40,8 +40,12 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
   pieces.push_back(outside(piece(stage, step, validation_sql(proof), proof.drop())));
   pieces.back().purpose = column_purpose("verify", "verify that {} has no NULL", action.object, action.part);
   const std::string drop_proof = "ALTER TABLE " + proof.table + " DROP CONSTRAINT " + proof.name;
-  Piece set = piece(stage, step + 1, alter_column(action) + " SET NOT NULL;\n" + drop_proof,
-                    proof.add() + ";\n" + proof.validate());
+  const auto* const named = action.as<op::SetNotNull>();
+  const std::string requirement = named == nullptr || named->constraint_name.empty()
+                                      ? alter_column(action) + " SET NOT NULL"
+                                      : "ALTER TABLE " + proof.table + " ADD CONSTRAINT " +
+                                            sql_name(named->constraint_name) + " NOT NULL " + column;
+  Piece set = piece(stage, step + 1, requirement + ";\n" + drop_proof, proof.add() + ";\n" + proof.validate());
   // For a new column, the author's down migration belongs to ADD COLUMN.
   set.principal = action.is<op::SetNotNull>();
   set.down += ";\n" + alter_column(action) + " DROP NOT NULL";

@@ -1,7 +1,7 @@
 #include "migration/rewrite/deparse.h"
 
 #include <pg_query.h>
-#include <pg_query/pg_query.pb-c.h>
+#include <protobuf/pg_query.pb-c.h>
 
 #include <algorithm>
 #include <cstring>
@@ -72,42 +72,13 @@ class Tree {
   static void release(void*, void*) {}  // the arena frees everything
 
   std::optional<std::string> deparse() {
-    std::vector<std::pair<char**, char*>> spelled;
-    for (char** name : bare_names()) {
-      if (*name == nullptr || **name == '\0') continue;
-      spelled.emplace_back(name, *name);
-      *name = keep(sql_name(*name));
-    }
     std::string packed(pg_query__parse_result__get_packed_size(result_), '\0');
     pg_query__parse_result__pack(result_, reinterpret_cast<std::uint8_t*>(packed.data()));
-    for (const auto& [name, was] : spelled) *name = was;
     PgQueryDeparseResult written = pg_query_deparse_protobuf({packed.size(), packed.data()});
     std::optional<std::string> text;
     if (written.error == nullptr && written.query != nullptr) text = written.query;
     pg_query_free_deparse_result(written);
     return text;
-  }
-
-  // The names that the deparser writes without quotes.
-  [[nodiscard]] std::vector<char**> bare_names() const {
-    std::vector<char**> names;
-    constexpr bool kBareConstraints = PG_VERSION_NUM < 170000;  // the deparser of 17 quotes them
-    const auto add = [&](PgQuery__Node* node) {
-      if (kBareConstraints && node != nullptr && node->node_case == PG_QUERY__NODE__NODE_CONSTRAINT)
-        names.push_back(&node->constraint->conname);
-    };
-    PgQuery__Node* node = statement();
-    if (node->node_case == PG_QUERY__NODE__NODE_INDEX_STMT) names.push_back(&node->index_stmt->idxname);
-    if (node->node_case != PG_QUERY__NODE__NODE_ALTER_TABLE_STMT) return names;
-    for (std::size_t i = 0; i < node->alter_table_stmt->n_cmds; ++i) {
-      PgQuery__Node* command = node->alter_table_stmt->cmds[i];
-      PgQuery__Node* def =
-          command->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_CMD ? command->alter_table_cmd->def : nullptr;
-      add(def);
-      if (def == nullptr || def->node_case != PG_QUERY__NODE__NODE_COLUMN_DEF) continue;
-      for (std::size_t k = 0; k < def->column_def->n_constraints; ++k) add(def->column_def->constraints[k]);
-    }
-    return names;
   }
 
   std::vector<std::unique_ptr<std::max_align_t[]>> blocks_;
@@ -147,6 +118,20 @@ PgQuery__Constraint* default_in(const PgQuery__ColumnDef& column) {
     if (constraint != nullptr && constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_DEFAULT) return constraint;
   }
   return nullptr;
+}
+
+bool is_attribute(const PgQuery__Constraint* constraint) {
+  return constraint != nullptr && constraint->contype >= PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE;
+}
+
+// Whether the n-th item of the column is a NOT ENFORCED constraint or one of its attributes, which follow it as items
+// of their own. Such a constraint checks no row, so it stays with its column.
+bool is_unenforced(const PgQuery__ColumnDef& column, std::size_t n) {
+  while (n > 0 && is_attribute(constraint_of(column.constraints[n]))) --n;
+  for (++n; n < column.n_constraints && is_attribute(constraint_of(column.constraints[n])); ++n) {
+    if (constraint_of(column.constraints[n])->contype == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_NOT_ENFORCED) return true;
+  }
+  return false;
 }
 
 void name_unless_named(Tree& tree, PgQuery__Constraint& constraint, std::string_view name) {
@@ -238,7 +223,8 @@ std::optional<std::string> change_added_column(std::string_view statement, std::
       case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_NOT_DEFERRABLE:
       case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRED:
       case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_IMMEDIATE:
-        drop = change.drop_constraints;
+      case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_ENFORCED:
+        drop = change.drop_constraints && !is_unenforced(*column, i);
         break;
       default:
         break;
@@ -310,14 +296,14 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
     const PgQuery__ColumnDef* column = column_of(command);
     if (column == nullptr || i >= column->n_constraints || apart.size() == names.size()) return apart;
     PgQuery__Constraint* constraint = constraint_of(column->constraints[i]);
-    if (constraint == nullptr) continue;
+    if (constraint == nullptr || is_unenforced(*column, i)) continue;
     const bool foreign = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN;
     const bool unique = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE;
     if (!foreign && !unique && constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_CHECK) continue;
     // In a column definition, DEFERRABLE and INITIALLY are separate nodes that follow their constraint.
     for (std::size_t j = i + 1; j < column->n_constraints; ++j) {
       const PgQuery__Constraint* next = constraint_of(column->constraints[j]);
-      if (next == nullptr || next->contype < PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE) break;
+      if (!is_attribute(next)) break;
       if (next->contype == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE) constraint->deferrable = 1;
       if (next->contype == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRED)
         constraint->deferrable = constraint->initdeferred = 1;
@@ -361,7 +347,7 @@ std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t 
   const bool plain = constraint != nullptr &&
                      (constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE ||
                       constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY) &&
-                     constraint->n_options == 0 && constraint->n_keys > 0;
+                     constraint->n_options == 0 && constraint->n_keys > 0 && constraint->without_overlaps == 0;
   if (!plain) return std::nullopt;
   const auto columns = [](std::size_t count, PgQuery__Node** nodes) {
     std::string text;

@@ -40,7 +40,7 @@ std::optional<std::string> only_where_null(const std::string& statement, const s
   const auto tree = parse_postgres(statement);
   if (!tree) return std::nullopt;
   const JsonValue& update = postgres::child(tree->root(), "UpdateStmt");
-  if (update.empty() || update.contains("returningList") || update.contains("returningClause")) return std::nullopt;
+  if (update.empty() || update.contains("returningClause")) return std::nullopt;
   const JsonValue& relation = postgres::child(update, "relation");
   const std::string table = relation.contains("alias") ? postgres::text(postgres::child(relation, "alias"), "aliasname")
                                                        : postgres::text(relation, "relname");

@@ -85,6 +85,7 @@ constexpr auto kRewordedFindings = std::to_array<Rewording>({
      "ignores without a reason, and is not heeded: write because and why"},
     {"this ignore does not name a rule", "ignores, and does not say which rule"},
     {" outside a string or comment", " where SQL has names and operators"},
+    {"PostgreSQL 18's grammar", "PostgreSQL 17's grammar"},
     {"): fix it, unless it is newer syntax", "): mend it, unless it is newer syntax"},
     {"): it cannot be analysed", "): nothing can be said of it"},
     {"is parsed with PostgreSQL ", "is judged by PostgreSQL "},
@@ -246,6 +247,12 @@ std::string released_wording(const Rule& rule, std::string_view message) {
   static const Translator kFindings(kRewordedFindings);
   static const Translator kFileErrors(kRewordedFileErrors);
   return (&rule == &kUnreadable ? kFileErrors : kFindings).translate(message);
+}
+
+std::string wording_of_source_builds(const Rule& rule, std::string_view message) {
+  static constexpr auto kGrammar = std::to_array<Rewording>({{"PostgreSQL 17's grammar", "PostgreSQL 15's grammar"}});
+  static const Translator kTranslator(kGrammar);
+  return kTranslator.translate(released_wording(rule, message));
 }
 
 }  // namespace syzygy::migration

@@ -14,5 +14,8 @@ namespace syzygy::migration {
 
 // The message as it was first released. Use it only as the input of a hash.
 std::string released_wording(const Rule& rule, std::string_view message);
+// The same for the releases that were compiled on Debian 12, whose syntax errors named another grammar than the
+// packages'.
+std::string wording_of_source_builds(const Rule& rule, std::string_view message);
 
 }  // namespace syzygy::migration

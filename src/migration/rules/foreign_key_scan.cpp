@@ -7,6 +7,13 @@ namespace {
 
 void check_foreign_key_scan(const Action& action, const Subject& subject, Report& report) {
   if (!subject.effects.has_pass(FullPass::Cause::kForeignKey)) return;
+  if (!action.is<op::AddColumn, op::AddConstraint>()) {
+    return report.add(
+        "enforces " + part_of(action, "constraint") + " and checks every row while blocking reads and writes",
+        "add the foreign key under a new name and NOT VALID, validate it in a separate transaction, and "
+        "then drop " +
+            sql_name(action.part));
+  }
   const bool column = action.is<op::AddColumn>();
   const std::vector<std::string> columns(columns_of(action).begin(), columns_of(action).end());
   const std::string name = action.part.empty() || column
@@ -45,7 +52,9 @@ const Rule kForeignKeyScan{
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
-    .triggers = "ADD FOREIGN KEY without NOT VALID, or ADD COLUMN ... REFERENCES with a default, on a table in use.",
+    .triggers =
+        "ADD FOREIGN KEY without NOT VALID, ADD COLUMN ... REFERENCES with a default, or ALTER CONSTRAINT ... "
+        "ENFORCED, on a table in use.",
     .why =
         "PostgreSQL scans all rows while it holds a SHARE ROW EXCLUSIVE lock on both tables, which blocks writes to "
         "either.",

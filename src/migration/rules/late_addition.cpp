@@ -1,5 +1,6 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
@@ -46,11 +47,34 @@ void check_late_nullability(const Action& action, const Subject& subject, Report
               }});
 }
 
+// In PostgreSQL 18, NOT NULL is a constraint that can be dropped by its name.
+void check_late_constraint_drop(const Action& action, const Subject& subject, Report& report) {
+  const KnownColumn* column = subject.schema.column_required_by(action);
+  const bool has_servers_name = !action.if_exists && action.part.ends_with("_not_null") &&
+                                !is_split_helper(action.part) &&
+                                subject.schema.constraint(action.object, action.part) == nullptr;
+  if (action.object.kind != ObjectKind::kTable || (column == nullptr && !has_servers_name)) return;
+  const std::string name = column != nullptr ? column->name : "";
+  const auto stays_nullable = [table = action.object, name](const Schema& after) {
+    const KnownColumn* then = after.column(table, name);
+    return then != nullptr && !then->not_null;
+  };
+  report.add(
+      {.message =
+           "drops " + part_of(action, "constraint") +
+           " after the deployment; in PostgreSQL 18 that removes NOT NULL, so new code cannot write NULL until then",
+       .safe = "ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + (name.empty() ? "..." : sql_name(name)) +
+               " DROP NOT NULL;",
+       .assumed = true,
+       .holds_after = column != nullptr && !action.if_exists ? std::function(stays_nullable) : nullptr});
+}
+
 void check_late_addition(const Action& action, const Subject& subject, Report& report) {
   if (action.is<op::AddColumn>()) check_late_column(action, subject, report);
   if (creates_new(action)) check_late_relation(action, subject, report);
   if (action.is<op::View>()) check_late_view_column(action, subject, report);
   if (action.is<op::DropNotNull>()) check_late_nullability(action, subject, report);
+  if (action.is<op::DropConstraint>()) check_late_constraint_drop(action, subject, report);
   if (action.is<op::AddEnumValue>()) {
     report.add("adds value " + action.part + " to " + describe(action.object) + kLackedUntilThen);
   }

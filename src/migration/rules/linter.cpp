@@ -545,16 +545,20 @@ class File {
         ignore.used[static_cast<std::size_t>(found - ignore.rules.begin())] = true;
       }
     }
-    if (options_.fingerprints) finding.fingerprint = fingerprint_of(finding);
+    if (options_.fingerprints) {
+      if (finding.rule == &kNotUnderstood && finding.message.contains("'s grammar"))
+        finding.other_fingerprint = fingerprint_of(finding, wording_of_source_builds(*finding.rule, finding.message));
+      finding.fingerprint = fingerprint_of(finding, released_wording(*finding.rule, finding.message));
+    }
     findings_.push_back(std::move(finding));
   }
 
   // Repeats of a statement get distinct fingerprints. The message of stage-ambiguous is omitted: it contains line
   // numbers.
-  std::string fingerprint_of(const Finding& finding) {
+  std::string fingerprint_of(const Finding& finding, const std::string& wording) {
     const bool moves = finding.rule == &kStageAmbiguous;
     const std::string text = std::string(finding.rule->id) + '\n' + migration_.id.value + '\n' + finding.fingerprint +
-                             '\n' + (moves ? "" : released_wording(*finding.rule, finding.message));
+                             '\n' + (moves ? "" : wording);
     return sha256_hex(text + '\n' + std::to_string(repeats_[text]++)).substr(0, 16);
   }
 

@@ -51,6 +51,7 @@ struct Finding {
   std::string message;
   std::string safe;
   std::string fingerprint;                         // for baselines; see fingerprint.h
+  std::string other_fingerprint;                   // that a baseline may have for it instead; usually empty
   std::optional<std::string> ignored_because;      // suppressed in the file, with this reason
   bool assumed = false;                            // see Report::Entry
   std::function<bool(const Schema&)> holds_after;  // likewise

@@ -26,7 +26,7 @@ const Rule kNotUnderstood{
     .sqlite = true,
     .triggers =
         "A statement that is not valid for PostgreSQL (or SQLite), is nested too deeply, or is too large to analyse. "
-        "The parser uses PostgreSQL 15's grammar, and reads syntax from 16 to 18 as its closest equivalent.",
+        "The parser uses PostgreSQL 18's grammar.",
     .why = "The statement cannot be checked. If it uses newer syntax, it may still run.",
     .safe =
         "Fix it. If it is newer syntax, set the stage and suppress the finding: -- syzygy:stage pre_deploy, and -- "

@@ -29,6 +29,7 @@ extern const Rule kRenameEnumValue;
 extern const Rule kRenameRoutineOrType;
 extern const Rule kRenameTable;
 extern const Rule kRenameView;
+extern const Rule kRequiredGeneratedColumn;
 extern const Rule kRevoke;
 extern const Rule kRowSecurity;
 extern const Rule kSetNotNull;

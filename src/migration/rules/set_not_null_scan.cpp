@@ -28,9 +28,14 @@ bool is_proved_by_another(const Action& action, const Subject& subject) {
 }
 
 void check_set_not_null_scan(const Action& action, const Subject& subject, Report& report) {
-  if (!action.is<op::SetNotNull>() || action.object.kind != ObjectKind::kTable ||
-      !subject.effects.has_pass(FullPass::Cause::kNotNull))
-    return;
+  if (action.object.kind != ObjectKind::kTable || !subject.effects.has_pass(FullPass::Cause::kNotNull)) return;
+  if (action.is<op::AddColumn>()) {
+    return report.add(
+        "adds " + part_of(action) + ", virtual and NOT NULL, and reads the table while blocking reads and writes",
+        "add the column without NOT NULL, then add NOT NULL as a constraint that is NOT VALID, and validate it in a "
+        "separate transaction");
+  }
+  if (!action.is<op::SetNotNull>()) return;
   if (subject.server >= 12 && is_proved_by_another(action, subject)) return;
   const std::string table = "ALTER TABLE " + sql_name(action.object);
   const std::string name = sql_name(action.object.name + "_" + action.part + "_present");

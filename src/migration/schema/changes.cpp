@@ -27,7 +27,8 @@ KnownColumn column_of(const std::string& name, const op::AddColumn& column) {
           .collation = column.collation,
           .constant_default = column.constant_default,
           .generated = column.generated,
-          .owns_sequence = column.serial || column.identity};
+          .owns_sequence = column.serial || column.identity,
+          .not_null_name = column.not_null_name};
 }
 
 std::array<std::vector<std::string>*, 3> named_by(KnownIndex& index) {
@@ -456,6 +457,8 @@ void Schema::rename_part(const Action& action) {
   if (found == tables_.end()) return;
   KnownTable& table = found->second;
   if (action.is<op::RenameConstraint>()) {
+    if (const KnownColumn* required = column_required_by(action))
+      table.columns.at(required->name).not_null_name = new_name;
     const auto constraint = table.constraints.find(action.part);
     if (constraint == table.constraints.end()) return;
     KnownConstraint renamed = constraint->second;
@@ -606,7 +609,9 @@ void Schema::alter_column(const Action& action) {
     note_type(key, *known);
   } else if (action.is<op::SetNotNull, op::DropNotNull>()) {
     if (known->not_null && action.is<op::DropNotNull>()) known->nullable_since = migration_;
-    known->not_null = action.is<op::SetNotNull>();
+    const auto* const set = action.as<op::SetNotNull>();
+    if (!known->not_null) known->not_null_name = set != nullptr ? set->constraint_name : "";
+    known->not_null = set != nullptr;
   } else if (action.is<op::SetDefault, op::DropDefault>()) {
     const bool has_one = action.is<op::SetDefault>();
     if (has_one && !known->has_default) known->default_since = migration_;
@@ -665,7 +670,25 @@ void Schema::add_constraint(const Action& action, const op::AddConstraint& const
   table.add(std::move(added));
 }
 
+const KnownColumn* Schema::column_required_by(const Action& action) const {
+  const KnownTable* table = find_table(action.object);
+  if (table == nullptr || action.part.empty() || table->constraints.contains(action.part)) return nullptr;
+  for (const auto& [name, column] : table->columns) {
+    const bool by_server = column.not_null_name.empty() && action.part.ends_with("_not_null");
+    if (column.not_null &&
+        action.part == (by_server ? servers_name({action.object.name, name, "not_null"}) : column.not_null_name))
+      return &column;
+  }
+  return nullptr;
+}
+
 void Schema::drop_constraint(const Action& action) {
+  // With IF EXISTS, a server before version 18 drops nothing.
+  if (const KnownColumn* required = action.if_exists ? nullptr : column_required_by(action)) {
+    Action drop(op::DropNotNull{}, action.object);
+    drop.part = required->name;
+    alter_column(drop);
+  }
   KnownTable& table = touch(action.object);
   const KnownConstraint* known = look_up(table.constraints, action.part);
   if (known == nullptr || known->since != migration_) {

@@ -28,6 +28,7 @@ struct KnownColumn {
   bool constant_default = false;              // it was added with one and still has it
   bool generated = false;                     // GENERATED ALWAYS AS (...)
   bool owns_sequence = false;                 // serial or identity
+  std::string not_null_name = {};             // of its NOT NULL constraint; empty: the server has chosen it
 };
 
 struct KnownConstraint {

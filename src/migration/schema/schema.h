@@ -98,6 +98,8 @@ class Schema {
   [[nodiscard]] bool is_constrained_domain(std::string_view type) const;
   // A valid CHECK (column IS NOT NULL).
   [[nodiscard]] bool is_proved_not_null(const ObjectName& table, std::string_view column) const;
+  // The column whose NOT NULL has the constraint name in Action::part, as it has from PostgreSQL 18; otherwise nullptr.
+  [[nodiscard]] const KnownColumn* column_required_by(const Action& action) const;
   // Whether an INSERT may omit the column; nullopt if that is not known.
   [[nodiscard]] std::optional<bool> is_omittable(const ObjectName& table, std::string_view column) const;
   // Whether the catalog reports the table as too small for a scan or rewrite to matter.

@@ -9,7 +9,6 @@ namespace syzygy::migration {
 
 std::string_view to_string(Dialect dialect) { return dialect == Dialect::kPostgres ? "PostgreSQL" : "SQLite"; }
 
-// libpg_query has no function for its version. It is linked statically, or by a name that contains the version.
 std::string parser_version(Dialect dialect) {
   return dialect == Dialect::kPostgres ? PG_VERSION : sqlite3_libversion();
 }

@@ -1,26 +1,21 @@
-// newer_syntax.h - recognises syntax from later versions where PostgreSQL 15's grammar stops.
+// newer_syntax.h - explains why PostgreSQL's grammar stops in a statement that may be valid elsewhere.
 //
-// Such a statement is valid, so it is rewritten into PostgreSQL 15 syntax with the same effect on the schema and on
-// application code, and analysed in that form. If there is no equivalent, the result names the feature instead. Pure.
+// Such a statement is never analysed. Naming the feature tells its author that it is no typing error. Pure.
 #pragma once
 
 #include <cstddef>
 #include <optional>
-#include <string>
 #include <string_view>
 
 namespace syzygy::migration {
 
 struct NewerSyntax {
   int since = 0;          // PostgreSQL's major version
-  std::string_view what;  // "MERGE ... RETURNING"
-  std::string older;      // the rewritten statement, for analysis only; empty if there is no equivalent
-  // The index of the ALTER TABLE subcommand whose SET DEFAULT represents SET EXPRESSION.
-  std::optional<std::size_t> sets_expression = {};
+  std::string_view what;  // "REPACK"
 };
 
-// `stopped_at` and `message` come from the parser's error. Nullopt if no newer syntax is recognised.
-std::optional<NewerSyntax> newer_syntax(std::string_view statement, std::size_t stopped_at, std::string_view message);
+// `stopped_at` comes from the parser's error. Nullopt if no syntax of a later version is recognised.
+std::optional<NewerSyntax> newer_syntax(std::string_view statement, std::size_t stopped_at);
 
 // Evidence that the statement is for MySQL or MariaDB, such as "ENGINE="; empty if there is none.
 std::string_view sign_of_mysql(std::string_view statement);

@@ -239,10 +239,12 @@ struct AddColumn : ColumnType, Default, Parts {
   bool not_null = false;
   bool fills_itself = false;      // it has a DEFAULT or generates values
   bool constant_default = false;  // and its value is the same for every row
-  bool generated = false;         // GENERATED ALWAYS AS (...) STORED
+  bool generated = false;         // GENERATED ALWAYS AS (...)
+  bool is_virtual = false;        // and it is computed when it is read, not stored
   bool identity = false;
   bool serial = false;
   ConstraintKind constraint = ConstraintKind::kNone;  // of its parts: a key if it has one, otherwise the first
+  std::string not_null_name;                          // of CONSTRAINT name NOT NULL
 
   bool operator==(const AddColumn&) const = default;
 };
@@ -262,7 +264,13 @@ struct AlterColumnType : ColumnType {
   bool operator==(const AlterColumnType&) const = default;
 };
 
-struct SetNotNull : NoFields {};
+// Also ADD CONSTRAINT ... NOT NULL on a table or domain.
+struct SetNotNull {
+  std::string constraint_name = {};  // on a table, if the statement gives one
+
+  bool operator==(const SetNotNull&) const = default;
+};
+
 struct DropNotNull : NoFields {};
 struct SetDefault : Default {};
 struct AddIdentity : SetDefault {};
@@ -290,7 +298,12 @@ struct DropConstraint {
   bool operator==(const DropConstraint&) const = default;
 };
 
-struct ValidateConstraint : NoFields {};
+struct ValidateConstraint {
+  bool enforces = false;  // ALTER CONSTRAINT ... ENFORCED, which checks the rows under a stronger lock
+
+  bool operator==(const ValidateConstraint&) const = default;
+};
+
 struct AddEnumValue : NoFields {};
 
 struct Attach : NoFields {};
@@ -327,9 +340,12 @@ struct AlterRelation : Adjust {
     kResetOptions,
     kPlannerHints,  // statistics, a column's options, the index to cluster on
     kOwner,
-    kConstraint,     // ALTER CONSTRAINT
-    kIdentity,       // SET GENERATED, RESTART
-    kColumnStorage,  // or its compression
+    kConstraint,       // ALTER CONSTRAINT
+    kEnforcement,      // ALTER CONSTRAINT ... ENFORCED, together with its deferrability
+    kUnenforcedCheck,  // ADD ... NOT ENFORCED, which restricts nothing
+    kUnenforcedKey,    // the same for a foreign key to Action::other
+    kIdentity,         // SET GENERATED, RESTART
+    kColumnStorage,    // or its compression
     kOther,
   };
   Property property = Property::kOther;

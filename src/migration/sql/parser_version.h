@@ -7,7 +7,7 @@
 
 namespace syzygy::migration {
 
-// The PostgreSQL release from which libpg_query was taken, such as "17.4", or the version of SQLite. (dialect.cpp)
+// The PostgreSQL release from which libpg_query was taken, such as "18.4", or the version of SQLite. (dialect.cpp)
 std::string parser_version(Dialect dialect);
 // The major version of that PostgreSQL release.
 int grammar_version();

@@ -16,10 +16,6 @@ namespace syzygy::migration {
 namespace postgres {
 namespace {
 
-// Limits on rewrites of newer syntax per statement, and on the total bytes reparsed. Beyond them it is not understood.
-constexpr std::size_t kNewerPlacesMax = 100;
-constexpr std::size_t kReadAgainMax = 4 << 20;
-
 constexpr std::size_t kTogetherBytesMax = 4 << 10;  // per batch of statements, to keep the tree small
 
 const std::unordered_map<std::string_view, Reader>& readers() {
@@ -54,11 +50,11 @@ Analysis read_tree(const JsonValue& tree, std::string_view statement, int depth)
   return std::move(reading).finish();
 }
 
-op::Unknown why_not_understood(std::string_view statement, const NotParsed& error,
-                               const std::optional<NewerSyntax>& newer) {
+op::Unknown why_not_understood(std::string_view statement, const NotParsed& error) {
   using enum op::Unknown::Reason;
   if (error.why != NotParsed::Why::kSyntax) return {kNotParsed, error.message};
-  if (newer && newer->older.empty()) return {kNewerSyntax, error.message, std::string(newer->what), newer->since};
+  if (const auto newer = newer_syntax(statement, error.position))
+    return {kNewerSyntax, error.message, std::string(newer->what), newer->since};
   if (const std::string_view sign = sign_of_mysql(statement); !sign.empty()) return {kMysqlSyntax, std::string(sign)};
   return {kSyntaxError, error.message};
 }
@@ -101,42 +97,17 @@ void read_statement(const JsonValue& statement, Reading& analysis) {
 }
 
 Analysis read_nested(std::string_view statement, int depth) {
-  Analysis analysis;
-  auto tree = parse_postgres(statement);
-  // Rewrite newer syntax one occurrence at a time, since the parser reports only the first.
-  std::string older;
-  const std::optional<NotParsed> refused = tree ? std::nullopt : std::optional(tree.error());
-  std::optional<NewerSyntax> newer;
-  std::vector<std::size_t> expressions;  // subcommands that are SET EXPRESSION
-  for (std::size_t read = 0; !tree && tree.error().why == NotParsed::Why::kSyntax && read < kReadAgainMax;) {
-    const std::string_view text = older.empty() ? statement : older;
-    read += text.size() + kReadAgainMax / kNewerPlacesMax;
-    newer = newer_syntax(text, tree.error().position, tree.error().message);
-    if (!newer || newer->older.empty()) break;
-    older = std::move(newer->older);
-    if (newer->sets_expression) expressions.push_back(*newer->sets_expression);
-    tree = parse_postgres(older);
+  const auto tree = parse_postgres(statement);
+  if (tree) return read_tree(tree->root(), statement, depth);
+  // Transaction control must be seen even where the rest of the statement is not understood: a COMMIT would end the
+  // transaction that guards the step.
+  const Lexeme first = Lexer(Dialect::kPostgres, statement).next_visible().value_or(Lexeme{});
+  if (first.is("COMMIT") || first.is("END") || first.is("ROLLBACK") || first.is("ABORT") || first.is("BEGIN") ||
+      first.is("START")) {
+    return {{}, Actions(Action(op::Commit{.keyword = std::string(first.text)}))};
   }
-  if (!tree) {
-    // Transaction control must be seen even where the rest of the statement is not understood: a COMMIT would end the
-    // transaction that guards the step.
-    Lexer lexer(Dialect::kPostgres, statement);
-    const Lexeme first = lexer.next_visible().value_or(Lexeme{});
-    if (first.is("COMMIT") || first.is("END") || first.is("ROLLBACK") || first.is("ABORT") || first.is("BEGIN") ||
-        first.is("START")) {
-      analysis.actions.front().operation = op::Commit{.keyword = std::string(first.text)};
-      return analysis;
-    }
-    analysis.stopped_at = refused->position;
-    analysis.actions.front().operation = why_not_understood(statement, *refused, newer);
-    return analysis;
-  }
-  analysis = read_tree(tree->root(), older.empty() ? statement : older, depth);
-  for (const std::size_t command : expressions) {
-    const auto* const written_as =
-        command < analysis.actions.size() ? analysis.actions[command].as<op::SetDefault>() : nullptr;
-    if (written_as != nullptr) analysis.actions[command].operation = op::SetExpression{*written_as};
-  }
+  Analysis analysis{{}, Actions(Action(why_not_understood(statement, tree.error())))};
+  analysis.stopped_at = tree.error().position;
   return analysis;
 }
 

@@ -3,8 +3,6 @@
 #include <pg_query.h>
 #include <pthread.h>
 
-#include <algorithm>
-#include <cstdlib>
 #include <exception>
 #include <new>
 #include <utility>
@@ -73,26 +71,6 @@ std::unexpected<NotParsed> refusal(const std::string& text, const PgQueryError& 
   return std::unexpected(NotParsed{NotParsed::Why::kSyntax, message, byte_of_character(text, error.cursorpos)});
 }
 
-// libpg_query 15 writes negative integers like 0, so restore their digits from the text. Empty if there are none.
-std::string with_negatives(std::string_view answer, const std::string& text) {
-  constexpr std::string_view kNought = R"({"ival":{},"location":)";
-  std::string whole;
-  if (!text.contains('-')) return whole;
-  std::size_t copied = 0;
-  for (std::size_t at = answer.find(kNought); at != std::string_view::npos; at = answer.find(kNought, at + 1)) {
-    const std::size_t sign = std::strtoul(answer.data() + at + kNought.size(), nullptr, 10);
-    if (sign >= text.size() || text[sign] != '-') continue;
-    const std::size_t digits = std::min(text.find_first_not_of("-( \t\r\n", sign), text.size());
-    const unsigned long value = std::strtoul(text.c_str() + digits, nullptr, 10);
-    if (value == 0) continue;
-    const std::size_t inside = at + kNought.find('}');
-    whole.append(answer.substr(copied, inside - copied)).append("\"ival\":-").append(std::to_string(value));
-    copied = inside;
-  }
-  if (copied != 0) whole.append(answer.substr(copied));
-  return whole;
-}
-
 thread_local bool inside_libpg_query = false;
 
 // The library returns neither an answer nor an error if it cannot allocate the answer.
@@ -111,9 +89,7 @@ Answer call_parser(Answer (*parser)(const char*), char* Answer::* tree, const st
 template <Parsed (*read)(const char*)>
 Parsed parse_here(const std::string& text) {
   PgQueryParseResult result = call_parser(pg_query_parse, &PgQueryParseResult::parse_tree, text);
-  const std::string whole = result.error == nullptr ? with_negatives(result.parse_tree, text) : std::string();
-  Parsed parsed =
-      result.error == nullptr ? read(whole.empty() ? result.parse_tree : whole.c_str()) : refusal(text, *result.error);
+  Parsed parsed = result.error == nullptr ? read(result.parse_tree) : refusal(text, *result.error);
   pg_query_free_parse_result(result);
   return parsed;
 }

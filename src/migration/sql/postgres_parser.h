@@ -1,7 +1,7 @@
 // postgres_parser.h - the wrapper around PostgreSQL's own parser, libpg_query.
 //
 // It reads the JSON tree, never the protobuf one, whose decoders overflow the stack on long expressions. Any bytes give
-// a tree or an error. The grammar is PostgreSQL 15's, so a syntax error does not prove that a server rejects the
+// a tree or an error. The grammar is PostgreSQL 18's, so a syntax error does not prove that a server rejects the
 // statement. Thread-safe.
 #pragma once
 
@@ -38,7 +38,7 @@ std::expected<JsonTree, NotParsed> parse_postgres_script(std::string_view text);
 
 // The body of DO or CREATE FUNCTION ... LANGUAGE plpgsql, as PL/pgSQL's parser sees it: the list of functions, each
 // with its statements and the SQL in them as text. `text` is the whole statement. kSyntax: it does not understand the
-// body.
+// body. REQUIRES: the statement has a body in a string.
 std::expected<JsonTree, NotParsed> parse_plpgsql(std::string_view text);
 
 // Whether this thread is inside libpg_query, which calls exit() if memory runs out while it writes its answer. For an

@@ -201,7 +201,7 @@ class MentionReader {
   // SELECT * and RETURNING *.
   void read_stars(const migration::JsonValue& node) {
     if (has_bare_star(migration::postgres::list(node, "targetList")) ||
-        has_bare_star(migration::postgres::list(node, "returningList"))) {
+        has_bare_star(migration::postgres::list(migration::postgres::child(node, "returningClause"), "exprs"))) {
       if (const std::string target = target_of(node); !target.empty()) mentions_.columns.insert({target, ""});
       add_all_columns(migration::postgres::list(node, "fromClause"));
       add_all_columns(migration::postgres::list(node, "usingClause"));

@@ -220,6 +220,13 @@ TEST_F(EffectsOracle, AgreesOnOtherObjects) {
   for (const char* sql : kOnOtherObjects) EXPECT_TRUE(compare(sql)) << sql;
 }
 
+TEST_F(EffectsOracle, AgreesOnTheSyntaxOfVersion18) {
+  for (const auto& [before, sql] : kSince18) {
+    if (*before != '\0') static_cast<void>(db_->query(before));
+    EXPECT_EQ(compare(sql), environment_.server >= 18) << sql;
+  }
+}
+
 // The Python client is tested against the same file.
 TEST_F(EffectsOracle, ConfirmsTheVectorsOfDjangosStatements) {
   std::ifstream vectors(test::source_path("client/python/tests/effects_vectors.txt"));

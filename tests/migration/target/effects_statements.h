@@ -203,6 +203,20 @@ inline constexpr const char* kUnpredictable[] = {
     "THIS IS NOT SQL",
 };
 
+// Each is a statement to prepare the database, and one that needs PostgreSQL 18.
+inline constexpr std::pair<const char*, const char*> kSince18[] = {
+    {"", "ALTER TABLE plain ADD CONSTRAINT lax CHECK (n > 0) NOT ENFORCED"},
+    {"", "ALTER TABLE events ADD CONSTRAINT lax CHECK (n > 0) NOT ENFORCED"},
+    {"", "ALTER TABLE plain ADD CONSTRAINT lax FOREIGN KEY (n) REFERENCES people NOT ENFORCED"},
+    {"", "ALTER TABLE plain ADD extra int CHECK (extra > 0) NOT ENFORCED"},
+    {"", "ALTER TABLE plain ADD extra int GENERATED ALWAYS AS (n * 2) VIRTUAL"},
+    {"", "ALTER TABLE plain ADD extra int GENERATED ALWAYS AS (n * 2) NOT NULL"},
+    {"", "ALTER TABLE plain ADD CONSTRAINT given NOT NULL n"},
+    {"", "ALTER TABLE plain ADD CONSTRAINT given NOT NULL n NOT VALID"},
+    {"ALTER TABLE orders ALTER CONSTRAINT buyer NOT ENFORCED", "ALTER TABLE orders ALTER CONSTRAINT buyer ENFORCED"},
+    {"", "ALTER TABLE orders ALTER CONSTRAINT buyer DEFERRABLE ENFORCED"},
+};
+
 // These cannot run in the oracle's transaction, or on every supported server.
 inline constexpr const char* kNotRun[] = {"BEGIN", "COMMIT", "ROLLBACK",
                                           "ALTER TABLE plain ALTER n SET EXPRESSION AS (1)"};

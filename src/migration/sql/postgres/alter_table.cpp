@@ -29,7 +29,6 @@ std::optional<Operation> column_command(std::string_view type, const JsonValue& 
   if (type == "AT_AlterColumnType") return changed_type(command);
   if (type == "AT_AddIdentity") return op::AddIdentity{};
   if (type == "AT_DropIdentity" || type == "AT_DropExpression") return op::DropDefault{};
-  // Only a grammar of PostgreSQL 17 gets here; for that of 15 newer_syntax.cpp writes it as SET DEFAULT.
   if (type == "AT_SetExpression") return op::SetExpression{{{default_kind(definition)}}};
   if (type != "AT_ColumnDefault") return std::nullopt;
   if (definition.empty() || is_null_constant(definition)) return op::DropDefault{};
@@ -77,11 +76,41 @@ Operation table_command(std::string_view type, const JsonValue& command) {
   return changed_property(type, child(command, "def"));
 }
 
+Action add_constraint_command(const ObjectName& table, const JsonValue& constraint) {
+  Action action = added_constraint(table, constraint);
+  const auto& added = action.get<op::AddConstraint>();
+  if (view(constraint, "contype") == "CONSTR_NOTNULL" && !added.not_valid) {
+    Action set(op::SetNotNull{action.part}, table);
+    set.part = added.only_not_null;
+    return set;
+  }
+  if (is_unenforced(constraint)) {
+    using enum op::AlterRelation::Property;
+    op::AlterRelation change;
+    change.property = added.kind == ConstraintKind::kCheck ? kUnenforcedCheck : kUnenforcedKey;
+    action.operation = change;
+  }
+  return action;
+}
+
+Action enforce_command(const ObjectName& table, const JsonValue& change) {
+  op::AlterRelation with_deferrability;
+  with_deferrability.property = op::AlterRelation::Property::kEnforcement;
+  Action action(flag(change, "alterDeferrability") ? Operation(with_deferrability) : op::ValidateConstraint{true},
+                table);
+  action.part = text(change, "conname");
+  return action;
+}
+
 Action alter_command(const ObjectName& object, const JsonValue& command) {
   const std::string_view type = view(command, "subtype");
   const auto& definition = child(command, "def");
-  if (type == "AT_AddColumn") return added_column(object, child(definition, "ColumnDef"));
-  if (type == "AT_AddConstraint") return added_constraint(object, child(definition, "Constraint"));
+  if (type == "AT_AddColumn") return added_column(object, child(definition, "ColumnDef"), Unenforced::kOmit);
+  if (type == "AT_AddConstraint") return add_constraint_command(object, child(definition, "Constraint"));
+  if (const auto& change = child(definition, "ATAlterConstraint");
+      flag(change, "is_enforced") && flag(change, "alterEnforceability")) {
+    return enforce_command(object, change);
+  }
   Action action(table_command(type, command), object);
   action.part = text(command, "name");
   action.cascade = view(command, "behavior") == "DROP_CASCADE";

@@ -9,6 +9,7 @@
 #include "migration/sql/builtins.h"
 #include "migration/sql/conditions.h"
 #include "migration/sql/postgres/families.h"
+#include "migration/sql/postgres_parser.h"
 
 namespace syzygy::migration::postgres {
 namespace {
@@ -108,6 +109,29 @@ void read_foreign_key(const JsonValue& constraint, op::AddConstraint& key) {
     const std::string_view does = view(constraint, when);
     key.has_action = key.has_action || (!does.empty() && does != "a" && does != "r");  // not NO ACTION, RESTRICT
   }
+}
+
+// NOT NULL column, as a constraint of the table, accepts the same rows as CHECK (column IS NOT NULL).
+void read_not_null(op::AddConstraint& constraint) {
+  if (constraint.columns.size() != 1) return;
+  std::string quoted = "\"";
+  for (const char c : constraint.columns.front()) quoted.append(c == '"' ? 2 : 1, c);
+  const auto query = parse_postgres("SELECT WHERE " + quoted + "\" IS NOT NULL");
+  if (!query) return;
+  constraint.kind = ConstraintKind::kCheck;
+  read_check(child(child(query->root(), "SelectStmt"), "whereClause"), constraint);
+}
+
+// In a column's definition, attributes are items of their own that follow their constraint.
+bool is_followed_by_not_enforced(const JsonValue& item, const JsonValue& items) {
+  bool follows = false;
+  for (const JsonValue& next : items) {
+    const std::string_view type = view(child(next, "Constraint"), "contype");
+    if (follows && type == "CONSTR_ATTR_NOT_ENFORCED") return true;
+    if (follows && !type.starts_with("CONSTR_ATTR_")) break;
+    follows = follows || &next == &item;
+  }
+  return false;
 }
 
 void read_default(const JsonValue& expression, op::AddColumn& column) {
@@ -236,7 +260,12 @@ std::string collation_of(const JsonValue& column) {
   return names.empty() ? std::string() : string_of(names.back());
 }
 
-Action added_column(const ObjectName& table, const JsonValue& column) {
+bool is_unenforced(const JsonValue& constraint) {
+  const ConstraintKind kind = constraint_of_type(view(constraint, "contype"));
+  return (kind == ConstraintKind::kCheck || kind == ConstraintKind::kForeignKey) && !flag(constraint, "is_enforced");
+}
+
+Action added_column(const ObjectName& table, const JsonValue& column, Unenforced unenforced) {
   Action action(op::AddColumn{}, table);
   op::AddColumn& added = *action.as<op::AddColumn>();
   action.part = text(column, "colname");
@@ -246,11 +275,19 @@ Action added_column(const ObjectName& table, const JsonValue& column) {
   for (const auto& item : list(column, "constraints")) {
     const auto& constraint = child(item, "Constraint");
     const std::string_view type = view(constraint, "contype");
-    if (type == "CONSTR_NOTNULL") added.not_null = true;
+    if (type == "CONSTR_NOTNULL") {
+      added.not_null = true;
+      added.not_null_name = text(constraint, "conname");
+    }
     if (type == "CONSTR_IDENTITY") added.identity = added.not_null = added.fills_itself = true;
-    if (type == "CONSTR_GENERATED") added.generated = added.fills_itself = true;
+    if (type == "CONSTR_GENERATED") {
+      added.generated = added.fills_itself = true;
+      added.is_virtual = view(constraint, "generated_kind") == "v";
+    }
     if (type == "CONSTR_DEFAULT") read_default(child(constraint, "raw_expr"), added);
-    if (constraint_of_type(type) != ConstraintKind::kNone) read_column_constraint(constraint, action);
+    if (constraint_of_type(type) == ConstraintKind::kNone) continue;
+    if (unenforced == Unenforced::kKeep || !is_followed_by_not_enforced(item, list(column, "constraints")))
+      read_column_constraint(constraint, action);
   }
   return action;
 }
@@ -272,6 +309,7 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
   }
   if (added.kind == ConstraintKind::kUnique) added.null_passes = !flag(constraint, "nulls_not_distinct");
   if (added.kind == ConstraintKind::kCheck) read_check(child(constraint, "raw_expr"), added);
+  if (view(constraint, "contype") == "CONSTR_NOTNULL") read_not_null(added);
   for (const auto& pair : list(constraint, "exclusions")) {
     const JsonValue& items = list(child(pair, "List"), "items");
     added.columns.push_back(items.empty() ? std::string() : text(child(items.front(), "IndexElem"), "name"));

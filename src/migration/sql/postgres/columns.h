@@ -1,6 +1,7 @@
 // columns.h - reads column and constraint definitions from the parse tree.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,7 +12,12 @@
 
 namespace syzygy::migration::postgres {
 
-Action added_column(const ObjectName& table, const JsonValue& column);
+// What becomes of a column's NOT ENFORCED constraints. On an existing table they restrict nothing and check no row.
+enum class Unenforced : std::uint8_t { kKeep, kOmit };
+// Whether a constraint of a table is NOT ENFORCED.
+bool is_unenforced(const JsonValue& constraint);
+
+Action added_column(const ObjectName& table, const JsonValue& column, Unenforced unenforced);
 Action added_constraint(const ObjectName& object, const JsonValue& constraint);
 std::string collation_of(const JsonValue& column);
 // For a USING that only casts the column to its new type, possibly through text: the intermediate types, in order

@@ -16,7 +16,7 @@ Operation domain_command(const JsonValue& node) {
   if (type == "T" && node.contains("def")) return op::SetDefault{{default_kind(child(node, "def"))}};
   if (type == "T") return op::DropDefault{};
   if (type == "N") return op::DropNotNull{};
-  if (type == "O" || type == "C") return op::SetNotNull{};  // PostgreSQL 17 also accepts it as a constraint
+  if (type == "O" || type == "C") return op::SetNotNull{};  // also written as a constraint
   if (type == "X") return op::DropConstraint{};
   if (type == "V") return op::ValidateConstraint{};
   return op::AlterOther{};

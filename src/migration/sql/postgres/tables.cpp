@@ -34,7 +34,7 @@ std::vector<Action> elements_of(const ObjectName& table, const JsonValue& elemen
   const auto append = [&](Action part) { parts.emplace_back(std::move(part)).position = position; };
   for (const auto& element : elements) {
     if (const auto& column = child(element, "ColumnDef"); !column.empty()) {
-      Action added = added_column(table, column);
+      Action added = added_column(table, column, Unenforced::kKeep);
       std::vector<Action> constraints = std::exchange(added.as<op::AddColumn>()->parts, {});
       append(std::move(added));
       for (Action& constraint : constraints) append(std::move(constraint));
