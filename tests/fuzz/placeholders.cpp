@@ -1,5 +1,6 @@
 // What is filled into migrations: Flyway's placeholders with the settings that they come from, goose's environment.
 #include "migration/source/placeholders.h"
+#include "migration/source/tern_template.h"
 
 #include <string>
 #include <string_view>

@@ -1,5 +1,6 @@
 // Placeholders as Flyway and goose fill them in, and the settings that Flyway takes them from.
 #include "migration/source/placeholders.h"
+#include "migration/source/tern_template.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -96,18 +97,36 @@ TEST(TernTemplates, WhatNeedsNoProgramIsFilledIn) {
             "CREATE TABLE app.a; -- me {{");
   EXPECT_EQ(fill_tern("{{ template \"shared/v.sql\" . }}x  {{- .n -}}  y", data), "SELECT 'app';\nx{{.prefix}}y");
   EXPECT_EQ(fill_tern("-- {{ if x }}\n/* {{ */ SELECT 1", data), "-- {{ if x }}\n/* {{ */ SELECT 1");
-  for (const auto& [text, why] :
-       std::vector<std::pair<std::string, std::string>>{{"SELECT {{.none}}", "has no value"},
-                                                        {"SELECT {{ if .prefix }}", "print-migrations"},
-                                                        {"{{ .prefix | quote }}", "print-migrations"},
-                                                        {"{{ env \"NONE\" }}", "not set"},
-                                                        {"{{ template \"none.sql\" . }}", "no folder"},
-                                                        {"{{ template \"shared/bad.sql\" . }}", "{{ if }}"},
-                                                        {"{{ template \"shared/round.sql\" . }}", "includes itself"},
-                                                        {"SELECT {{", "never ends"}}) {
+  for (const auto& [text, why] : std::vector<std::pair<std::string, std::string>>{
+           {"SELECT {{.none}}", "has no value"},
+           {"SELECT {{ if .prefix }}", "has no {{ end }}"},
+           {"{{ if .none }}{{ end }}", "has no value"},
+           {"{{ if gt .n 1 }}{{ end }}", "print-migrations"},
+           {"{{ if not .n }}{{ range .n }}{{ end }}{{ end }}", "print-migrations"},
+           {"{{ end }}", "print-migrations"},
+           {"{{ template \"shared/v.sql\" }}", "has no value"},
+           {"{{ .prefix | quote }}", "print-migrations"},
+           {"{{ env \"NONE\" }}", "not set"},
+           {"{{ template \"none.sql\" . }}", "no folder"},
+           {"{{ template \"shared/bad.sql\" . }}", "{{ if }}"},
+           {"{{ template \"shared/round.sql\" . }}", "includes itself"},
+           {"SELECT {{", "never ends"}}) {
     const auto refused = fill_tern(text, data);
     ASSERT_FALSE(refused) << text;
     EXPECT_THAT(refused.error().why, HasSubstr(why)) << text;
+  }
+}
+
+TEST(TernTemplates, ConditionsChooseABranch) {
+  const TernData data{{{"seed", "true"}, {"tier", "test"}, {"empty", ""}}, {{"data/rows.sql", "rows"}}, {{"CI", "1"}}};
+  for (const auto& [text, filled] : std::vector<std::pair<std::string, std::string>>{
+           {R"(a {{ if eq .seed "true" }}{{ template "data/rows.sql" }}{{ end }} b)", "a rows b"},
+           {R"(a {{- if ne .seed "true" }} {{ .none }} {{ end -}} b)", "ab"},
+           {R"({{ if .empty }}1{{ else if eq .tier "live" "test" }}2{{ else if .none }}3{{ else }}4{{ end }})", "2"},
+           {R"({{ if .empty }}{{ if .seed }}1{{ else }}2{{ end }}{{ else }}3{{ end }})", "3"},
+           {R"({{ if and (not .empty) (or .empty (eq (env "CI") "1")) }}1{{ end }})", "1"},
+       }) {
+    EXPECT_EQ(fill_tern(text, data), filled) << text;
   }
 }
 

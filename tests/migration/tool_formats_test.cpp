@@ -82,8 +82,30 @@ TEST_F(ToolFormats, SqlMigrate) {
   fs::remove(directory_.path() / "20240106_other.sql");
   write("20240107_c.sql", "-- +migrate Up\nSELECT 1;\n-- +migrate down\nSELECT 2;\n");
   EXPECT_THAT(refusal(), AllOf(HasSubstr("20240107_c.sql:3"), HasSubstr("+migrate down"), HasSubstr("use one of")));
-  write("20240107_c.sql", "-- +migrate Down\nSELECT 1;\n-- +migrate Up\nSELECT 2;\n");
-  EXPECT_THAT(refusal(), HasSubstr("put the up migration first"));
+}
+
+TEST_F(ToolFormats, SqlMigrateWithAlternatingSections) {
+  write(
+      "1_a.sql",
+      "-- +migrate Down\nSELECT 1;\n-- +migrate Up\nSELECT 2;\n-- +migrate Down\nSELECT 3;\n-- +migrate Up\nSELECT 4;");
+  const Migration one = read("sql-migrate").front();
+  const auto located = [](const Script& script) {
+    std::string text;
+    for (const auto all = statements_of(Dialect::kPostgres, script); const Statement& statement : all.value())
+      text += std::to_string(statement.place.line) + ": " + statement.text + "; ";
+    return text;
+  };
+  EXPECT_EQ(located(one.up), "4: SELECT 2; 8: SELECT 4; ");
+  EXPECT_EQ(located(one.down.value()), "2: SELECT 1; 6: SELECT 3; ");
+}
+
+TEST_F(ToolFormats, SqlMigrateWithAMisspelledDirective) {
+  write("1_a.sql", "-- +migrate Up\nSELECT 1;\n--+ migrate Up\nSELECT 2;\n");
+  EXPECT_THAT(read("sql-migrate").front().up.text, HasSubstr("SELECT 2"));
+  write("1_a.sql", "-- +migrate Up\nSELECT 1;\n--+ migrate Down\nSELECT 2;\n");
+  EXPECT_THAT(refusal(), HasSubstr("1_a.sql:3"));
+  write("1_a.sql", "-- +migrate Up\nSELECT 1;\n-- +migrate Down\nSELECT 2;\n--+ migrate Up\nSELECT 3;\n");
+  EXPECT_THAT(refusal(), HasSubstr("1_a.sql:5"));
 }
 
 TEST_F(ToolFormats, SqlMigrateWithRepeatedDirectives) {

@@ -119,15 +119,15 @@ Result<Migration> read_file(const SourceFile& file, Dialect dialect, const Numbe
   for (const Block& block : *blocks) {
     (block.up ? sections.up_no_transaction : sections.down_no_transaction) |= block.no_transaction;
   }
-  SourceFile sorted = file;  // all up blocks, then all down blocks
-  sorted.text = file.text.substr(0, blocks->front().line.after()) + joined(*blocks);
-  sections.up_end = sorted.text.size();
+  std::string& sorted =
+      sections.sorted_text.emplace(file.text.substr(0, blocks->front().line.after()) + joined(*blocks));
+  sections.up_end = sorted.size();
   if (blocks->size() > 1) {
     sections.down_start = sections.up_end;
     sections.down_line = (*blocks)[1].line.number + 1;
-    sorted.text += joined(std::span(*blocks).subspan(1));
+    sorted += joined(std::span(*blocks).subspan(1));
   }
-  return read_sections(sorted, dialect, named, sections);
+  return read_sections(file, dialect, named, sections);
 }
 
 Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceOptions& options) {

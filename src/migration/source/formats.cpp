@@ -115,7 +115,7 @@ std::string lower_case(std::string_view text) {
 Result<Migration> read_sections(const SourceFile& file, Dialect dialect, const NumberedName& named,
                                 const Sections& sections) {
   const std::string path = file.path.string();
-  const std::string_view text = file.text;
+  const std::string_view text = sections.sorted_text ? *sections.sorted_text : file.text;
   const auto misplaced = [&](std::size_t line, const std::string& why) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, line, why);
   };

@@ -144,6 +144,8 @@ struct Sections {
   std::size_t down_line = 0;  // the line of down_start
   bool up_no_transaction = false;
   bool down_no_transaction = false;
+  // If the sections alternate: all up sections and then all down sections, to which the offsets refer.
+  std::optional<std::string> sorted_text = {};
 };
 // The migration of such a file, with Syzygy's own markers read in both directions. `named` as numbered_name() gives it.
 Result<Migration> read_sections(const SourceFile& file, Dialect dialect, const NumberedName& named,

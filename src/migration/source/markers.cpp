@@ -151,6 +151,8 @@ class MarkerReader {
         body.starts_with(foreign.spelled) && (foreign.spelled.empty() || body.size() == foreign.spelled.size() ||
                                               body.substr(foreign.spelled.size()).find_first_of(" \t") == 0);
     if (foreign.spelled.empty() || (alone && spelled && (foreign.tool != "dbmate" || start == token.offset))) return {};
+    // Within the up migration, a misspelled "Up" changes nothing.
+    if (options_.first_line == 1 && in_statements_ && lower_case(body).ends_with(" up")) return {};
     return bad(shown + " is not what " + std::string(foreign.tool) +
                " recognises, so the statements below it would run immediately; write -- " +
                std::string(foreign.spelled) + ", in this spelling and at the beginning of a line");

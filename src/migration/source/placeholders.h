@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <expected>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -35,17 +34,6 @@ FilledText fill_flyway(std::string_view text, const FlywayPlaceholders& placehol
 // ${NAME?why} and ${NAME:from:length}; $$ and \$ are a dollar sign. Unlike in goose, an unset variable without a
 // fallback is an error, since one cluster could otherwise silently run different SQL.
 FilledText fill_goose(std::string_view text, const std::map<std::string, std::string>& environment);
-
-// The data available to tern's templates.
-struct TernData {
-  std::map<std::string, std::string> values;  // [data] of tern.conf
-  std::map<std::string, std::string> shared;  // files in folders of the directory: "shared/v1.sql"
-  std::map<std::string, std::string> environment;
-};
-// Supports {{.name}}, {{template "shared/v1.sql" .}}, {{env "NAME"}}, {{"text"}} and {{/* comments */}}; {{- and -}}
-// trim adjacent whitespace. Control flow and functions are not supported. `within` lists the shared files that include
-// the text.
-FilledText fill_tern(std::string_view text, const TernData& data, const std::set<std::string>& within = {});
 
 // The checksum of a text with placeholders: half identifies the file, and half the substituted text. A file therefore
 // counts as unchanged when its values change (same_file()), but clusters with different values have different plans.

@@ -1,5 +1,6 @@
 // sql-migrate's directories: 20240131093000-name.sql with `-- +migrate Up`, `-- +migrate Down` (each with
-// `notransaction` where it must not run in one) and `StatementBegin`/`StatementEnd`.
+// `notransaction` where it must not run in one) and `StatementBegin`/`StatementEnd`. Up and Down may be repeated, in
+// any order.
 #include <algorithm>
 #include <sstream>
 
@@ -43,7 +44,7 @@ class SectionReader {
     for (const Line& line : lines_of(file_.text)) {
       if (const auto words = directive(line.text)) {
         if (auto done = apply(*words, line); !done) return std::unexpected(done.error());
-      } else if (up_line_ == 0 && stray == 0 && line.after() > first) {
+      } else if (up_line_ == 0 && !sections_.down_start && stray == 0 && line.after() > first) {
         stray = line.number;
       }
     }
@@ -56,6 +57,7 @@ class SectionReader {
     if (begin_line_ != 0)
       return bad(begin_line_,
                  "-- +migrate StatementBegin is never followed by its StatementEnd; add it after the statement");
+    if (alternates_) sort_sections();
     return sections_;
   }
 
@@ -87,15 +89,11 @@ class SectionReader {
       return bad(begin_line_,
                  "-- +migrate StatementBegin is not followed by its StatementEnd; add it after the statement");
     if (name == "Up") {
-      if (sections_.down_start) {
-        return bad(line.number, "-- +migrate Up appears after -- +migrate Down; put the whole up migration first");
-      }
+      alternates_ = alternates_ || sections_.down_start;
       up_line_ = line.number;
       sections_.up_no_transaction |= outside;
       return {};
     }
-    if (up_line_ == 0)
-      return bad(line.number, "-- +migrate Down appears before -- +migrate Up; put the up migration first");
     sections_.down_no_transaction |= outside;
     if (sections_.down_start) return {};  // either directive may be repeated
     sections_.up_end = line.offset;
@@ -104,8 +102,24 @@ class SectionReader {
     return {};
   }
 
+  // The other direction's lines are left empty, so that line numbers stay right.
+  void sort_sections() {
+    std::string up;
+    std::string down;
+    bool in_down = false;
+    for (const Line& line : lines_of(file_.text)) {
+      const auto words = directive(line.text).value_or(std::vector<std::string>{});
+      if (!words.empty() && (words.front() == "Up" || words.front() == "Down")) in_down = words.front() == "Down";
+      up.append(in_down ? "" : line.text).push_back('\n');
+      if (line.number >= sections_.down_line) down.append(in_down ? line.text : "").push_back('\n');
+    }
+    sections_.down_start = sections_.up_end = up.size();
+    sections_.sorted_text = up + down;
+  }
+
   const SourceFile& file_;
   Sections sections_;
+  bool alternates_ = false;  // an up section follows a down section
   std::size_t up_line_ = 0;
   std::size_t begin_line_ = 0;  // of the StatementBegin that is open
 };

@@ -5,7 +5,7 @@
 #include "base/name.h"
 #include "base/sha256.h"
 #include "migration/source/formats.h"
-#include "migration/source/placeholders.h"
+#include "migration/source/tern_template.h"
 
 namespace syzygy::migration {
 namespace {
