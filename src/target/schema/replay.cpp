@@ -126,8 +126,7 @@ class SqliteReplay final : public Replay {
   }
 
   Result<void> apply(const migration::PlannedStep& step, const AfterStatement& after) override {
-    database_->disconnect();  // discards the PRAGMAs of the previous step, as the applier does
-    if (auto connected = database_->connect(); !connected) return connected;
+    // PRAGMAs carry over to the next step, as when `migrate --local` or another tool builds a new database.
     auto done = database_->run("pragma synchronous = off", run_);
     if (done && step.step.atomic) done = database_->begin_write();
     if (!done) return scratch::scratch_failure("begin " + step.file, done.error());
@@ -136,6 +135,7 @@ class SqliteReplay final : public Replay {
       if (auto looked = after && !database_->in_transaction() ? after() : Result<void>{}; !looked) return looked;
     }
     if (database_->in_transaction()) done = database_->commit();
+    if (done) done = database_->reset_session();
     if (!done) return scratch::migration_failure(step, std::nullopt, done.error());
     return {};
   }

@@ -174,6 +174,13 @@ class DriftTest(SchemaCase):
         self.migrations(USERS)
         self.syzygy("drift", code=66, said=["app.db does not exist"])
 
+    def test_a_pragma_lasts_as_long_as_in_migrate(self):
+        self.use_sqlite()
+        tables = "CREATE TABLE {0} (id int PRIMARY KEY); CREATE TABLE of_{0} (id int REFERENCES {0});"
+        rename = "-- syzygy:no-transaction\nPRAGMA foreign_keys = OFF; ALTER TABLE {0} RENAME TO old_{0};"
+        self.migrated("PRAGMA legacy_alter_table = ON;" + tables.format("a") + tables.format("b"), rename.format("a"), rename.format("b"))
+        self.assertEqual(self.drift(), [])
+
     def test_sqlite(self):
         self.use_sqlite()
         self.migrated(
