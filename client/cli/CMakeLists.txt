@@ -20,7 +20,7 @@ syzygy_library(syzygy_cli
   commands/backfill.cpp output/backfill_report.cpp run/backfill_wait.cpp
   commands/capture.cpp run/tool_history.cpp
   commands/verify.cpp lint/report.cpp
-  commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp
+  commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp run/schema_stamp.cpp
   output/row_report.cpp run/row_checks.cpp run/inspected_target.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/coded_messages.cpp run/compatibility.cpp run/manifest.cpp

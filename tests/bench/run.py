@@ -29,6 +29,7 @@ import client_rows
 import distance_row
 import key_row
 import load_rows
+import new_database_row
 import round_rows
 import schema_row
 import stall_row
@@ -49,6 +50,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "joins": lambda: load_rows.joins(bench),
         "crowd": lambda: load_rows.crowd(bench),
         "migrate": lambda: client_rows.migrate(bench),
+        "new database": lambda: new_database_row.new_database(bench),
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),

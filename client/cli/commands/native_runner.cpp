@@ -176,6 +176,7 @@ Claimed NativeRunner::confirm(const happening::Elected& elected, const Plan& pla
       applier::compare(plan, round, claim.snapshot, claim.previous), plan, *current, elected.round.recovery());
   first_deployment_ = applier::is_first_deployment(*current);
   steps_ = std::move(current->steps);
+  empty_database_ = claim.snapshot.is_of_empty_database();
   Claimed claimed;
   claimed.claim = v1::ConfirmRequest::CLAIM_COMPLETE;
   claimed.fenced = fenced_;
@@ -233,6 +234,7 @@ applier::RunRequest NativeRunner::run_request(const v1::Round& round, const Plan
   info.incarnation = session_->incarnation();
   info.who = context_.settings.party + " (" + actor_of(context_.settings) + ")";
   info.first_deployment = first_deployment_;
+  info.empty_database = empty_database_;
   info.directory = migrations_.known();
   request.plan = plan.steps;
   request.from = from_step;

@@ -83,6 +83,7 @@ class NativeRunner : public Runner {
 
   // From the last claim.
   bool fenced_ = true;
+  bool empty_database_ = false;
   std::vector<migration::PlannedStep> steps_;
   std::optional<Error> disqualification_;
 

@@ -196,6 +196,7 @@ class DirectRun {
     request.run.incarnation = claim.incarnation;
     request.run.who = (s_.local ? "local: " : "break-glass: ") + claim.who;
     request.run.first_deployment = !plan->first_deployment_reason.empty() && plan->plan.stage == PlanStage::kAll;
+    request.run.empty_database = started.snapshot.is_of_empty_database();
     request.run.directory = migrations_.known();
     request.plan = plan->plan.steps;
     request.pending = plan->steps;

@@ -8,6 +8,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/replay_setup.h"
+#include "client/cli/run/schema_stamp.h"
 
 namespace syzygy::cli {
 namespace {
@@ -17,10 +18,10 @@ struct SchemaFileState {
   std::string current;  // what it should contain
 };
 
-Result<SchemaFileState> schema_file_state(const Context& context) {
+Result<SchemaFileState> schema_file_state(const Context& context, Replay replay) {
   auto file = schema::read_schema_file(context.settings.schema_file);
   if (!file) return std::unexpected(file.error());
-  auto current = schema_text(context, *file, FileVersion::kRequired);
+  auto current = schema_text(context, *file, FileVersion::kRequired, replay);
   if (!current) return std::unexpected(current.error());
   return SchemaFileState{std::move(*file), std::move(*current)};
 }
@@ -32,7 +33,8 @@ std::string write_command(const Settings& settings) {
 
 }  // namespace
 
-Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version) {
+Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version,
+                                Replay replay) {
   Settings settings = context.settings;
   if (settings.dialect.empty()) {
     const bool is_sqlite = file.text.empty() ? dialect_of(settings) == migration::Dialect::kSqlite : file.major == 0;
@@ -42,19 +44,23 @@ Result<std::string> schema_text(const Context& context, const schema::SchemaFile
   const Context neutral{settings, context.reporter, context.stop, context.quit};
   const auto files = read_project(neutral);
   if (!files) return std::unexpected(files.error());
+  const SchemaStamp stamp(file.path, *files);
+  if (replay == Replay::kIfChanged && stamp.builds(file.text)) return file.text;
   const auto steps = schema::pending_steps(files->directory, {}, replay_request(neutral));
   if (!steps) return std::unexpected(steps.error());
   schema::ReplayOptions options = replay_options(neutral, *files);
   options.scratch.version = {file.major, version == FileVersion::kRequired && file.major != 0 ? shown(file.path) : ""};
   const auto description = schema::describe_steps(*steps, std::move(options));
   if (!description) return std::unexpected(description.error());
-  return schema::to_text(*description);
+  std::string text = schema::to_text(*description);
+  if (!file.path.empty()) stamp.remember(text);
+  return text;
 }
 
 void refresh_schema_file(const Context& context) {
   const std::string path = shown(context.settings.schema_file);
   if (path.empty()) return;
-  const auto state = schema_file_state(context);
+  const auto state = schema_file_state(context, Replay::kIfChanged);
   const auto written = state ? schema::write_schema_file(state->file, state->current) : std::unexpected(state.error());
   if (!written) {
     context.reporter.warn(path + " was not updated: " + shown(written.error().message));
@@ -66,7 +72,7 @@ void refresh_schema_file(const Context& context) {
 Result<std::optional<CheckProblem>> check_schema_file(const Context& context) {
   const std::string path = shown(context.settings.schema_file);
   if (path.empty()) return std::nullopt;
-  const auto state = schema_file_state(context);
+  const auto state = schema_file_state(context, Replay::kAlways);
   if (!state) return std::unexpected(state.error());
   const std::string& text = state->file.text;
   if (text == state->current) return std::nullopt;

@@ -16,10 +16,12 @@
 namespace syzygy::cli {
 
 enum class FileVersion : std::uint8_t { kRequired, kPreferred };
+enum class Replay : std::uint8_t { kAlways, kIfChanged };  // see schema_stamp.h
 
 // The text of the schema that the whole directory builds, which `file` should contain. Errors: those of read_project()
 // and describe_steps().
-Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version);
+Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version,
+                                Replay replay = Replay::kAlways);
 
 // These two do nothing without that setting.
 

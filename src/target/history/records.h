@@ -44,6 +44,7 @@ struct RunInfo {
   IncarnationId incarnation;
   std::string who;                   // "eu-west (host ci-7, user deploy)": goes into the history
   bool first_deployment = false;     // applies both stages; its first step records that for FirstDeployment
+  bool empty_database = false;       // at the claim, so no release can be using the tables that this run locks
   std::vector<KnownStep> directory;  // all of it, in order: needed while another tool's table is kept
 
   [[nodiscard]] db::Grant grant() const { return {round, token, incarnation}; }
@@ -167,6 +168,11 @@ struct Snapshot {
   // The steps that Syzygy has listed in another tool's table before applying them (record_ahead.h). They may have been
   // applied since.
   std::vector<StepId> recorded_ahead = {};
+
+  // It has no history, and no table, type or function of any application.
+  [[nodiscard]] bool is_of_empty_database() const {
+    return first_deployment && !first_deployment->in_progress && first_deployment->existing_objects.empty();
+  }
 };
 
 // The target shows the result of the step: an up is applied or queued as a background backfill, a down is neither.

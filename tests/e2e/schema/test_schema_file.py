@@ -1,6 +1,7 @@
 """syzygy schema, and the file that migrate --local updates and check compares."""
 
 from tests.e2e.schema.project import DOWN, PRE, SHOP, SchemaCase
+from tests.e2e.support.site import nobody
 
 USERS = PRE + "CREATE TABLE users (id serial PRIMARY KEY, name varchar(9) NOT NULL CHECK (name IN ('a', 'b')));"
 USERS_TEXT = """
@@ -21,6 +22,7 @@ class SchemaFileTest(SchemaCase):
         super().setUp()
         (self.root / "syzygy.toml").write_text('schema_file = "schema.txt"\n')
         self.file = self.root / "schema.txt"
+        self.env["XDG_CACHE_HOME"] = str(self.root / "cache")
         self.major = self.sql("SELECT current_setting('server_version_num')::int / 10000")[0][0]
 
     def test_the_text(self):
@@ -51,6 +53,29 @@ class SchemaFileTest(SchemaCase):
         self.syzygy("redo")
         self.assertIn("column age bigint", self.file.read_text())
         self.syzygy("check")
+
+    def test_a_local_run_replays_only_after_a_change(self):
+        def replays():
+            done = self.syzygy("migrate", "--local", "--scratch", f"postgresql://postgres@{nobody()}/postgres")
+            return "schema.txt was not updated" in done.stderr
+
+        self.migrations(USERS)
+        self.syzygy("migrate", "--local", said=["updated schema.txt"])
+        current = self.file.read_text()
+        self.assertFalse(replays())
+
+        self.file.write_text(current.replace("users", "people"))
+        self.assertTrue(replays())
+        self.syzygy("migrate", "--local", said=["updated schema.txt"])
+        self.assertFalse(replays())
+
+        self.migrations(USERS, "ALTER TABLE users ADD age int;")
+        self.assertTrue(replays())
+        self.syzygy("migrate", "--local", said=["updated schema.txt"])  # although nothing is pending
+
+        (self.root / "setup.sql").write_text("CREATE TABLE shared ();")
+        self.env["SYZYGY_SETUP_FILE"] = "setup.sql"
+        self.assertTrue(replays())
 
     def test_a_migration_that_fails_is_a_problem_of_the_branch(self):
         self.migrations(USERS)

@@ -47,6 +47,8 @@ LockWaiter::LockWaiter(TargetSession& session, StepReporter& reporter, const Ste
       queued_backoff_(options_.retry_delay_min, options_.retry_delay_max),
       brief_backoff_(kBriefRetryMin, kBriefRetryMax) {
   if (options_.lock_timeout.count() == 0) request_ = {};  // without a timeout, wait in the queue
+  // Finding the holders of each lock takes longer than most steps on empty tables. The lock timeout still applies.
+  if (context.run.empty_database) request_ = {};
 }
 
 std::expected<void, Rejection> LockWaiter::wait_until_free() {

@@ -1,0 +1,63 @@
+"""A new database from a history of 150 files, beside one psql process that runs each file in a transaction.
+
+The files are of the kind that an ORM writes: tables with keys and indexes, and later columns, foreign keys and drops. The second figure is
+`migrate --local` with a schema file when nothing has changed. Each is the median of several runs on one server.
+"""
+
+import statistics
+from pathlib import Path
+
+from figures import Bench, ms
+from servers import Postgres
+from verify_row import timed
+
+FILES = 150
+RUNS = 7
+
+
+def migration(number: int) -> str:
+    table = f"t{number - number % 3}"
+    if number % 3 == 0:
+        return (
+            f"CREATE TABLE {table} (id text PRIMARY KEY, parent_id text, name text NOT NULL, note text, "
+            "created_at timestamp(3) NOT NULL DEFAULT CURRENT_TIMESTAMP);\n"
+            f"CREATE UNIQUE INDEX ON {table} (parent_id, name);\n"
+            f"ALTER TABLE {table} ADD FOREIGN KEY (parent_id) REFERENCES t{max(number - 3, 0)} ON DELETE CASCADE;\n"
+        )
+    if number % 3 == 1:
+        return f"ALTER TABLE {table} ADD COLUMN state text NOT NULL DEFAULT 'new';\nCREATE INDEX ON {table} (state);\n"
+    return f"ALTER TABLE {table} DROP COLUMN note;\n"
+
+
+def new_database(bench: Bench) -> None:
+    root = bench.directory / "new-database"
+    directory, script, output = root / "migrations", root / "script.sql", root / "output"
+    directory.mkdir(parents=True)
+    for number in range(FILES):
+        (directory / f"{number + 1:04}_change.sql").write_text(migration(number))
+    script.write_text("".join(f"BEGIN;\n{migration(number)}COMMIT;\n" for number in range(FILES)))
+    seconds: dict[str, list[float]] = {"psql": [], "syzygy": [], "unchanged": []}
+    with Postgres(bench) as postgres:
+        psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1"]
+        migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", directory, "--database"]
+
+        def create(name: str) -> str:
+            timed([*psql, "-c", f"CREATE DATABASE {name}", postgres.url], 0, output)
+            return f"{postgres.url.rsplit('/', 1)[0]}/{name}"
+
+        for run in range(bench.times(RUNS)):
+            seconds["psql"].append(timed([*psql, "-f", script, create(f"psql_{run}")], 0, output))
+            url = create(f"syzygy_{run}")
+            seconds["syzygy"].append(timed([*migrate, url], 0, output))
+        with_file: list[str | Path] = ["env", f"XDG_CACHE_HOME={root}", *migrate, url, "--schema-file", root / "schema.txt"]
+        first = timed(with_file, 0, output)
+        seconds["unchanged"] = [timed(with_file, 0, output) for _ in range(bench.times(RUNS))]
+    raw = bench.raw["new database"] = {name: statistics.median(values) * 1e9 for name, values in seconds.items()}
+    ratio = raw["syzygy"] / raw["psql"]
+    bench.line(
+        f"a new database from {FILES} files; one psql process takes {ms(raw['psql'])}",
+        f"{ms(raw['syzygy'])} ({ratio:.1f} times)",
+        goal="≤ 2 × psql",
+        met=ratio <= 2,
+    )
+    bench.line(f"`migrate --local` with a current schema file; writing that file takes {ms(first * 1e9)}", ms(raw["unchanged"]))
