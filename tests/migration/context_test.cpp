@@ -326,8 +326,7 @@ TEST(NetEffect, OfATransactionRaisesNoAlarm) {
   EXPECT_THAT(findings_of("BEGIN;" + add + "COMMIT; BEGIN;" + use + "COMMIT"), IsEmpty());
   EXPECT_THAT(findings_of(add + "BEGIN;" + use + "COMMIT"), IsEmpty());
   EXPECT_THAT(findings_of(add + "COMMIT;" + use), IsEmpty());
-  EXPECT_THAT(findings_of("CREATE TABLE parcels (id bigint);" + add + "COMMIT;" + use),
-              ElementsAre("transaction-control"));
+  EXPECT_THAT(findings_of("CREATE TABLE parcels (id bigint);" + add + "COMMIT;" + use), ElementsAre("not-atomic"));
   EXPECT_THAT(findings_of("BEGIN;" + add + use + "COMMIT; ANALYZE users"), Contains("enum-value-in-use"));
 }
 

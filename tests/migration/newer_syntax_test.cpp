@@ -151,7 +151,8 @@ TEST(NewerSyntax, DroppingANotNullByItsNameIsAQuestion) {
   const std::string required = "CREATE TABLE t (a int NOT NULL);";
   EXPECT_EQ(objections_to(required + "ALTER TABLE t RENAME CONSTRAINT t_a_not_null TO given", drop), asks);
   EXPECT_EQ(objections_to(required, "ALTER TABLE t DROP CONSTRAINT IF EXISTS t_a_not_null"), asks);
-  EXPECT_EQ(objections_to(required + "ALTER TABLE t RENAME a TO b", "ALTER TABLE t DROP CONSTRAINT t_a_not_null"), asks);
+  EXPECT_EQ(objections_to(required + "ALTER TABLE t RENAME a TO b", "ALTER TABLE t DROP CONSTRAINT t_a_not_null"),
+            asks);
   EXPECT_EQ(objections_to("", "ALTER TABLE t DROP CONSTRAINT t_a_not_null"), asks);
 
   const std::vector<std::string> ships;
@@ -163,7 +164,8 @@ TEST(NewerSyntax, DroppingANotNullByItsNameIsAQuestion) {
 TEST(NewerSyntax, ARequiredVirtualColumnIsAQuestion) {
   const std::string add = "ALTER TABLE t ADD b int GENERATED ALWAYS AS (a * 2) VIRTUAL";
   EXPECT_EQ(objections_to("CREATE TABLE t (a int)", add), std::vector<std::string>{});
-  EXPECT_EQ(objections_to("CREATE TABLE t (a int)", add + " NOT NULL"), std::vector<std::string>{"required-generated-column"});
+  EXPECT_EQ(objections_to("CREATE TABLE t (a int)", add + " NOT NULL"),
+            std::vector<std::string>{"required-generated-column"});
 }
 
 // The parser has no catalog, so it knows none of these types.

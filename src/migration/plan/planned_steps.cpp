@@ -70,7 +70,7 @@ Result<void> check_syntax(const PlanRequest& request, const Script& script, cons
 
 Result<Read> read_script(const PlanRequest& request, const Script& script) {
   const Dialect dialect = request.dialect;
-  auto statements = statements_of(dialect, script);
+  auto statements = statements_to_run(dialect, script);
   if (!statements) return std::unexpected(statements.error());
   Read read{
       read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};

@@ -50,7 +50,9 @@ class TransactionSplitter {
              !analyses_[end - 1].actions.front().is<op::Commit>()) {
         ++end;
       }
-      const bool block = analyses_[end - 1].actions.front().is<op::Commit>();
+      if (end == first + 1 && is_control(first) && (end < statements_.size() || !result_.parts.empty()))
+        continue;  // a stray one
+      const bool block = is_control(first) || is_control(end - 1);
       if (auto added = add_parts(first, end, block); !added) return std::unexpected(added.error());
     }
     if (!rewritten_ && result_.parts.front().stage == result_.parts.back().stage) {
@@ -75,6 +77,10 @@ class TransactionSplitter {
                        ". Remove the file's BEGIN and COMMIT, since each split file already runs in a transaction, or "
                        "leave it unsplit and set its stage with -- syzygy:stage",
                    {{"file", migration_.up.path}, {"line", std::to_string(place.line)}});
+  }
+
+  [[nodiscard]] bool is_control(std::size_t statement) const {
+    return analyses_[statement].actions.front().is<op::Begin, op::Commit>();
   }
 
   [[nodiscard]] Result<void> check_separable() const {
@@ -145,7 +151,9 @@ class TransactionSplitter {
         return refuse(first, "TRANSACTION_CONTROL", "this transaction has no single stage: it " + decision.why);
       const bool neutral = std::ranges::all_of(
           classified, [](const ClassifiedStatement& one) { return one.whole.verdict == Verdict::kNeutral; });
-      parts.push_back({neutral ? so_far : whole_.value_or(decision.stage), false, part.up.text, {}});
+      const bool outside = std::ranges::any_of(
+          analyses, [](const Analysis& one) { return one.in_transaction == InTransaction::kRefused; });
+      parts.push_back({neutral ? so_far : whole_.value_or(decision.stage), outside && !block, part.up.text, {}});
       for (std::size_t i = 0; i < analyses.size(); ++i) {
         if (classified[i].whole.verdict == Verdict::kNeutral) continue;
         for (const Action& action : analyses[i].actions) parts.back().purposes.push_back(purpose_of(action));

@@ -7,7 +7,7 @@ syzygy_library(syzygy_migration_rules enabled_rules.cpp ignore.cpp linter.cpp to
   drop_unique.cpp drop_view.cpp dropped_data.cpp enum_value_in_use.cpp exclude_scan.cpp fingerprint.cpp foreign_key_scan.cpp
   generated_column.cpp hidden_character.cpp hidden_invalid_index.cpp identifier_too_long.cpp identity_column.cpp
   int_key.cpp json_column.cpp lock_table.cpp loosen_constraint.cpp move_or_rename_schema.cpp narrow_type.cpp
-  required_generated_column.cpp new_check.cpp new_foreign_key.cpp new_unique.cpp no_lock_timeout.cpp no_way_back.cpp not_in_transaction.cpp
+  required_generated_column.cpp new_check.cpp new_foreign_key.cpp new_unique.cpp no_lock_timeout.cpp no_way_back.cpp not_atomic.cpp not_in_transaction.cpp
   not_on_partitioned.cpp not_understood.cpp overwritten_data.cpp partitioned.cpp primary_key_scan.cpp
   refresh_materialized_view.cpp reindex.cpp rename_column.cpp rename_enum_value.cpp rename_routine_or_type.cpp
   rename_table.cpp rename_view.cpp replaced.cpp revoke.cpp rewrite_type.cpp row_security.cpp rows_hidden_by_policy.cpp serial_column.cpp

@@ -105,7 +105,7 @@ class File {
   // `position` is the migration's index in the directory.
   void lint(std::size_t position, std::size_t plan, bool others_have_down) {
     const Script& script = migration_.up;
-    auto split = statements_of(options_.dialect, script);
+    auto split = statements_to_run(options_.dialect, script);
     if (auto batched = split ? check_backfill(options_.dialect, script, *split) : Result<void>{}; !batched) {
       split = std::unexpected(std::move(batched.error()));
     }
@@ -121,7 +121,7 @@ class File {
     statements_ = std::move(*split);
     analyses_ = known_.read(options_, statements_, migration_.schema);
     if (options_.quit.stop_requested()) return;
-    report_.statements += statements_.size();
+    report_.statements += static_cast<std::size_t>(std::ranges::count(statements_, false, &Statement::implied));
     read_ignores();
 
     Done done;

@@ -82,6 +82,7 @@ extern const Rule kHalfWidenedKey;
 extern const Rule kHiddenCharacter;
 extern const Rule kHiddenInvalidIndex;
 extern const Rule kIdentifierTooLong;
+extern const Rule kNotAtomic;
 extern const Rule kNotInTransaction;
 extern const Rule kNotOnPartitioned;
 extern const Rule kNotUnderstood;

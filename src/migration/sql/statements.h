@@ -37,6 +37,7 @@ struct Statement {
   Place place;                    // of its first token
   std::vector<Comment> comments;  // those before it (after the previous statement) and inside it, in order
   std::string runs_as = {};       // replaces a COPY ... FROM stdin (copy_rows.h); it holds row data, so never show it
+  bool implied = false;           // a BEGIN or COMMIT that is not in the text (stage/transaction.h)
 
   // What to send to the database.
   [[nodiscard]] const std::string& sql() const { return runs_as.empty() ? text : runs_as; }

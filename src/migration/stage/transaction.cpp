@@ -20,32 +20,76 @@ bool is_plain_set(const Statement& statement, const Analysis& analysis) {
   return first.is("SET") && !second.is("LOCAL") && !second.is("TRANSACTION") && !second.is("CONSTRAINTS");
 }
 
-// Whether the file has its own complete transactions, possibly with other statements around them. The COMMIT that
-// makes new enum values usable needs no BEGIN, because they are harmless on their own.
-bool has_whole_transactions(const std::vector<Analysis>& analyses) {
-  bool open = false;
-  bool any = false;
-  bool only_values = true;  // since the last COMMIT
-  bool any_value = false;   // likewise
-  for (const Analysis& analysis : analyses) {
+// Follows the transaction control of a file, as the server does.
+class Pairing {
+ public:
+  explicit Pairing(bool open) : open_(open) {}
+
+  void follow(const Analysis& analysis) {
     const Action& first = analysis.actions.front();
     if (std::ranges::none_of(analysis.actions, ends_or_begins)) {
-      if (open && analysis.in_transaction == InTransaction::kRefused) return false;
-      any_value = any_value || first.is<op::AddEnumValue>();
-      only_values = only_values && first.is<op::AddEnumValue>();
-    } else if (first.is<op::Begin>() && !open) {
-      open = any = true;
-    } else if (first.is<op::Commit>() && analysis.plain_wrapper && (open || (any_value && only_values))) {
-      open = any_value = false;
-      any = only_values = true;
+      can_run_ = can_run_ && !(open_ && analysis.in_transaction == InTransaction::kRefused);
+    } else if (first.is<op::Begin>() || (first.is<op::Commit>() && analysis.plain_wrapper)) {
+      any_ = true;
+      stray_ = stray_ || open_ == first.is<op::Begin>();
+      open_ = first.is<op::Begin>();
     } else {
-      return false;
+      can_run_ = false;
     }
   }
-  return any && !open;
+
+  [[nodiscard]] bool is_open() const { return open_; }
+  // It has transaction control, all of it BEGIN or a plain COMMIT, and nothing in a transaction that is refused there.
+  [[nodiscard]] bool can_run() const { return any_ && can_run_; }
+  // A BEGIN within a transaction, or a COMMIT outside one.
+  [[nodiscard]] bool has_stray() const { return stray_; }
+  [[nodiscard]] bool pairs_up() const { return !stray_ && !open_; }
+
+ private:
+  bool open_;
+  bool any_ = false;
+  bool can_run_ = true;
+  bool stray_ = false;
+};
+
+Pairing pairing_of(std::span<const Analysis> analyses, bool open) {
+  Pairing pairing(open);
+  for (const Analysis& analysis : analyses) pairing.follow(analysis);
+  return pairing;
+}
+
+bool runs_own_transactions(Dialect dialect, std::span<const Analysis> analyses) {
+  const Pairing as_written = pairing_of(analyses, false);
+  if (as_written.pairs_up()) return as_written.can_run();
+  // PostgreSQL only warns of a stray BEGIN or COMMIT, but SQLite fails.
+  const Pairing in_tool = pairing_of(analyses, !analyses.front().actions.front().is<op::Begin>());
+  return in_tool.can_run() && (dialect == Dialect::kPostgres || !in_tool.has_stray());
+}
+
+bool may_control_transaction(Dialect dialect, const Statement& statement) {
+  const Lexeme first = Lexer(dialect, statement.text).next_visible().value_or(Lexeme{});
+  return first.is("BEGIN") || first.is("START") || first.is("COMMIT") || first.is("END");
+}
+
+Statement implied(std::string text, const Statement& beside) {
+  return {.text = std::move(text), .offset = beside.offset, .place = beside.place, .comments = {}, .implied = true};
 }
 
 }  // namespace
+
+Result<std::vector<Statement>> statements_to_run(Dialect dialect, const Script& script) {
+  auto statements = statements_of(dialect, script);
+  if (!statements || script.no_transaction || script.backfill || script.captured.tool_reason) return statements;
+  Pairing pairing(false);
+  for (const Statement& statement : *statements) {
+    if (may_control_transaction(dialect, statement)) pairing.follow(analyze_statement(dialect, statement.text));
+  }
+  if (pairing.pairs_up() || !pairing.can_run()) return statements;
+  if (pairing.is_open()) statements->push_back(implied("COMMIT", statements->back()));
+  if (!analyze_statement(dialect, statements->front().text).actions.front().is<op::Begin>())
+    statements->insert(statements->begin(), implied("BEGIN", statements->front()));
+  return statements;
+}
 
 Result<void> check_backfill(Dialect dialect, const Script& script, const std::vector<Statement>& statements) {
   if (!script.backfill) return {};
@@ -76,11 +120,12 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
   std::size_t begin = 0;
   while (dialect == Dialect::kPostgres && begin < last && is_plain_set(statements[begin], analyses[begin])) ++begin;
   const bool wrapped =
-      last >= begin + 2 && analyses[begin].plain_wrapper && analyses.back().plain_wrapper &&
-      analyses[begin].actions.front().is<op::Begin>() && analyses.back().actions.front().is<op::Commit>() &&
+      last >= begin + 2 && !statements[begin].implied && !statements.back().implied && analyses[begin].plain_wrapper &&
+      analyses.back().plain_wrapper && analyses[begin].actions.front().is<op::Begin>() &&
+      analyses.back().actions.front().is<op::Commit>() &&
       std::none_of(analyses.begin() + static_cast<std::ptrdiff_t>(begin) + 1, analyses.end() - 1,
                    [](const Analysis& one) { return std::ranges::any_of(one.actions, ends_or_begins); });
-  if (script.no_transaction || (!wrapped && has_whole_transactions(analyses))) {
+  if (script.no_transaction || (!wrapped && runs_own_transactions(dialect, analyses))) {
     for (std::size_t i = 0; i < statements.size(); ++i) {
       if (!analyses[i].frees_session_locks) continue;
       return refuse_at(
@@ -99,7 +144,7 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
       return refuse_at(statements[i], std::move(reason), std::move(why));
     };
     for (const Action& action : analyses[i].actions) {
-      if (!ends_or_begins(action)) continue;
+      if (!ends_or_begins(action) || statements[i].implied) continue;
       return refuse("TRANSACTION_CONTROL", describe_detail(action) +
                                                " in a migration that runs in one transaction; remove it (each "
                                                "migration already runs in its own transaction), or write " +

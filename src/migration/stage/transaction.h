@@ -2,7 +2,8 @@
 //
 // A script is atomic if it has no transaction control and every statement is allowed in a transaction block. A file
 // wrapped in a plain BEGIN ... COMMIT, optionally after SET statements, is also atomic: our transaction replaces its
-// own. A file with other complete transactions runs as written, outside ours. Anything else is an error unless it has
+// own. A file with other complete transactions runs as written, outside ours. So does one whose BEGIN and COMMIT do not
+// pair up, between the BEGIN and COMMIT that its tool would send. Anything else is an error unless it has
 // `-- syzygy:no-transaction`. A backfill is not atomic: it has a transaction for each batch.
 #pragma once
 
@@ -26,6 +27,10 @@ struct TransactionMode {
   bool unwrap = false;  // omit the BEGIN at index `begin`, and the final COMMIT
   std::size_t begin = 0;
 };
+
+// The script's statements as they run. If its BEGIN and COMMIT do not pair up, they begin with an implied BEGIN, and
+// end with an implied COMMIT where a transaction is still open. Errors: as statements_of().
+Result<std::vector<Statement>> statements_to_run(Dialect dialect, const Script& script);
 
 // Rejects a script with `-- syzygy:backfill` that cannot run in batches. Error: BACKFILL_REFUSED, as below.
 Result<void> check_backfill(Dialect dialect, const Script& script, const std::vector<Statement>& statements);

@@ -21,18 +21,22 @@ const EVP_MD* sha256() {
   return kFound != nullptr ? kFound : EVP_sha256();
 }
 
+std::string in_hex(std::string_view digest) {
+  static constexpr char kDigits[] = "0123456789abcdef";
+  std::string hex;
+  hex.reserve(2 * digest.size());
+  for (const unsigned char byte : digest) {
+    hex.push_back(kDigits[byte >> 4]);
+    hex.push_back(kDigits[byte & 15]);
+  }
+  return hex;
+}
+
 std::string hex_digest(std::string_view bytes, const EVP_MD* algorithm) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned int size = 0;
   must(EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, algorithm, nullptr));
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  hex.reserve(std::size_t{2} * size);
-  for (unsigned int i = 0; i < size; ++i) {
-    hex.push_back(kDigits[digest[i] >> 4]);
-    hex.push_back(kDigits[digest[i] & 15]);
-  }
-  return hex;
+  return in_hex({reinterpret_cast<const char*>(digest.data()), size});
 }
 
 }  // namespace
@@ -62,5 +66,7 @@ std::string Sha256::digest() const {
   must(EVP_DigestFinal_ex(copy.context, digest.data(), &size));
   return {digest.begin(), digest.end()};
 }
+
+std::string Sha256::hex_digest() const { return in_hex(digest()); }
 
 }  // namespace syzygy

@@ -19,7 +19,8 @@ class Sha256 {
   Sha256& operator=(const Sha256&) = delete;
 
   void add(std::string_view bytes);
-  [[nodiscard]] std::string digest() const;  // 32 raw bytes
+  [[nodiscard]] std::string digest() const;      // 32 raw bytes
+  [[nodiscard]] std::string hex_digest() const;  // as sha256_hex()
 
  private:
   struct State;

@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/sha256.h"
 #include "base/text.h"
 
 namespace syzygy::applier {
@@ -35,10 +34,22 @@ bool any_action(const migration::PlannedStep& step, std::size_t index, bool (*ho
   return index < step.analyses.size() && std::ranges::any_of(step.analyses[index].actions, holds);
 }
 
-std::string fingerprint(const migration::PlannedStep& step, std::size_t done) {
-  std::string all;
-  for (std::size_t i = 0; i < done; ++i) all.append(step.statements[i].sql()).push_back('\0');
-  return sha256_hex(all).substr(0, kFingerprint);
+// One past the last statement that may need what statement `index` leaves in its session.
+std::size_t session_needed_until(const migration::PlannedStep& step, std::size_t index) {
+  if (step.analyses[index].actions.front().is<migration::op::Unknown>()) return step.statements.size();
+  std::size_t end = 0;
+  for (const migration::Action& action : step.analyses[index].actions) {
+    if (!action.temporary) continue;
+    const std::string name = to_lower(action.object.name);
+    const auto may_use = [&](std::size_t i) {
+      return to_lower(step.statements[i].text).contains(name) ||
+             any_action(step, i, [](const migration::Action& one) { return one.is<migration::op::Opaque>(); });
+    };
+    std::size_t last = step.statements.size() - 1;
+    while (last > index && !may_use(last)) --last;
+    end = std::max(end, last + 1);
+  }
+  return end;
 }
 
 }  // namespace
@@ -95,7 +106,9 @@ bool is_for_session(const migration::PlannedStep& step, std::size_t index) {
                                              step, index,
                                              [](const migration::Action& action) {
                                                // set_config() appears in a SELECT, and a read can be repeated.
-                                               return !action.is<migration::op::Session, migration::op::Select>();
+                                               const auto* const select = action.as<migration::op::Select>();
+                                               return select != nullptr ? select->moves_sequence
+                                                                        : !action.is<migration::op::Session>();
                                              });
 }
 
@@ -105,20 +118,20 @@ bool is_setting(const migration::PlannedStep& step, std::size_t index) {
                                        step.analyses[index]);
 }
 
-std::string reached_statements(const migration::PlannedStep& step, std::size_t done) {
-  for (std::size_t i = 0; i < done; ++i) {
-    const bool lost = i >= step.analyses.size() || any_action(step, i, [](const migration::Action& action) {
-                        return action.temporary || action.is<migration::op::Unknown>();
-                      });
-    if (lost) return "";
+std::string ReachedMarks::after(std::size_t done) {
+  for (; done_ < done; ++done_) {
+    committed_.add(step_.statements[done_].sql());
+    committed_.add(std::string_view("\0", 1));
+    session_needed_until_ = std::max(session_needed_until_, session_needed_until(step_, done_));
   }
-  return std::string(kStatements) + std::to_string(done) + " " + fingerprint(step, done);
+  if (done < session_needed_until_) return "";
+  return std::string(kStatements) + std::to_string(done) + " " + committed_.hex_digest().substr(0, kFingerprint);
 }
 
 std::size_t first_left(const migration::PlannedStep& step, std::string_view reached) {
   if (!reached.starts_with(kStatements)) return 0;
   const std::size_t done = std::strtoull(std::string(reached.substr(kStatements.size())).c_str(), nullptr, 10);
-  return done < step.statements.size() && reached_statements(step, done) == reached ? done : 0;
+  return done < step.statements.size() && ReachedMarks(step).after(done) == reached ? done : 0;
 }
 
 }  // namespace syzygy::applier

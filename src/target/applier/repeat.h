@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/sha256.h"
 #include "migration/plan/plan.h"
 
 namespace syzygy::applier {
@@ -31,9 +32,22 @@ Commits commits_itself(const migration::PlannedStep& step, std::size_t index);
 // True if a failure leaves an INVALID index with a generated name, so that each attempt would leave another.
 bool leaves_unnamed_index(const migration::PlannedStep& step, std::size_t index);
 
-// The BegunStep::reached that marks the first `done` statements as committed. "" if the later ones may depend on state
-// of the lost session, so that the file must run from its start.
-std::string reached_statements(const migration::PlannedStep& step, std::size_t done);
+// Computes the BegunStep::reached of a step while it runs, in time linear in its size. It refers to the step.
+class ReachedMarks {
+ public:
+  explicit ReachedMarks(const migration::PlannedStep& step) : step_(step) {}
+
+  // Marks the first `done` statements as committed. "" if the later ones may depend on state of the lost session, so
+  // that they cannot run by themselves. REQUIRES: `done` is no less than in the previous call.
+  std::string after(std::size_t done);
+
+ private:
+  const migration::PlannedStep& step_;
+  Sha256 committed_;
+  std::size_t done_ = 0;
+  std::size_t session_needed_until_ = 0;  // one past the last statement that may need such state
+};
+
 // The statement at which to resume. 0 if `reached` is empty or describes another file.
 std::size_t first_left(const migration::PlannedStep& step, std::string_view reached);
 // SET and similar statements, which a new session must run again.

@@ -27,9 +27,10 @@ using EarlyResult = std::optional<ApplyResult>;
 // What a failed step leaves in the database.
 enum class Leftover : std::uint8_t {
   kNothing,
-  kSome,         // some statements; the next run starts at the first
-  kResumes,      // some statements; the next run resumes after them
-  kUnknownPart,  // a statement has committed an unknown part of its work
+  kSome,          // some statements; the next run starts at the first
+  kResumes,       // some statements; the next run resumes after them
+  kUnknownPart,   // a statement has committed an unknown part of its work
+  kCannotResume,  // some statements, which must not run again, and the others cannot run without them
 };
 
 // Whether a statement is cancelled in favour of the sessions that it blocks.

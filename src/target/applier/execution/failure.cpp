@@ -20,10 +20,14 @@ std::string next_step_after(Leftover left, const std::string& step, const migrat
     case Leftover::kResumes:
       return "The migration is partly applied, and the next run resumes it. Fix the error and rerun the command.";
     case Leftover::kUnknownPart:
+    case Leftover::kCannotResume:
       break;
   }
-  return "The statement committed an unknown part of its work, so it is not retried automatically. Inspect the "
-         "database, then run " +
+  const std::string what =
+      left == Leftover::kUnknownPart
+          ? "The statement committed an unknown part of its work"
+          : "The migration is partly applied, and its remaining statements may need the session that ran the others";
+  return what + ", so it is not retried automatically. Inspect the database, then run " +
          migration::suggest(migration::suggested::kResolve, flags) + ". Without a daemon, run " +
          migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", step}) +
          " if the migration is complete, or " +
@@ -128,7 +132,7 @@ ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left)
   failed.sql_state = error.state;
   failed.coded = coded_cause(error);
   failed.nothing_left = nothing_left;
-  failed.unfinished = left == Leftover::kUnknownPart;
+  failed.unfinished = left == Leftover::kUnknownPart || left == Leftover::kCannotResume;
   // The database's message comes first, because users recognise it and search for it.
   failed.message = step_.file;
   const std::string advice =

@@ -1,5 +1,6 @@
 #include "applier/steps/non_transactional.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "applier/progress.h"
@@ -107,6 +108,7 @@ EarlyResult NonTransactionalOperation::write_mark(bool fenced, std::size_t& from
 std::expected<void, Rejection> NonTransactionalOperation::run_remaining_statements(std::size_t from,
                                                                                    std::size_t& finished) {
   UnitRunner units(runner_);
+  ReachedMarks marks(step_);
   finished = from;
   for (std::size_t i = 0; i < from; ++i) {
     if (!is_for_session(step_, i) || is_lock(step_, i) || sets_transaction(step_, i)) continue;
@@ -119,7 +121,7 @@ std::expected<void, Rejection> NonTransactionalOperation::run_remaining_statemen
     finished = end;
     // The next run resumes here. If the file has set a role that may not write this, it resumes earlier.
     if (finished < step_.statements.size()) {
-      static_cast<void>(ledger_.write_reached(context_.run, step_.step.id, reached_statements(step_, finished)));
+      static_cast<void>(ledger_.write_reached(context_.run, step_.step.id, marks.after(finished)));
     }
   }
   return {};
@@ -134,7 +136,10 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
   const bool untouched = finished == 0 && error.kind == db::SqlError::Kind::kCancelled && error.message == kStopped;
   // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
   const bool resumable = error.kind == db::SqlError::Kind::kCancelled && !leaves_unnamed_index(step_, finished);
-  const std::string reached = finished == 0 && !resumable ? "" : reached_statements(step_, finished);
+  const std::string reached = finished == 0 && !resumable ? "" : ReachedMarks(step_).after(finished);
+  // The author of a file that was meant to be atomic has not made it safe to repeat.
+  const bool meant_atomic = std::ranges::any_of(step_.statements, &migration::Statement::implied);
+  if (meant_atomic && finished > 0 && reached.empty()) return runner_.result_of(refused, Leftover::kCannotResume);
   const TransactionBody mark = [&](const db::RunOptions&) {
     auto done = db_.reset_session();
     if (done && untouched) return ledger_.forget_begun(step_.step.id);
@@ -149,6 +154,7 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
                         .guard = guard},
                        mark);
   if (untouched) return runner_.result_of(refused, Leftover::kNothing);
+  if (meant_atomic && finished == 0 && !resumable) return runner_.result_of(refused, Leftover::kNothing);
   return runner_.result_of(refused, reached.empty() ? Leftover::kSome : Leftover::kResumes);
 }
 
