@@ -58,7 +58,7 @@ syzygy_label(needs-helm e2e_charts)
 syzygy_label(needs-app-servers e2e_django_presence)
 
 # These test scripts, documents and other tools. What e2e_install links against the library would have to be instrumented too.
-syzygy_label(no-sanitizer e2e_charts e2e_ci e2e_deploy e2e_dev e2e_docs e2e_docs_examples e2e_docs_recipes e2e_format_oracle e2e_grafana
+syzygy_label(no-sanitizer e2e_charts e2e_ci e2e_deploy e2e_dev e2e_docs e2e_docs_examples e2e_docs_pages e2e_docs_recipes e2e_format_oracle e2e_grafana
   e2e_install e2e_proxies
   e2e_tidy_changes e2e_tidy_tests e2e_tools)
 # These depend on leases and timeouts that a program twenty times slower does not meet.

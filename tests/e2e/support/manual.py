@@ -42,8 +42,13 @@ def code_blocks(text: str) -> list[Block]:
 
 
 def stable_lines(output: str) -> list[str]:
-    """The lines of a command's output, without what differs between runs: times and durations."""
-    return re.sub(r"(\d{4}-\d\d-\d\d )?\d\d:[\d:]+ UTC| *\d[\d.]* m?s\b", "*", output).splitlines()
+    """The lines of a command's output, without what differs between runs: times, durations and process IDs."""
+    return re.sub(r"(\d{4}-\d\d-\d\d )?\d\d:[\d:]+ UTC| *\d[\d.]* m?s\b|(?<=session )\d+", "*", output).splitlines()
+
+
+def shows(documented: str, printed: str) -> bool:
+    """A page may shorten a line, and then ends it with " ..."."""
+    return printed.startswith(documented.removesuffix("...")) if documented.endswith(" ...") else printed == documented
 
 
 class ExampleTest(unittest.TestCase):
@@ -79,5 +84,6 @@ class ExampleTest(unittest.TestCase):
             if block.language == "text":
                 printed = iter(stable_lines(outputs[index - 1]))
                 for line in stable_lines(block.content):
-                    self.assertTrue(line in printed, f"{line!r} is missing or out of order in:\n{outputs[index - 1]}")
+                    found = any(shows(line, candidate) for candidate in printed)
+                    self.assertTrue(found, f"{line!r} is missing or out of order in:\n{outputs[index - 1]}")
         return here
