@@ -76,8 +76,15 @@ def _with_keeping(app: str, operations: Sequence[Any], old_state: ProjectState) 
         if isinstance(operation, migrations.AlterField):  # the default may not fit a new type
             yield _Release(operation.model_name, operation.name, None)
         yield operation
-        if is_required(operation.field) and has_shareable_default(operation.field):
+        if _has_default_to_keep(operation.field):
             yield _Keep(operation.model_name, operation.name, implicit_default(operation.field))
+
+
+def _has_default_to_keep(field: Any) -> bool:
+    try:
+        return is_required(field) and has_shareable_default(field)
+    except Exception:  # a field that cannot be analysed without its model; the user has chosen its migration's stage
+        return False
 
 
 def _may_be_omitted(app: str, operation: Any, old_state: ProjectState) -> bool:

@@ -7,12 +7,14 @@ import urllib.request
 from contextlib import closing
 from pathlib import Path
 
+from ..support.daemon import get_json
 from .shop import FILL
 from .staged import REMOVE, STAGES, StagedTest
 
 # The test's app counts as installed, because its path has this component.
 INSTALLED = STAGES + "import sys\nsys.path.insert(0, os.path.join(os.path.dirname(__file__), 'site-packages'))\n"
 SEALED = 'migrations.AddField("Order", "sealed", models.BooleanField(default=True))'
+FALLBACK = 'MIGRATION_THIRD_PARTY_STAGES_FALLBACK = "pre_deploy"\n'
 INSERT = "INSERT INTO shop_order DEFAULT VALUES RETURNING sealed"
 DEFAULTS = "SELECT column_name FROM information_schema.columns WHERE table_name = 'shop_order' AND column_default IS NOT NULL ORDER BY 1"
 
@@ -43,6 +45,7 @@ class PackageTest(StagedTest):
     def test_a_column_that_is_filled_and_then_made_not_null(self) -> None:
         nullable = 'migrations.AddField("Order", "sealed", models.IntegerField(null=True))'
         self.shop.step("0002_sealed", f"{nullable}, {FILL}, {SEALED.replace('Add', 'Alter')}", "0001_initial")
+        self.shop.write("settings.py", INSTALLED + FALLBACK)
         self.manage("migrate", "--pre-deploy")
         self.assertEqual(self.shop.query(INSERT), [(True,)])
 
@@ -103,8 +106,71 @@ class PackageTest(StagedTest):
     def test_the_package_may_drop_what_it_adds_in_the_same_upgrade(self) -> None:
         self.shop.step("0002_sealed", SEALED, "0001_initial")
         self.shop.step("0003_less", f'{FILL.replace("(fill", "(print")}, migrations.RemoveField("Order", "sealed")', "0002_sealed")
+        self.shop.write("settings.py", INSTALLED + FALLBACK)
         self.manage("migrate", "--pre-deploy")
         self.assertEqual(len(self.shop.recorded()), 3)
+
+    def test_code_with_an_unknown_effect_is_refused_until_it_has_a_stage(self) -> None:
+        for operation, why in (
+            (f"migrations.SeparateDatabaseAndState([{FILL}])", "runs Python code"),
+            ('type("Convert", (migrations.operations.base.Operation,), {"state_forwards": print})()', "contains Convert"),
+            ('migrations.RunSQL("UPDATE shop_order SET note = upper(note)")', "runs SQL whose stage cannot be inferred"),
+            (FILL, "runs Python code"),
+        ):
+            self.shop.step("0002_convert", operation, "0001_initial")
+            said = self.manage("migrate", "--pre-deploy", code=65)
+            self.assertIn(f"shop.0002_convert belongs to an installed package and has no stage: it {why}", said)
+        self.assertRegex(said, r'(?s)"shop.0002_convert": STAGE to MIGRATION_STAGES_OVERRIDE.*"pre_deploy" .*"post_deploy" ')
+        self.assertIn("no issues", self.manage("check"))
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0002_convert": "post_deploy"}\n')
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.fills(), 0)
+        self.manage("migrate")
+        self.assertEqual(self.shop.fills(), 1)
+
+    def test_code_that_does_nothing_is_not_refused(self) -> None:
+        self.shop.step(
+            "0002_retired", "migrations.RunPython(migrations.RunPython.noop, fill), migrations.RunPython(lambda *_: None)", "0001_initial"
+        )
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(len(self.shop.recorded()), 2)
+
+    def test_an_app_is_not_new_if_it_may_have_changed_its_label(self) -> None:
+        self.shop.apps += " django.contrib.contenttypes django.contrib.auth"
+        self.shop.query("INSERT INTO django_migrations (app, name, applied) VALUES ('accounts', '0001_initial', now()) RETURNING id")
+        said = self.manage("migrate", "--pre-deploy", code=65)
+        self.assertRegex(said, r"(?s)auth.0011_update_proxy_permissions belongs to .* no longer installed: accounts")
+        self.shop.step("0002_adopted", "", "0001_initial", more='replaces = [("accounts", "0001_initial")]')
+        self.assertIn("Applying auth.0011", self.manage("migrate", "--pre-deploy"))
+
+    def test_python_code_does_not_pass_the_gate_and_a_round_keeps_its_released_stage(self) -> None:
+        self.shop.step("0002_convert", FILL, "0001_initial")
+        self.report("v1")
+        self.manage("migrate", "--release", "v2", "--quorum-timeout", "1", code=86)
+        self.assertEqual(self.shop.fills(), 0)
+        self.report("v1", ended=True)
+        self.manage("migrate", "--release", "v2")
+        self.shop.step("0003_convert", FILL, "0002_convert")
+        self.shop.waits(self.shop.migrate("eu-west"))
+        rounds = get_json(f"{self.daemon.url}/v1/targets/{self.shop.target}")["target"]["rounds"]
+        stages = {step["id"]: step["stage"] for one in rounds for step in one["plan"]["steps"]}
+        self.assertEqual(stages["shop.0003_convert"], "STAGE_PRE_DEPLOY")
+
+    def test_a_migration_that_cannot_be_judged_stops_only_the_pre_deploy_stage(self) -> None:
+        self.shop.step("0002_code", 'migrations.AddField("Order", "code", models.CharField(max_length="30", null=True))', "0001_initial")
+        self.manage("migrate")
+        self.shop.step("0003_longer", 'migrations.AlterField("Order", "code", models.CharField(max_length=40, null=True))', "0002_code")
+        self.assertIn("no issues", self.manage("check"))
+        self.assertIn("contains AlterField, which could not be analysed (TypeError", self.manage("migrate", "--pre-deploy", code=65))
+        self.shop.write("settings.py", STAGES)  # the project's own
+        self.assertIn("syzygy_client.W104", self.manage("check"))
+        self.manage("migrate", "--pre-deploy", code=65)
+        self.manage("migrate")
+        self.manage("migrate", "shop", "0002")
+        (Path(self.shop.scratch.path) / "shop/migrations/0003_longer.py").unlink()
+        fields = "note = TextField(null=True); code = CharField(max_length=40, null=True)"
+        self.shop.write("shop/models.py", f"from django.db.models import *\nclass Order(Model): {fields}\n")
+        self.assertIn("needs a decision: it contains AlterField", self.manage("makemigrations"))
 
 
 if __name__ == "__main__":

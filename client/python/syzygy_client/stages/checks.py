@@ -92,6 +92,8 @@ def _without_stage(inference: Inference, keys: Set[Key]) -> Iterator[checks.Chec
         message, name = f"The stage of this migration is ambiguous: it {verdict.why}.", ".".join(key)
         if inference.lacks_program(key):  # not an error, which would stop every command on a machine that only serves
             yield checks.Warning(message, hint=remedy(key), obj=name, id="syzygy_client.W102")
+        elif inference.has_failed(key):  # Django can run it, so the fault is not the project's
+            yield checks.Warning(message, hint=remedy(key), obj=name, id="syzygy_client.W104")
         else:
             hint = f"{remedy(key)} To exempt migrations that every database has applied, set {AFTER}."
             yield checks.Error(message, hint=hint, obj=name, id="syzygy_client.E100")

@@ -66,6 +66,7 @@ class Config:
             if number is None:
                 raise ConfigurationError(f'{AFTER}["{app}"] must be the number of a migration, such as "0042", not {name!r}')
             self.after[app] = number
+        self.sets_third_party = hasattr(settings, THIRD_PARTY_FALLBACK)
         third_party = getattr(settings, THIRD_PARTY_FALLBACK, Stage.PRE_DEPLOY)
         self.third_party = None if third_party is None else parse_stage(third_party, THIRD_PARTY_FALLBACK)
 

@@ -14,7 +14,7 @@ from ..lint.sql import flat
 from .config import OVERRIDE, Key, is_third_party
 from .fields import is_required
 from .inference import GENERATED, QUESTION, Inference, Origin
-from .operations import advance, model_of
+from .operations import model_of, replay
 from .reviewer import Reviewer
 from .sql import sql_of
 from .verdict import BREAKS, UNKNOWN_EFFECT, Kind, Verdict, ambiguous
@@ -121,7 +121,7 @@ def _objections(inference: Inference, ordered: List[Any], stages: Mapping[Key, K
 
 def _apply(migration: Any, state: Any) -> None:
     for operation in migration.operations:
-        advance(state, migration.app_label, operation)
+        replay(state, migration.app_label, operation)
 
 
 def _of_operations(reviewer: Reviewer, migration: Any, stage: Kind) -> Iterator[Tuple[int, Verdict]]:
@@ -130,13 +130,13 @@ def _of_operations(reviewer: Reviewer, migration: Any, stage: Kind) -> Iterator[
     if stage is Kind.POST_DEPLOY:  # by then, running code uses what the pre-deploy stage created
         reviewer.new_models, reviewer.new_fields = set(), set()
     for number, operation in enumerate(migration.operations):
-        waiting = list(reviewer.while_waiting(app, operation)) if stage is Kind.POST_DEPLOY else []
+        waiting = reviewer.while_waiting(app, operation) if stage is Kind.POST_DEPLOY else []
         for verdict in (*waiting, *reviewer.verdicts(app, operation)):
             if verdict.kind is Kind.AMBIGUOUS:
                 yield number, verdict
             elif verdict.rule and verdict.kind is not stage:
                 yield number, verdict._replace(why=f"{verdict.why} {_WHEN[stage]}")
-        advance(reviewer.state, app, operation)
+        replay(reviewer.state, app, operation)
     reviewer.new_models, reviewer.new_fields = new
 
 
@@ -168,7 +168,7 @@ def _unfilled(inference: Inference, ordered: List[Any], stages: Mapping[Key, Kin
         elif isinstance(operation, migrations.AddField) and operation.field.null and model not in new_models:
             fills[(*model, operation.name)] = None
         elif isinstance(operation, migrations.AlterField) and is_late and (*model, operation.name) in fills:
-            if is_required(operation.field) and not operation.field.has_default():
+            if not inference.has_failed(key) and is_required(operation.field) and not operation.field.has_default():
                 yield _stale_fill(inference, key, fills[(*model, operation.name)], f"{model[1]}.{operation.name}")
 
 

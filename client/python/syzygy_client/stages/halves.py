@@ -42,7 +42,10 @@ class Halves:
         key = (app, model_of(operation))
         model = self._reviewer.state.models.get(key)
         in_use = model is not None and key not in self._reviewer.new_models and has_table(model.options)
+        unknown_before = len(self._reviewer.unknown)
         whole = Piece(operation, combine(self._reviewer.verdicts(app, operation)))
+        if len(self._reviewer.unknown) > unknown_before:
+            return [whole]
         splitters = {
             migrations.AddField: self._add_field,
             migrations.AlterField: self._alter_field,

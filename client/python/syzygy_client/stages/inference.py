@@ -7,7 +7,7 @@ steps that remain after a takeover must equal those that the parties agreed on.
 import enum
 import os
 from functools import cached_property
-from typing import Any, Dict, List, Optional, Set, Tuple, Union
+from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple, Union
 
 from django.db.migrations.state import ProjectState
 
@@ -29,6 +29,14 @@ class Origin(enum.Enum):
     MAKEMIGRATIONS = enum.auto()
     INFERENCE = enum.auto()
     THIRD_PARTY_FALLBACK = enum.auto()
+
+
+class _Judged(NamedTuple):
+    """The operations of one migration, apart from its SQL."""
+
+    verdict: Verdict
+    unknown: List[str]
+    failed: bool
 
 
 def remedy(key: Key) -> str:
@@ -70,7 +78,7 @@ class Inference:
             return declared, Origin.MAKEMIGRATIONS if is_generated else Origin.AUTHOR
         if self.lacks_program(key):  # no fallback: the stage must not differ between machines with and without the program
             return ambiguous(f"runs SQL, and the syzygy program is needed to analyse it ({self._of_sql})"), Origin.INFERENCE
-        inferred = self._of_operations[key]
+        inferred = self._of_operations[key].verdict
         if sql_of(self.graph.nodes[key]):
             inferred = combine([inferred, self.of_sql(key)])
             if inferred.kind is Kind.EITHER:  # new code may need it all the same, as with a view that gains a column
@@ -84,6 +92,19 @@ class Inference:
                     return verdict, origin
             inferred = inferred._replace(why=getattr(self.graph.nodes[key], QUESTION, None) or inferred.why)
         return inferred, Origin.INFERENCE
+
+    def unknown_effect(self, key: Key) -> str:
+        """Why the migration may do anything, such as rewrite rows; continues "it ...". Empty if all its effects are known."""
+        of_sql = self.of_sql(key)
+        return next(iter(self._of_operations[key].unknown), of_sql.why if of_sql.kind is Kind.AMBIGUOUS else "")
+
+    def is_guess(self, key: Key) -> bool:
+        """Whether its effect is unknown, and its stage is only the default of the third-party fallback."""
+        return self.origin(key) is Origin.THIRD_PARTY_FALLBACK and not self.config.sets_third_party and bool(self.unknown_effect(key))
+
+    def has_failed(self, key: Key) -> bool:
+        """Whether judging one of its operations raised an exception."""
+        return self._of_operations[key].failed
 
     def of_sql(self, key: Key) -> Verdict:
         """Of the migration's RunSQL alone."""
@@ -111,13 +132,14 @@ class Inference:
             return error
 
     @cached_property
-    def _of_operations(self) -> Dict[Key, Verdict]:
+    def _of_operations(self) -> Dict[Key, _Judged]:
         state = self.empty_state()
-        verdicts: Dict[Key, Verdict] = {}
+        judged: Dict[Key, _Judged] = {}
         initial_models: Dict[str, Set[Tuple[str, str]]] = {}  # an app with circular dependencies has several initial migrations
         for migration in self.ordered:
             app = migration.app_label
             judge = Judge(state, self.connection, initial_models.pop(app, ()) if migration.initial else ())
-            verdicts[app, migration.name] = combine([judge.apply(app, operation) for operation in migration.operations])
+            verdict = combine([judge.apply(app, operation) for operation in migration.operations])
+            judged[app, migration.name] = _Judged(verdict, judge.unknown, judge.failed)
             initial_models[app] = judge.new_models if migration.initial else set()
-        return verdicts
+        return judged

@@ -6,12 +6,16 @@ after post-deploy changes. RunSQL is judged in :mod:`.sql`.
 These stages are part of plan hashes, and must stay as released. A newly known danger belongs in :mod:`.reviewer`.
 """
 
-from typing import Any, Iterable, Optional, Set, Tuple
+import dis
+import inspect
+from contextlib import suppress
+from typing import Any, Callable, Iterable, List, Optional, Set, Tuple
 
 from django.db import migrations
 from django.db.migrations.state import ProjectState
 from django.db.models import NOT_PROVIDED, CheckConstraint
 
+from ..errors import ConfigurationError
 from .config import parse_stage
 from .constraints import together
 from .fields import alterations, column, db_default, judge_addition
@@ -25,6 +29,7 @@ NAMED_OBJECTS = {
     "RemoveCollation": (post, "removes collation"),
     "ValidateConstraint": (post, "validates constraint"),
 }
+_WITHOUT_EFFECT = {"RESUME", "NOP", "LOAD_CONST", "RETURN_CONST", "RETURN_VALUE"}  # bytecode
 
 
 def model_of(operation: Any) -> Optional[str]:
@@ -40,19 +45,41 @@ def advance(state: ProjectState, app: str, operation: Any) -> None:
     state.__dict__.pop("apps", None)  # if a custom operation rendered the models, every later one would render them again
 
 
+def replay(state: ProjectState, app: str, operation: Any) -> None:
+    """:func:`advance` for an existing migration. If the operation does not fit the state, Django reports that when it needs the state."""
+    with suppress(Exception):
+        advance(state, app, operation)
+
+
 class Judge:
     """Judges, in order, operations that are released together, and applies each to `state`."""
 
     def __init__(self, state: ProjectState, connection: Any, new_models: Iterable[Tuple[str, str]] = ()) -> None:
         self.state, self._connection = state, connection
         self.new_models = set(new_models)  # unknown to old code
+        self.unknown: List[str] = []  # about each operation that may do anything; continues "it ..."
+        self.failed = False  # judging an operation raised an exception
         self._null_fields: Set[Tuple[str, str, str]] = set()  # new, and NULL in every row that old code writes
         self._removed_indexes: Set[str] = set()
 
     def apply(self, app: str, operation: Any) -> Verdict:
-        verdict = self._judge(app, operation, self.state)
-        advance(self.state, app, operation)
+        (verdict,) = self._guarded(operation, lambda: [self._judge(app, operation, self.state)])
+        replay(self.state, app, operation)
         return verdict
+
+    def _guarded(self, operation: Any, judge: Callable[[], Iterable[Verdict]]) -> List[Verdict]:
+        """Fields and operations are arbitrary code, and Django accepts arguments that it does not document, such as max_length="30"."""
+        try:
+            return list(judge())
+        except ConfigurationError:
+            raise
+        except Exception as error:
+            self.failed = True
+            return [self._unknown(f"contains {type(operation).__name__}, which could not be analysed ({type(error).__name__}: {error})")]
+
+    def _unknown(self, why: str) -> Verdict:
+        self.unknown.append(why)
+        return ambiguous(why)
 
     def _judge(self, app: str, operation: Any, state: ProjectState) -> Verdict:
         if getattr(operation, "stage", None) is not None:
@@ -61,7 +88,9 @@ class Judge:
         if isinstance(operation, migrations.SeparateDatabaseAndState):
             return self._judge_separate(app, operation, state)
         if isinstance(operation, migrations.RunPython):
-            return EITHER if operation.code is migrations.RunPython.noop else ambiguous("runs Python code, whose effect cannot be inferred")
+            if operation.code is migrations.RunPython.noop:
+                return EITHER
+            return (ambiguous if _is_empty(operation.code) else self._unknown)("runs Python code, whose effect cannot be inferred")
         classes = {base.__name__ for base in type(operation).__mro__}
         if isinstance(operation, migrations.RunSQL) or classes & NO_EFFECT:
             return EITHER
@@ -79,7 +108,7 @@ class Judge:
         verdict = None
         if (app, model) in state.models:
             verdict = self._judge_change(app, model, operation, state) if has_table(state.models[app, model].options) else EITHER
-        return verdict or ambiguous(f"contains {type(operation).__name__}, whose effect cannot be inferred")
+        return verdict or self._unknown(f"contains {type(operation).__name__}, whose effect cannot be inferred")
 
     def _judge_separate(self, app: str, operation: Any, state: ProjectState) -> Verdict:
         verdicts = []
@@ -147,6 +176,11 @@ class Judge:
             keeps_names = column(old, operation.old_name) == column(old, operation.new_name) and not moves_table
             return EITHER if keeps_names else _renames(f"field {label}", "rename-column")
         return None
+
+
+def _is_empty(code: Any) -> bool:
+    """Whether the function only returns a constant. Packages leave such functions in place of a data migration that they have retired."""
+    return inspect.isfunction(code) and all(one.opname in _WITHOUT_EFFECT for one in dis.get_instructions(code))
 
 
 def _renames(what: str, rule: str) -> Verdict:

@@ -1,6 +1,7 @@
 """Stages for ``manage.py migrate``.
 
 - :func:`step_stages` gives the stage of each step of a Django plan, for the release gate and the plan hash.
+- :func:`guessed_steps` names the steps whose stage is not to be relied on.
 - :func:`pending_stages` gives the stage in which each pending migration will be applied, for the manifest.
 - :func:`pre_deploy_executor` derives an executor whose plan is the pre-deploy part.
 - :class:`PreDeployOption` adds ``--pre-deploy`` to a ``migrate`` command.
@@ -40,7 +41,12 @@ class _Unused(NamedTuple):
     """What no old code can be using."""
 
     database: bool  # it is empty, so this is the first deployment
-    apps: Set[str]  # they have no applied migration and no table
+    new_apps: Set[str]  # they have no applied migration and no table
+    apps: Set[str]  # the new apps without operations that are meant for other tables
+    former_apps: Set[str]  # in the history, but not installed. A new app may be one of them under another label
+
+    def is_surely_new(self, app: str) -> bool:
+        return self.database or (app in self.new_apps and not self.former_apps)
 
 
 def step_stages(connection: Any, plan: DjangoPlan) -> List[str]:
@@ -53,15 +59,22 @@ def step_stages(connection: Any, plan: DjangoPlan) -> List[str]:
         return [_stage_in_django_syzygy(migration, backward) for migration, backward in plan]
     if not plan:
         return []
-    loader = MigrationLoader(connection)
-    if any(_key(migration) not in loader.graph.nodes for migration, _ in plan):  # the target is inside a squashed migration
-        loader = MigrationLoader(connection, replace_migrations=False)
+    loader = _loader_for(connection, plan)
     inference = Inference(loader, connection)
     unsafe = _unsafe(inference, loader, {_key(migration) for migration, backward in plan if not backward})
     known = set(loader.graph.nodes) - unsafe
     return [
         STEP_STAGES[_directed(inference, migration, backward).kind] if _key(migration) in known else UNKNOWN for migration, backward in plan
     ]
+
+
+def guessed_steps(connection: Any, plan: DjangoPlan) -> List[str]:
+    """The IDs of the steps that ``--pre-deploy`` would refuse to guess. :func:`step_stages` calls them PRE_DEPLOY, as plan hashes require."""
+    if uses_django_syzygy() or not any(is_third_party(migration.app_label) for migration, _ in plan):
+        return []
+    loader = _loader_for(connection, plan)
+    pending = {_key(migration) for migration, backward in plan if not backward} & set(loader.graph.nodes)
+    return [".".join(key) for key in _guesses(Inference(loader, connection), pending, _unused(loader, connection))]
 
 
 def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
@@ -128,6 +141,13 @@ def _key(migration: Any) -> Key:
     return migration.app_label, migration.name
 
 
+def _loader_for(connection: Any, plan: DjangoPlan) -> Any:
+    loader = MigrationLoader(connection)
+    if any(_key(migration) not in loader.graph.nodes for migration, _ in plan):  # the target is inside a squashed migration
+        return MigrationLoader(connection, replace_migrations=False)
+    return loader
+
+
 def _directed(inference: Inference, migration: Any, backward: bool) -> Verdict:
     verdict = inference.verdict(_key(migration))
     return verdict.reverted() if backward else verdict
@@ -152,7 +172,14 @@ def _unused(loader: Any, connection: Any) -> _Unused:
         for (app, _), migration in loader.graph.nodes.items()
         if any(isinstance(operation, (RunSQL, SeparateDatabaseAndState)) for operation in migration.operations)
     }
-    return _Unused(not tables and not in_use, set(loader.migrated_apps) - in_use - may_change_other_tables)
+    new_apps = set(loader.migrated_apps) - in_use
+    replaced = {tuple(key) for migration in loader.disk_migrations.values() for key in migration.replaces}  # Django records these, too
+    former_apps = {app for app, _ in set(loader.applied_migrations) - replaced} - set(apps.app_configs)
+    return _Unused(not tables and not in_use, new_apps, new_apps - may_change_other_tables, former_apps)
+
+
+def _guesses(inference: Inference, pending: Set[Key], unused: _Unused) -> List[Key]:
+    return [key for key in sorted(pending) if not unused.is_surely_new(key[0]) and inference.is_guess(key)]
 
 
 def _findings(inference: Inference, loader: Any, pending: Set[Key], unused: _Unused) -> List[Finding]:
@@ -178,13 +205,13 @@ def _pre_deploy_plan(
     pending = {_key(migration) for migration, backward in plan if not backward}
     findings = _findings(inference, loader, pending, unused) if warn else []
     verdicts = [
-        pre("belongs to a new app")
-        if migration.app_label in unused.apps and not _has_authors_stage(inference, _key(migration))
-        else _directed(inference, migration, backward)
+        pre("belongs to a new app") if _runs_as_new(inference, _key(migration), unused) else _directed(inference, migration, backward)
         for migration, backward in plan
     ]
     steps, problems = _pre_deploy_part(loader.graph, plan, verdicts)
     problems += (f"detail: {text}" for text in _described([one for one in findings if one.refuses]))
+    if warn and (guesses := _guesses(inference, pending, unused)):
+        problems.append(_not_guessing(inference, guesses, unused))
     if problems:
         raise AmbiguousPlan("\n".join(["the pre-deploy migrations cannot be determined; nothing was applied", *problems]))
     guessed = [key for key in sorted(pending) if key[0] not in unused.apps and inference.origin(key) is Origin.THIRD_PARTY_FALLBACK]
@@ -199,8 +226,35 @@ def _pre_deploy_plan(
     return steps
 
 
-def _has_authors_stage(inference: Inference, key: Key) -> bool:
-    return inference.declared(key) is not None and inference.origin(key) is Origin.AUTHOR
+def _runs_as_new(inference: Inference, key: Key, unused: _Unused) -> bool:
+    """Whether the migration is pre-deploy whatever it does, because no old code uses its app."""
+    if key[0] not in unused.apps:
+        return False
+    if inference.declared(key):
+        return inference.origin(key) is not Origin.AUTHOR
+    return unused.is_surely_new(key[0]) or not (is_third_party(key[0]) and inference.unknown_effect(key))
+
+
+def _not_guessing(inference: Inference, guesses: List[Key], unused: _Unused) -> str:
+    lines = [
+        f"detail: {'.'.join(key)} belongs to an installed package and has no stage: it {inference.unknown_effect(key)}." for key in guesses
+    ]
+    lines += (
+        f"detail: {app} has no applied migration, but may be a new label of an app that is in the history and no longer installed: "
+        f"{', '.join(sorted(unused.former_apps))}. If it is not, choose pre_deploy."
+        for app in sorted({app for app, _ in guesses} & unused.new_apps)
+    )
+    entries = ", ".join(f'"{".".join(key)}": STAGE' for key in guesses)
+    return "\n".join(
+        [
+            *lines,
+            f"hint: Read the code and the package's release notes, then add {entries} to {OVERRIDE}, where STAGE is one of:",
+            '  "pre_deploy"   It runs while old code is serving. Old code must be able to read its result, and it misses the rows that old '
+            "code writes afterwards.",
+            '  "post_deploy"  It runs after old code has stopped, and sees all rows. Until then, new code must work without it.',
+            "If neither fits, stop the old release and run migrate without --pre-deploy.",
+        ]
+    )
 
 
 def _described(findings: List[Finding]) -> Iterator[str]:

@@ -42,7 +42,13 @@ class Reviewer(Judge):
 
     def verdicts(self, app: str, operation: Any, state: Optional[ProjectState] = None) -> List[Verdict]:
         """One for each effect of the operation. The caller then applies it to the state."""
-        state = state or self.state
+        return self._guarded(operation, lambda: self._verdicts(app, operation, state or self.state))
+
+    def while_waiting(self, app: str, operation: Any) -> List[Verdict]:
+        """How new code is affected by what a post-deploy operation has not removed yet."""
+        return self._guarded(operation, lambda: self._while_waiting(app, operation))
+
+    def _verdicts(self, app: str, operation: Any, state: ProjectState) -> List[Verdict]:
         key = (app, model_of(operation) or "")
         if getattr(operation, "stage", None) is None:
             if isinstance(operation, migrations.SeparateDatabaseAndState):
@@ -51,8 +57,7 @@ class Reviewer(Judge):
                 return self._of_change(state.models[key], operation) or [self._judge(app, operation, state)]
         return [self._judge(app, operation, state)]
 
-    def while_waiting(self, app: str, operation: Any) -> Iterator[Verdict]:
-        """How new code is affected by what a post-deploy operation has not removed yet."""
+    def _while_waiting(self, app: str, operation: Any) -> Iterator[Verdict]:
         model = self.state.models.get((app, model_of(operation)))
         if model is None or not has_table(model.options) or not isinstance(operation, (migrations.RemoveField, migrations.DeleteModel)):
             return

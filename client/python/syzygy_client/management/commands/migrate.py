@@ -56,7 +56,7 @@ from syzygy_client.session import VOTES_UNKNOWN, Elected, GateClosed, Pending, R
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
 from syzygy_client.stages.checks import without_verdicts
-from syzygy_client.stages.planning import PreDeployOption, pending_stages, pre_deploy_executor, step_stages
+from syzygy_client.stages.planning import PreDeployOption, guessed_steps, pending_stages, pre_deploy_executor, step_stages
 from syzygy_client.step_guard import is_guarded
 
 _STAGED = apps.is_installed("syzygy")
@@ -166,7 +166,8 @@ class Command(_Base):
                 quorum, about = options["quorum"], voting(options)
             way: Union[_Alone, _Round] = _Round(self, options, rounds, quorum) if quorum > 1 or about else _Alone(self, options, rounds)
             if isinstance(way, _Alone) and way.needs_gate():
-                way = _Round(self, options, rounds, 1)
+                stages, way = way.stages, _Round(self, options, rounds, 1)
+                way.stages = stages
             if isinstance(way, _Round) and options.get("checks_rollout") and not way.may_vote():
                 return
             way.migrate()
@@ -396,8 +397,9 @@ class _Alone(_Migrate):
             return False
         if self.plan() is None:
             return False
-        stages = step_stages(self.connection, self.planned)
-        held = next((migration for (migration, _), stage in zip(self.planned, stages) if stage != PRE_DEPLOY), None)
+        self.stages.update(dict.fromkeys(guessed_steps(self.connection, self.planned), UNKNOWN))  # no other region has to agree
+        stages = zip(self.planned, step_stages(self.connection, self.planned))
+        held = next((migration for (migration, _), stage in stages if self.stages.get(str(migration), stage) != PRE_DEPLOY), None)
         if held is None:
             self.ungated = {str(migration) for migration, _ in self.planned}
             return False
