@@ -20,6 +20,7 @@ from ..support.postgres import Postgres
 from ..support.processes import ScratchDirectory
 from .releases.application import Application, nullable_columns
 from .releases.catalog import PORTABLE, TYPES
+from .releases.deletes import check_deletes
 from .releases.design import APPS, Design, Developer
 from .releases.project import Project, constant_defaults
 from .shop import CLIENT
@@ -53,6 +54,7 @@ class History:
         """Returns "shipped" or "decision". A release that needs a decision is discarded."""
         files, design = self.project.files(), copy.deepcopy(self._design)
         self._nullable = nullable_columns() | (self._nullable if self._waits else set())
+        began = self.project.log.tell()
         runs = self._rng.choice((1, 1, 2, 3))
         may_ask = any([self._develop(design) for _ in range(runs)])
         if not self.project.passes_check():
@@ -61,7 +63,8 @@ class History:
             self.project.install(self._design)
             return "decision"
         self._design = design
-        self._deploy(self._running, Application(design, self._numbers, self._cells))
+        was_warned = "old code cannot delete" in self.project.log.getvalue()[began:]
+        self._deploy(self._running, Application(design, self._numbers, self._cells), was_warned)
         return "shipped"
 
     def _develop(self, design: Design) -> bool:
@@ -73,15 +76,15 @@ class History:
         self._nullable |= nullable_columns()
         return developer.may_ask
 
-    def _deploy(self, old: Application, new: Application) -> None:
+    def _deploy(self, old: Application, new: Application, was_warned: bool) -> None:
         self.project.migrate("--pre-deploy", after_each=old.create)
-        own = old.create()
+        old.create()
         new.create()
         old.read(self._nullable)
-        old.delete(own)  # a row that new code refers to is protected by the new foreign key
+        check_deletes(old.registry, new.registry, was_warned)
         old.create()
         new.read(self._nullable)
-        new.delete()
+        check_deletes(new.registry, new.registry, False)
         self._running, self._waits = new, self._rng.random() < 0.25
         if not self._waits:
             self.finish()
@@ -89,7 +92,7 @@ class History:
     def finish(self) -> None:
         self.project.migrate(after_each=self._running.create)
         self._running.read(set())
-        self._running.delete()
+        check_deletes(self._running.registry, self._running.registry, False)
 
 
 class ReleasesTest(unittest.TestCase):

@@ -18,7 +18,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.loader import MigrationLoader
 
 from ..errors import SyzygyError
-from ..kept_defaults import keeping_defaults
+from ..kept import keeping
 from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
 from .config import OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
 from .findings import Finding, review_release
@@ -103,7 +103,7 @@ def pre_deploy_executor(base: Type[MigrationExecutor], warn: Optional[Callable[[
     in the middle of a deployment therefore plans the same remaining steps.
     """
 
-    class PreDeployExecutor(keeping_defaults(base)):  # type: ignore[misc]
+    class PreDeployExecutor(keeping(base, warn)):  # type: ignore[misc]
         unused: Optional[_Unused] = None
 
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:

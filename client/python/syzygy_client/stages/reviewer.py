@@ -11,6 +11,7 @@ from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
 from django.db.models import NOT_PROVIDED
 
+from ..on_delete import PROTECTING
 from ..operations import DropDatabaseDefault, SetDatabaseDefault
 from .constraints import UniqueKey, condition_of, involved_fields, is_tighter, key_of, named, together, unique_keys
 from .fields import alterations, db_default, has_shareable_default, is_required, judge_addition
@@ -75,8 +76,8 @@ class Reviewer(Judge):
         return self.final.models.get((model.app_label, model.name_lower))
 
     def blocks_deletes(self, model: Any, field: Any) -> bool:
-        """For a field that new code lacks. Django cascades in Python, along the keys that its models have."""
-        if not field.is_relation or getattr(field.remote_field, "through", None):
+        """For a field that new code lacks. Django cascades in Python, along the keys that its models have. A protected row stays so."""
+        if not field.is_relation or getattr(field.remote_field, "through", None) or field.remote_field.on_delete in PROTECTING:
             return False
         enforced = field.remote_field.db_constraint if field.many_to_many else getattr(field, "db_constraint", False)
         in_database = hasattr(field.remote_field.on_delete, "operation")  # DB_CASCADE and the like, since Django 6.1

@@ -65,6 +65,10 @@ def split(changes: Changes, inference: Inference, ask_default: AskDefault, name:
     return result
 
 
+def state_after(state: ProjectState, changes: Changes) -> ProjectState:
+    return _after(state, _in_order(renames_first(changes)))
+
+
 def _key(migration: Any) -> Key:
     return migration.app_label, migration.name
 

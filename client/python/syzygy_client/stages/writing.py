@@ -8,18 +8,20 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
+from django.db.migrations.state import ProjectState
 from django.db.migrations.writer import MigrationWriter
 from django.db.models import NOT_PROVIDED
 
+from ..on_delete import Deletes, changes_relations
 from .checks import order_hint
-from .config import parse_stage
+from .config import Key, parse_stage
 from .findings import Finding
 from .halves import Halves
 from .inference import GENERATED, QUESTION, Inference, Origin
 from .operations import advance
 from .renames import Changes
 from .reviewer import Reviewer
-from .split import Staged, split
+from .split import Staged, split, state_after
 from .verdict import UNKNOWN_EFFECT, Kind, Verdict
 from .waiting import deferred
 
@@ -36,8 +38,14 @@ class SplitsMigrations(BaseCommand):
     def staged(self, changes: Changes) -> Changes:
         """The migrations to write instead of `changes`. Reports those that cannot ship as they are."""
         inference = Inference(MigrationLoader(None, ignore_no_migrations=True), connections[DEFAULT_DB_ALIAS])
+        updated = {key[0]: key for app in changes for key in inference.graph.leaf_nodes(app)} if self.update else {}
+        before = inference.empty_state()
+        for migration in inference.ordered:
+            if (migration.app_label, migration.name) not in updated.values():
+                migration.mutate_state(before, preserve=False)
+        self._warn_about_deletes(before.clone(), state_after(before, changes), inference.connection)
         if self.update:
-            _refuse_mixed_update(changes, inference)
+            _refuse_mixed_update(changes, inference, updated, before)
             return changes
         result: Changes = {app: [] for app in changes}
         for one in split(changes, inference, self._ask_default, self.migration_name or ""):
@@ -69,6 +77,11 @@ class SplitsMigrations(BaseCommand):
             self.log("")
             return NOT_PROVIDED
 
+    def _warn_about_deletes(self, old: ProjectState, new: ProjectState, connection: Any) -> None:
+        if changes_relations(old, new):
+            for text in Deletes(old.apps, new.apps).warnings(connection):
+                self.stderr.write(f"warning: {text}")
+
     def _warn_about(self, new: Staged) -> None:
         if new.question:
             finding = Finding((new.migration.app_label, new.migration.name), Origin.INFERENCE, -1, UNKNOWN_EFFECT, new.question)
@@ -77,11 +90,9 @@ class SplitsMigrations(BaseCommand):
             self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {order_hint(key)}")
 
 
-def _refuse_mixed_update(changes: Changes, inference: Inference) -> None:
-    """With ``--update``, `changes` holds the last migration of each app, extended by the new operations."""
-    graph, waiting = inference.graph, deferred(inference)
-    leaves = {key[0]: key for app in changes for key in graph.leaf_nodes(app)}
-    state = graph.make_state([key for key in graph.nodes if key not in leaves.values()])
+def _refuse_mixed_update(changes: Changes, inference: Inference, leaves: Dict[str, Key], state: ProjectState) -> None:
+    """With ``--update``, `changes` holds the last migration of each app, extended by the new operations. `state` lacks those `leaves`."""
+    waiting = deferred(inference)
     for app, (migration,) in changes.items():
         reviewer = Reviewer(state, migration.mutate_state(state), inference.connection)
         halves = Halves(reviewer, inference.connection, lambda _: None)

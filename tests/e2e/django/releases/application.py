@@ -5,7 +5,6 @@ import itertools
 from typing import Any
 
 from django.apps import apps
-from django.db import connection, transaction
 from django.db.migrations.state import ProjectState
 
 from .catalog import TYPES
@@ -19,12 +18,13 @@ class Application:
 
     def __init__(self, design: Design, numbers: "itertools.count[int]", cells: dict[Cell, Any]) -> None:
         self._design, self._numbers, self._cells = copy.deepcopy(design), numbers, cells
-        registry = ProjectState.from_apps(apps).apps
-        self._classes = {model: registry.get_model(model.app, model.name) for model in self._design.models}
+        self.registry = ProjectState.from_apps(apps).apps
+        self._classes = {model: self.registry.get_model(model.app, model.name) for model in self._design.models}
 
-    def create(self) -> list[Any]:
+    def create(self) -> None:
         """A row of each model with every field, and two with the fewest."""
-        return [self._create(model, everything) for model in self._design.models for everything in (True, False, False)]
+        for model, everything in itertools.product(self._design.models, (True, False, False)):
+            self._create(model, everything)
 
     def _create(self, model: Model, everything: bool) -> Any:
         given = {name: one for name, one in model.fields.items() if one.type != "many" and (everything or _is_needed(one))}
@@ -53,16 +53,6 @@ class Application:
                 assert found == written, f"{where} is {found!r}, and {written!r} was written"
             for row in rows[-2:]:
                 row.save()
-
-    def delete(self, rows: list[Any] | None = None) -> None:
-        """Deletes these rows, or else the rows of each model in turn, and rolls back."""
-        for model in self._classes.values():
-            with transaction.atomic():
-                (
-                    model.objects.all() if rows is None else model.objects.filter(pk__in=[row.pk for row in rows if type(row) is model])
-                ).delete()
-                connection.check_constraints()
-                transaction.set_rollback(True)
 
 
 def nullable_columns() -> set[tuple[str, str]]:

@@ -19,6 +19,7 @@ from django.utils import timezone
 from {__package__}.catalog import token
 """
 CONDITION = "condition" if django.VERSION >= (5, 1) else "check"
+ON_DELETE = ("CASCADE", "CASCADE", "CASCADE", "CASCADE", "PROTECT", "RESTRICT")
 RELATIONS = {"key": "ForeignKey", "one": "OneToOneField", "many": "ManyToManyField"}
 
 
@@ -168,12 +169,14 @@ class Developer:
         earlier = self.design.models[: self.design.models.index(model)]
         if not earlier or model.name in self._touched:
             return False
-        target, cascade = self._rng.choice(earlier), {"on_delete": "CASCADE", "related_name": repr(self.design.name("r"))}
+        target, named = self._rng.choice(earlier), {"related_name": repr(self.design.name("r"))}
+        required = {**named, "on_delete": self._rng.choice(ON_DELETE)}
+        optional = {**named, "on_delete": self._rng.choice((*ON_DELETE, "SET_NULL", "SET_NULL")), "null": "True"}
         choices = [
-            Field("key", {**cascade, "null": "True"}, target),
-            Field("one", {**cascade, "null": "True"}, target),
-            Field("many", {"related_name": cascade["related_name"]}, target),
-            Field("key", cascade, target) if is_new else Field("key", {**cascade, "default": "1"}, earlier[0]),
+            Field("key", optional, target),
+            Field("one", optional, target),
+            Field("many", named, target),
+            Field("key", required, target) if is_new else Field("key", {**required, "default": "1"}, earlier[0]),
         ]
         self._touched.add(target.name)
         return self._put(model, self._rng.choice(choices))

@@ -46,7 +46,7 @@ from syzygy_client.executor import (
 )
 from syzygy_client.fence import Busy, Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
-from syzygy_client.kept_defaults import drop_kept_defaults, keeping_defaults, kept_columns
+from syzygy_client.kept import drop_kept, has_kept, keeping
 from syzygy_client.manifest import manifest_of
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
@@ -156,8 +156,8 @@ class Command(_Base):
         nested = is_guarded(connections[options["database"]])
         if rounds is None or nested or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
             super().handle(*args, **options)
-            if not nested and _has_defaults_to_drop(options):
-                drop_kept_defaults(connections[options["database"]])
+            if not nested and _has_kept_to_drop(options):
+                drop_kept(connections[options["database"]])
         elif options.get("wait"):
             _Waiter(self, options, rounds).wait()
         else:
@@ -173,8 +173,8 @@ class Command(_Base):
             way.migrate()
             if options.get("checks_release"):
                 way.refuse_incompatible()
-            if _has_defaults_to_drop(options):
-                way.drop_kept_defaults()
+            if _has_kept_to_drop(options):
+                way.drop_kept()
 
     def execute(self, *args: Any, **options: Any) -> Any:
         # A post-deploy migration must not lose the default of a column that a later one removes.
@@ -190,10 +190,10 @@ def _is_pre_deploy(options: Mapping[str, Any]) -> bool:
     return options.get("stage") is Stage.PRE_DEPLOY if _STAGED else bool(options.get("pre_deploy"))
 
 
-def _has_defaults_to_drop(options: Mapping[str, Any]) -> bool:
-    """Whether this command is the post-deploy stage of all apps, and defaults were kept for old code."""
+def _has_kept_to_drop(options: Mapping[str, Any]) -> bool:
+    """Whether this command is the post-deploy stage of all apps, and something was kept for old code."""
     is_partial = _STAGED or any(options.get(name) for name in ("pre_deploy", "app_label", "fake", *LOOKS_ONLY))
-    return not is_partial and bool(kept_columns(connections[options["database"]]))
+    return not is_partial and has_kept(connections[options["database"]])
 
 
 class _Migrate:
@@ -208,7 +208,7 @@ class _Migrate:
             warn = None if options.get("wait") else self.warn  # the process that applies the release judges it
             self.executor = PreDeployMigrationExecutor if _STAGED else pre_deploy_executor(self.executor, warn)
         elif self.guards_old_code() and not _STAGED:
-            self.executor = keeping_defaults(self.executor)
+            self.executor = keeping(self.executor, self.warn)
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({_user()}@{socket.gethostname()})"
@@ -229,15 +229,15 @@ class _Migrate:
         asked = self.rounds.presence or options.get("release") or (options.get("quorum") or 1) > 1 or voting(options)
         return bool(asked) and not options.get("ignore_gate", True)
 
-    def drop_kept_defaults(self) -> None:
-        """A default that stays does no harm, so an obstacle is only reported."""
+    def drop_kept(self) -> None:
+        """What stays does no harm, so an obstacle is only reported."""
         try:
             if self.plan() is not None:  # a vote leaves migrations pending
                 return
             why = self._why_old_code_may_run()
             if why is None:
                 with self.target.holding(None, self.rounds.lock_timeout) if self.target else nullcontext():
-                    drop_kept_defaults(self.connection)
+                    drop_kept(self.connection)
                 return
         except Busy:
             why = "another process is migrating"
@@ -246,7 +246,7 @@ class _Migrate:
         except DatabaseError as error:
             why = words_of(error)
         self.say(
-            f"the database defaults that were kept for old code stay for now: {why}. A later migrate drops them; "
+            f"the database defaults and ON DELETE actions that were kept for old code stay for now: {why}. A later migrate drops them; "
             "migrate --ignore-gate does so at once"
         )
 

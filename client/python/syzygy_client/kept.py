@@ -1,0 +1,25 @@
+"""What ``migrate`` keeps in the database while two releases run: column defaults and ON DELETE actions. No migration file contains them."""
+
+from typing import Any, Callable, Optional, Type
+
+from django.db.migrations.executor import MigrationExecutor
+
+from .kept_actions import drop_kept_actions, has_kept_actions, keeping_actions
+from .kept_defaults import drop_kept_defaults, keeping_defaults, kept_columns
+
+
+def keeping(base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]]) -> Type[MigrationExecutor]:
+    """An executor for migrations that are applied while old code may be running."""
+    return keeping_actions(keeping_defaults(base), warn)
+
+
+def has_kept(connection: Any) -> bool:
+    return bool(kept_columns(connection)) or has_kept_actions(connection)
+
+
+def drop_kept(connection: Any) -> None:
+    """Requires that no migration is pending, and that old code has stopped."""
+    if kept_columns(connection):
+        drop_kept_defaults(connection)
+    if has_kept_actions(connection):
+        drop_kept_actions(connection)
