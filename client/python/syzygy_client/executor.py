@@ -19,7 +19,7 @@ from .compare import Claim
 from .daemon import Message
 from .databases import Postgres, is_lock_timeout, state_of
 from .fence import Busy, Changed, Footing, Name, Target, Unfinished, words_of
-from .forecast import expected_locks, is_repeatable
+from .forecast import expected_locks, is_repeatable, uses_transaction
 from .lock_wait import LockNotGranted, LockWait, StartOver
 from .manifest import MigrationFile
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
@@ -83,11 +83,6 @@ def limited(base: Type[MigrationExecutor], prefix: Plan) -> Type[MigrationExecut
             return plan if clean_start else [(migration, backward) for migration, backward in plan if str(migration) in ids]
 
     return Limited
-
-
-def uses_transaction(connection: Any, atomic: bool) -> bool:
-    """A backend may run even an atomic migration without one."""
-    return bool(connection.schema_editor(atomic=atomic).atomic_migration)
 
 
 def step_of(migration: Migration, backward: bool, staged: bool, fake: bool, unknown: str) -> Step:

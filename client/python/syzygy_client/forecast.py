@@ -13,6 +13,11 @@ _SQL_ONLY_PACKAGES = ("django", "syzygy", "syzygy_client")  # apart from RunPyth
 _PURE_DEFAULTS = ("builtins", "datetime", "decimal", "django", "uuid")
 
 
+def uses_transaction(connection: Any, atomic: bool) -> bool:
+    """A backend may run even an atomic migration without one."""
+    return bool(connection.schema_editor(atomic=atomic).atomic_migration)
+
+
 def is_repeatable(migration: Migration) -> bool:
     """True if a rollback undoes all of it: it calls no code of the project, and leaves its transaction alone."""
     own_methods = type(migration).apply is not Migration.apply or type(migration).unapply is not Migration.unapply
@@ -24,8 +29,8 @@ def _is_repeatable(operation: Any) -> bool:
     if isinstance(operation, migrations.RunPython) or any(_package(method) not in _SQL_ONLY_PACKAGES for method in methods):
         return False
     if isinstance(operation, migrations.RunSQL):
-        scripts = [(sql, statements(sql)) for sql in (*_scripts(operation.sql), *_scripts(operation.reverse_sql))]
-        return not any(controls_transaction(parts) or handles_errors(sql, parts) for sql, parts in scripts)
+        texts = [(sql, statements(sql)) for sql in (*scripts(operation.sql), *scripts(operation.reverse_sql))]
+        return not any(controls_transaction(parts) or handles_errors(sql, parts) for sql, parts in texts)
     default = getattr(getattr(operation, "field", None), "default", None)
     return not callable(default) or _package(default) in _PURE_DEFAULTS
 
@@ -42,7 +47,7 @@ def _flattened(operations: Sequence[Any]) -> Iterator[Any]:
             yield operation
 
 
-def _scripts(sql: Any) -> List[str]:
+def scripts(sql: Any) -> List[str]:
     """The texts in an argument of RunSQL."""
     items = sql if isinstance(sql, (list, tuple)) else [sql or ""]
     return [str(item[0] if isinstance(item, (list, tuple)) else item) for item in items]
@@ -63,7 +68,7 @@ class _Forecast:
             return
         if isinstance(operation, migrations.RunSQL):
             if router.allow_migrate(self._connection.alias, self._app, **operation.hints):
-                for sql in _scripts(operation.reverse_sql if self._backward else operation.sql):
+                for sql in scripts(operation.reverse_sql if self._backward else operation.sql):
                     yield from table_locks(statements(sql))
             return
         model = self._model(getattr(operation, "model_name", None) or getattr(operation, "name", None))

@@ -16,6 +16,7 @@ from .databases import ABORTED, IDLE
 from .fence import Busy, Changed, Footing, Target
 from .heartbeat import Heartbeat
 from .lock_wait import LockWait
+from .patching import replaced
 from .plan import Step
 from .statements import ending, is_plain_query, sets_isolation, statements
 
@@ -103,9 +104,9 @@ class StepGuard:
 
         self.started, self._began = True, time.monotonic()
         with ExitStack() as stack:
-            stack.enter_context(_replaced(connection, "commit", lambda: end("COMMIT", commit)))
-            stack.enter_context(_replaced(connection, "rollback", lambda: end("ROLLBACK", rollback)))
-            stack.enter_context(_replaced(connection, "close", lambda: end("", close)))
+            stack.enter_context(replaced(connection, "commit", lambda: end("COMMIT", commit)))
+            stack.enter_context(replaced(connection, "rollback", lambda: end("ROLLBACK", rollback)))
+            stack.enter_context(replaced(connection, "close", lambda: end("", close)))
             stack.enter_context(connection.execute_wrapper(self._statement))
             stack.enter_context(heartbeat)
             yield
@@ -129,7 +130,7 @@ class StepGuard:
 
             return call
 
-        with _replaced(migration, "apply", unnested(migration.apply)), _replaced(migration, "unapply", unnested(migration.unapply)):
+        with replaced(migration, "apply", unnested(migration.apply)), replaced(migration, "unapply", unnested(migration.unapply)):
             yield
 
     def _statement(self, execute: Callable[..., T], sql: Any, params: Any, many: bool, context: Any) -> T:
@@ -221,18 +222,3 @@ class StepGuard:
 def is_guarded(connection: Any) -> bool:
     """Is a migration running on this connection? What it calls is part of it."""
     return any(isinstance(getattr(wrapper, "__self__", None), StepGuard) for wrapper in connection.execute_wrappers)
-
-
-@contextmanager
-def _replaced(owner: object, name: str, value: object) -> Iterator[None]:
-    """Overrides a method on one object."""
-    own = vars(owner)
-    before = own.get(name)
-    own[name] = value
-    try:
-        yield
-    finally:
-        if before is None:
-            del own[name]
-        else:
-            own[name] = before

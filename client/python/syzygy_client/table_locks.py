@@ -51,6 +51,15 @@ def table_locks(statements: Sequence[str]) -> Tuple[TableLock, ...]:
     return tuple(dict.fromkeys(lock for statement in statements for lock in _locks(statement)))
 
 
+def may_scan(statement: str) -> bool:
+    """Whether it can read a whole table while it holds its first lock. A type change counts, although some need no rewrite."""
+    altering = r"\b(?:SET NOT NULL|TYPE|UNIQUE|PRIMARY KEY|CHECK|EXCLUDE|FOREIGN KEY|STORED)\b|\bDEFAULT\b.*\bREFERENCES\b"
+    words = re.sub(r'"[^"]*"', "_", statement)
+    if re.match(r"ALTER TABLE ", words, re.I):
+        return bool(re.search(altering, words, re.I)) and not re.search(r"\bNOT VALID\b|\bUSING INDEX\b", words, re.I)
+    return bool(re.match(r"CREATE (?:UNIQUE )?INDEX (?!CONCURRENTLY )", words, re.I))
+
+
 def _locks(statement: str) -> Iterator[TableLock]:
     for pattern, mode in _SIMPLE:
         if found := re.match(pattern, statement, re.I):

@@ -1,6 +1,7 @@
 """Migrations of an installed package, which the user cannot edit. $SYZYGYD and $SYZYGY name the binaries."""
 
 import json
+import re
 import sqlite3
 import unittest
 import urllib.request
@@ -127,6 +128,30 @@ class PackageTest(StagedTest):
         self.assertEqual(self.shop.fills(), 0)
         self.manage("migrate")
         self.assertEqual(self.shop.fills(), 1)
+
+    def test_a_removed_required_column_ships_as_advised(self) -> None:
+        self.shop.step("0002_sealed", SEALED, "0001_initial")
+        self.manage("migrate")
+        self.shop.step("0003_less", 'migrations.RemoveField("Order", "sealed")', "0002_sealed")
+        lines = [line for line in self.manage("migrate", "--pre-deploy", code=65).splitlines() if line.startswith("    ")]
+        self.shop.write("own/migrations/__init__.py", "")
+        self.shop.write(
+            "own/migrations/0001_a.py", "\n".join(["from django.db import migrations", "class Migration(migrations.Migration):", *lines])
+        )
+        self.shop.apps += " own"
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0003_less": "post_deploy"}\n')
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.query(INSERT), [(None,)])
+        self.manage("migrate")
+
+    def test_a_lock_on_a_large_table_is_named(self) -> None:
+        with self.postgres.connect(self.shop.database) as connection:
+            connection.execute("INSERT INTO shop_order SELECT generate_series(1, 110000); ANALYZE shop_order")
+        self.shop.step("0002_size", 'migrations.AddField("Order", "size", models.IntegerField(null=True))', "0001_initial")
+        self.shop.step("0003_index", 'migrations.AddIndex("Order", models.Index(fields=["size"], name="i"))', "0002_size")
+        self.shop.step("0004_key", 'migrations.AddField("Order", "key", models.IntegerField(null=True, db_index=True))', "0003_index")
+        warned = re.findall(r'warning: (\S+) may scan .* "shop_order" .* in (.*) mode', self.manage("migrate", "--pre-deploy"))
+        self.assertEqual(warned, [("shop.0003_index", "SHARE"), ("shop.0004_key", "ACCESS EXCLUSIVE")])
 
     def test_code_that_does_nothing_is_not_refused(self) -> None:
         self.shop.step(

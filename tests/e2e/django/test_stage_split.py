@@ -59,7 +59,7 @@ def staged(*runs: List[ModelState]) -> Dict[str, List[Tuple[str, List[str]]]]:
     """By app, the stage and the operations of each migration of the last run. No pre-deploy one may wait for a post-deploy one."""
     loader, result = developed(*runs)
     found: Dict[str, List[Tuple[str, List[str]]]] = {}
-    for migration, stage, question, _ in result:
+    for migration, stage, question, *_ in result:
         name = (migration.app_label, migration.name)
         before = [loader.graph.nodes[one].stage for one in loader.graph.forwards_plan(name)]
         assert stage is not Stage.PRE_DEPLOY or Stage.POST_DEPLOY not in before, f"{name} waits for the deployment"
@@ -189,7 +189,7 @@ class SplitTest(unittest.TestCase):
 
     def test_a_later_run_waits_for_a_post_deploy_migration_that_frees_its_name(self) -> None:
         runs = [model("shop.A", a=f.TextField(null=True))], [model("shop.A")], [model("shop.A", a=f.IntegerField(null=True))]
-        ((migration, _, _, waits_for),) = developed(*runs)[1]
+        ((migration, _, _, waits_for, _),) = developed(*runs)[1]
         self.assertEqual((migration.dependencies, waits_for), ([("shop", "0002_remove_a_a")], (("shop", "0002_remove_a_a"),)))
 
 

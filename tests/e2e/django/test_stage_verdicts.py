@@ -111,6 +111,47 @@ class VerdictTest(StagedTest):
         self.manage("migrate", "shop", "0003", "--pre-deploy")
         self.assertEqual(self.shop.query("INSERT INTO shop_order DEFAULT VALUES RETURNING key IS NOT NULL"), [(True,)])
 
+    def test_a_rename_is_advised_to_keep_its_column(self) -> None:
+        self.develop("weight = IntegerField(null=True)")
+        self.manage("migrate")
+        advice = "set the field's db_column to the old column name"
+        self.assertIn(advice, self.develop("mass = IntegerField(null=True)", answers="y\n"))
+        self.assertIn(advice, self.manage("check", code=1))
+        self.newest().unlink()
+        self.assertNotIn("warning", self.develop("mass = IntegerField(null=True, db_column='weight')", answers="y\n"))
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.query("SELECT weight FROM shop_order"), [])
+
+    def test_a_squash_of_both_stages_passes_check_and_is_not_deployed_as_one(self) -> None:
+        self.shop.step("0002_size", 'migrations.AddField("Order", "size", models.IntegerField(null=True))', "0001_initial")
+        self.shop.step("0003_remove", REMOVE, "0002_size")
+        self.manage("squashmigrations", "--noinput", "shop", "0002", "0003")
+        self.assertIn("no issues", self.manage("check"))
+        self.assertIn("Deploy the migrations that it replaces first", self.manage("migrate", "--pre-deploy", code=65))
+
+    def test_a_backfill_marker_is_refused_unless_the_app_is_new(self) -> None:
+        update = "UPDATE shop_order SET note = 'a' WHERE note IS NULL"
+        self.shop.step("0002_fill", f'migrations.RunSQL("{update}", "")', "0001_initial", more='stage = "post_deploy"')
+        said = self.manage("syzygylint", "--no-cache", "shop.0002")
+        self.assertIn("use RunPython with a loop", said)
+        self.assertNotIn("syzygy:backfill", said)
+        self.shop.step("0002_fill", f'migrations.RunSQL(["-- syzygy:backfill\\n{update}"])', "0001_initial", more='stage = "post_deploy"')
+        self.assertIn("[backfill-marker]", self.manage("syzygylint", "--no-cache", "shop.0002", code=1))
+        for words, target in ((["--pre-deploy"], self.shop.target), ([], self.shop.target), ([], "")):
+            self.assertIn("only SQL files support", self.manage("migrate", *words, code=65, SYZYGY_TARGET=target))
+        self.manage("migrate", "shop", "zero")
+        self.manage("migrate")
+
+    def test_the_linter_reads_the_sql_of_a_backend_without_transactions(self) -> None:
+        self.shop.write("settings.py", STAGES + 'DATABASES["default"]["ENGINE"] = "django_zero_downtime_migrations.backends.postgres"\n')
+        self.develop("a = IntegerField(null=True); b = IntegerField(null=True)")
+        self.manage("migrate")
+        self.develop(
+            "a = IntegerField(null=True, db_index=True); b = IntegerField(); c = ForeignKey('self', CASCADE, null=True)", "--noinput"
+        )
+        said = self.manage("syzygylint", "--no-cache")
+        self.assertNotIn("sql-unknown", said)
+
     def test_no_split(self) -> None:
         self.develop("size = IntegerField(default=1)", "--no-split", "-n", "size")
         self.assertEqual(self.newest().name, "0002_size.py")

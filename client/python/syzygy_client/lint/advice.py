@@ -1,5 +1,6 @@
 """Advice in terms of Django operations for the rules of `syzygy lint`, and the rules that exist only for Django."""
 
+import re
 from typing import Dict, NamedTuple, Tuple
 
 _CONCURRENTLY = "In a separate migration with atomic = False, use django.contrib.postgres.operations."
@@ -7,9 +8,11 @@ _NOT_NULL = (
     "Add the field with null=True and deploy code that fills it. Backfill old rows in batches (RunPython, atomic = False). Then run "
     "AlterField to null=False, after the deployment."
 )
-_NEW_COLUMN = "Give the field db_default=… (Django 5.0 or later): inserts by old code then get that value. Or use null=True."
+_NEW_COLUMN = "Give the field db_default=… (Django 5.0 or later): inserts by old code then get that value. Or use null=True, especially if it is unique."
 _CONSTRAINT = (
-    "AddConstraintNotValid from django.contrib.postgres.operations, after the deployment, and ValidateConstraint in a separate migration."
+    "AddConstraintNotValid from django.contrib.postgres.operations, after the deployment, and ValidateConstraint in a separate migration. "
+    "For a field's own CHECK, as in PositiveIntegerField, use RunSQL with the operation as its state_operations: add the CHECK as NOT VALID, and "
+    "VALIDATE CONSTRAINT in a separate migration."
 )
 _FOREIGN_KEY = (
     "Add the field with db_constraint=False. To have the database enforce it, use RunSQL with ADD CONSTRAINT … FOREIGN KEY … NOT VALID, and VALIDATE "
@@ -17,6 +20,7 @@ _FOREIGN_KEY = (
 )
 _AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
 _RETYPE = "Add a new field, write to both, backfill old rows in batches (RunPython, atomic = False), switch reads to the new field, then remove the old one."
+BATCHES = "In a migration with atomic = False, use RunPython with a loop that changes a few thousand rows at a time, or use a separate management command."
 
 INSTEAD: Dict[str, str] = {
     "create-index": f"{_CONCURRENTLY}AddIndexConcurrently. For a field's db_index=True: Meta.indexes instead.",
@@ -26,7 +30,7 @@ INSTEAD: Dict[str, str] = {
     "default-dropped-at-once": _NEW_COLUMN,
     "drop-default": "Keep db_default=… until no old code runs.",
     "set-not-null": _NOT_NULL,
-    "set-not-null-scan": "RunSQL with ADD CONSTRAINT … CHECK (column IS NOT NULL) NOT VALID, VALIDATE CONSTRAINT in a separate migration; then AlterField, which then does not scan the table.",
+    "set-not-null-scan": "RunSQL with ADD CONSTRAINT … CHECK (column IS NOT NULL) NOT VALID, VALIDATE CONSTRAINT in a separate migration; then RunSQL with SET NOT NULL, which does not scan the table, and the AlterField as its state_operations.",
     "drop-column": f"{_AFTER} Before it, AlterField to null=True, or a db_default=…, lets new code leave the column out.",
     "drop-not-null-column": "Before the deployment AlterField to null=True, or give it a db_default=…, so that new code can leave the column out; RemoveField after it.",
     "drop-table": _AFTER,
@@ -46,7 +50,8 @@ INSTEAD: Dict[str, str] = {
     "narrow-type": _RETYPE,
     "rewrite-type": _RETYPE,
     "volatile-default": "Add the field with null=True, fill the rows in batches (RunPython, atomic = False), then AlterField.",
-    "update-everything": "RunPython in batches, in a migration with atomic = False, or a separate management command.",
+    "update-everything": BATCHES,
+    "stale-fill": "Fill the column in a post-deploy migration, when no old code writes to the table.",
     "not-in-transaction": "Set atomic = False in the migration.",
     "transaction-control": "Set atomic = False in the migration, or remove BEGIN and COMMIT from its SQL.",
     "stage-ambiguous": "Split the migration, set stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in it, or use MIGRATION_STAGES_OVERRIDE.",
@@ -82,6 +87,7 @@ OWN: Dict[str, Rule] = {
         "SQL that a RunPython executes is not checked. It may break running code, block queries or lose data.",
         "Move the statement to a RunSQL operation.",
     ),
+    "backfill-marker": Rule("cannot work", "error", "Only SQL files run in batches. migrate refuses the migration.", f"{BATCHES} For a small table, remove the comment."),
     "model-variable": Rule("quality", "note", "Readers search for the model's name.", "Name the variable after the model."),
     "python-arguments": Rule("quality", "note", "Django passes them by position, but readers expect the usual names.", "def forwards(apps, schema_editor):"),
     "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, states that nothing needs undoing."),
@@ -120,6 +126,14 @@ def rule_of_operation(name: str) -> Rule:
     code = "new" if name in _OF_NEW_CODE else "old"
     why = f"The {code} release may fail while both run."
     return Rule(f"breaks {code} code", "warning" if name in _WARNINGS else "error", why, "Move the operation to the other stage.")
+
+
+def for_django(advice: str) -> str:
+    """The program's advice for a rule that INSTEAD lacks, without the markers and commands that work only for SQL files."""
+    if "syzygy:backfill" in advice:
+        return BATCHES
+    advice = re.sub(r"-- syzygy:stage (\w+)", r'-- stage = "\1"', advice).replace("-- syzygy:no-transaction", "-- atomic = False")
+    return re.sub(r"(?m) *--[^\n]*syzygy split[^\n]*", "", advice).strip("\n")
 
 
 def rules_of(name: str) -> Tuple[str, ...]:

@@ -11,12 +11,14 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.migrations import RunPython, RunSQL
 from django.db.migrations.exceptions import NodeNotFoundError
 
+from ..backfills import marked_operations
+from ..forecast import uses_transaction
 from ..run_python import look_at
 from ..stages.config import enabled
 from ..stages.findings import review_in
 from ..stages.inference import Inference
 from ..stages.verdict import Kind
-from .advice import INSTEAD, OWN, Rule, rule_of_operation, rules_of
+from .advice import INSTEAD, OWN, Rule, for_django, rule_of_operation, rules_of
 from .locks import locked_by
 from .program import Failed, run
 from .report import Finding, Report
@@ -149,7 +151,7 @@ class Project:
             lines = [f"-- {migration}"]
             if stages[key]:
                 lines.append(f"-- syzygy:stage {stages[key]}")
-            if not migration.atomic:
+            if not uses_transaction(self.connection, migration.atomic):
                 lines.append("-- syzygy:no-transaction")
             needs = [numbers[parent] for parent in parents(self.loader, key) if parent in numbers] or ([0] if BEFORE in written else [])
             lines.append("-- syzygy:depends " + (" ".join(f"{number:05}" for number in needs) or "none"))
@@ -258,7 +260,7 @@ class Project:
             if statement.anew and one["rule"] in ("new-foreign-key", "foreign-key-scan"):
                 continue
             in_python = _renumbered(one["message"], operations, self.source(key))
-            safe = one["safe"].replace("-- syzygy:no-transaction", "-- atomic = False")
+            safe = for_django(one["safe"])
             self._add(
                 report,
                 key,
@@ -284,7 +286,9 @@ class Project:
                     self._add(report, key, found.rule, found.message + where, number, line=found.line if here else 0, hashed=hashed)
                 locked = (
                     locked_by(part for part in written.parts if not part.late and part.pythons < pythons)
-                    if migration.atomic and self.dialect == "postgresql" and operation.code is not RunPython.noop
+                    if self.dialect == "postgresql"
+                    and uses_transaction(self.connection, migration.atomic)
+                    and operation.code is not RunPython.noop
                     else None
                 )
                 if locked:
@@ -299,6 +303,8 @@ class Project:
                     )
             elif isinstance(operation, RunSQL) and not operation.reversible:
                 self._add(report, key, "no-way-back", "RunSQL has no reverse_sql, and so the migration cannot be reverted", number)
+        for number in marked_operations(migration):
+            self._add(report, key, "backfill-marker", "RunSQL is marked as a backfill, but would run as one statement", number)
         for number, table, column in abandoned_columns(self.loader, key):
             message = f"removes a field only from Django's state, while column {column} of table {table} stays NOT NULL without a default"
             self._add(report, key, "state-only-removal", message, number)

@@ -20,7 +20,7 @@ from django.db.migrations.exceptions import NodeNotFoundError
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 
-from .. import __version__
+from .. import __version__, patching
 
 Key = Tuple[str, str]
 BEFORE: Key = ("", "before")  # the tables that are there before the first migration that is looked at
@@ -252,7 +252,14 @@ def _file_of(instance: object) -> bytes:
 
 def _surroundings(connection: Any) -> Tuple[str, ...]:
     routers = [type(one).__name__ + hashlib.sha256(_file_of(one)).hexdigest() for one in router.routers]
-    return (__version__, django.get_version(), connection.vendor, settings.AUTH_USER_MODEL, settings.DEFAULT_AUTO_FIELD, *routers)
+    return (
+        __version__,
+        django.get_version(),
+        connection.settings_dict["ENGINE"],
+        settings.AUTH_USER_MODEL,
+        settings.DEFAULT_AUTO_FIELD,
+        *routers,
+    )
 
 
 def _editor(connection: Any) -> Any:
@@ -272,13 +279,15 @@ def _editor(connection: Any) -> Any:
 
         def execute(self, sql: Any, params: Any = ()) -> None:
             """Django has the driver fill in values for PostgreSQL, which takes a connection."""
-            if params is not None and connection.vendor == "postgresql":
-                if isinstance(params, Mapping):
-                    sql = str(sql) % {name: self._literal(value) for name, value in params.items()}
-                else:
-                    sql = str(sql) % tuple(self._literal(value) for value in params) if params else str(sql).replace("%%", "%")
-                params = None
-            super().execute(sql, params)
+            with patching.replaced(
+                connection.ops, "compose_sql", self._compose
+            ):  # `sql` may be an object that only the backend understands
+                super().execute(sql, params)
+
+        def _compose(self, sql: str, params: Any) -> str:
+            if isinstance(params, Mapping):
+                return sql % {name: self._literal(value) for name, value in params.items()}
+            return sql % tuple(self._literal(value) for value in params) if params else sql.replace("%%", "%")
 
         def _literal(self, value: Any) -> str:
             return "'" + value.replace("'", "''") + "'" if isinstance(value, str) else str(self.quote_value(value))

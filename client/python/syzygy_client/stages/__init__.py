@@ -3,7 +3,7 @@
 The entry points are ``planning`` for ``migrate``, ``writing`` for ``makemigrations`` and ``checks``.
 
 - ``inference`` decides the stage of a migration, from ``config``, ``operations``, ``fields`` and ``sql``.
-- ``findings`` decides whether it can ship in that stage, from ``reviewer`` and ``constraints``.
+- ``findings`` decides whether it can ship in that stage, from ``reviewer`` and ``constraints``. ``removals`` advises on one refusal.
 - ``split`` writes migrations that can, from ``halves``, ``renames``, ``footprints`` and ``waiting``.
 
 This module does not import Django, so that ``settings.py`` can import :class:`Stage`.

@@ -60,6 +60,7 @@ def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMess
     for key in keys:
         inference.declared(key)  # rejects an invalid stage attribute
     if not _only_settings.get():
+        keys = {key for key in keys if not loader.graph.nodes[key].replaces}  # a squash spans releases, so no stage can fit it
         judged = keys & _written_with_stages(inference)
         yield from _without_stage(inference, keys)
         for finding in review_each(inference, judged):
@@ -91,11 +92,11 @@ def _without_stage(inference: Inference, keys: Set[Key]) -> Iterator[checks.Chec
             continue
         message, name = f"The stage of this migration is ambiguous: it {verdict.why}.", ".".join(key)
         if inference.lacks_program(key):  # not an error, which would stop every command on a machine that only serves
-            yield checks.Warning(message, hint=remedy(key), obj=name, id="syzygy_client.W102")
+            yield checks.Warning(message, hint=remedy(key, verdict), obj=name, id="syzygy_client.W102")
         elif inference.has_failed(key):  # Django can run it, so the fault is not the project's
-            yield checks.Warning(message, hint=remedy(key), obj=name, id="syzygy_client.W104")
+            yield checks.Warning(message, hint=remedy(key, verdict), obj=name, id="syzygy_client.W104")
         else:
-            hint = f"{remedy(key)} To exempt migrations that every database has applied, set {AFTER}."
+            hint = f"{remedy(key, verdict)} To exempt migrations that every database has applied, set {AFTER}."
             yield checks.Error(message, hint=hint, obj=name, id="syzygy_client.E100")
 
 

@@ -7,7 +7,7 @@ steps that remain after a takeover must equal those that the parties agreed on.
 import enum
 import os
 from functools import cached_property
-from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple, Union
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple, Union
 
 from django.db.migrations.state import ProjectState
 
@@ -20,6 +20,11 @@ from .verdict import EITHER, Kind, Verdict, ambiguous, combine, given, pre
 # Attributes that makemigrations writes into a migration's class.
 GENERATED = "generated_stage"  # while it equals the stage attribute, the author has not chosen that stage
 QUESTION = "stage_question"  # why the migration has no stage
+
+_KEEPING_NAME = {
+    "rename-column": "set the field's db_column to the old column name (db_table for a many-to-many field)",
+    "rename-table": "set db_table in the model's Meta to the old table name",
+}
 
 
 class Origin(enum.Enum):
@@ -39,12 +44,23 @@ class _Judged(NamedTuple):
     failed: bool
 
 
-def remedy(key: Key) -> str:
+def keeping_names(rules: Sequence[str]) -> str:
+    """For a rename, the advice that precedes the choice of a stage, because either stage breaks a release. Otherwise empty."""
+    ways = [way for rule, way in _KEEPING_NAME.items() if rule in rules]
+    if not ways:
+        return ""
+    return f"To keep both releases working, delete the new migrations, {', '.join(ways)}, and rerun makemigrations. Otherwise: "
+
+
+def remedy(key: Key, verdict: Verdict) -> str:
     """What to do about an ambiguous migration."""
     entry = f'"{".".join(key)}": "pre_deploy" (or "post_deploy") to {OVERRIDE}'
     if is_third_party(key[0]):
         return f"Add {entry}."
-    return f'Split the migration so that each part has one stage, set stage = "pre_deploy" (or "post_deploy") in its class, or add {entry}.'
+    return (
+        f"{keeping_names([verdict.rule])}"
+        f'Split the migration so that each part has one stage, set stage = "pre_deploy" (or "post_deploy") in its class, or add {entry}.'
+    )
 
 
 class Inference:

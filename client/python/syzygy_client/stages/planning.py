@@ -23,6 +23,7 @@ from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
 from .config import OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
 from .findings import Finding, review_release
 from .inference import Inference, Origin, remedy
+from .removals import removal_recipes
 from .sql import EXIT_NO_PLAN
 from .verdict import Kind, Verdict, pre
 
@@ -210,6 +211,7 @@ def _pre_deploy_plan(
     ]
     steps, problems = _pre_deploy_part(loader.graph, plan, verdicts)
     problems += (f"detail: {text}" for text in _described([one for one in findings if one.refuses]))
+    problems += removal_recipes(inference, loader, findings)
     if warn and (guesses := _guesses(inference, pending, unused)):
         problems.append(_not_guessing(inference, guesses, unused))
     if problems:
@@ -273,7 +275,7 @@ def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> T
         node = graph.node_map[key]
         blocker = next((held_by[one.key] for one in sorted(node.children if backward else node.parents) if one.key in held_by), None)
         if verdict.kind is Kind.AMBIGUOUS:
-            problems.append(f"detail: the stage of {migration} is ambiguous: it {verdict.why}.\nhint: {remedy(key)}")
+            problems.append(f"detail: the stage of {migration} is ambiguous: it {verdict.why}.\nhint: {_remedy(migration, verdict)}")
         elif verdict.kind is Kind.POST_DEPLOY:
             held_by[key] = (migration, verdict)
         elif blocker is None:
@@ -283,6 +285,11 @@ def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> T
         else:
             problems.append(_wrong_order(migration, verdict, *blocker))
     return steps, problems
+
+
+def _remedy(migration: Any, verdict: Verdict) -> str:
+    squash = "Deploy the migrations that it replaces first, and the squashed one in a later release. Otherwise: "
+    return (squash if migration.replaces and not is_third_party(migration.app_label) else "") + remedy(_key(migration), verdict)
 
 
 def _wrong_order(migration: Any, verdict: Verdict, blocker: Any, its_verdict: Verdict) -> str:

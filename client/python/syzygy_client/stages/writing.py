@@ -17,7 +17,7 @@ from .checks import order_hint
 from .config import Key, parse_stage
 from .findings import Finding
 from .halves import Halves
-from .inference import GENERATED, QUESTION, Inference, Origin
+from .inference import GENERATED, QUESTION, Inference, Origin, keeping_names
 from .operations import advance
 from .renames import Changes
 from .reviewer import Reviewer
@@ -85,7 +85,7 @@ class SplitsMigrations(BaseCommand):
     def _warn_about(self, new: Staged) -> None:
         if new.question:
             finding = Finding((new.migration.app_label, new.migration.name), Origin.INFERENCE, -1, UNKNOWN_EFFECT, new.question)
-            self.stderr.write(f"warning: {new.migration} {finding.summary()}.\nhint: {finding.hint()}")
+            self.stderr.write(f"warning: {new.migration} {finding.summary()}.\nhint: {keeping_names(new.rules)}{finding.hint()}")
         for key in new.waits_for:
             self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {order_hint(key)}")
 

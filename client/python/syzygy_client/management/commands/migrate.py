@@ -23,6 +23,7 @@ from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
 from syzygy_client import __version__, chain, regions, rules
+from syzygy_client.backfills import refusing_backfills
 from syzygy_client.coded import coded
 from syzygy_client.compare import Claim, Snapshot, compare
 from syzygy_client.daemon import Daemon, Message, Trouble, segment
@@ -42,13 +43,15 @@ from syzygy_client.executor import (
     limited,
     plan_of,
     planning,
-    uses_transaction,
 )
 from syzygy_client.fence import Busy, Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
+from syzygy_client.forecast import uses_transaction
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.kept import drop_kept, has_kept, keeping
+from syzygy_client.large_tables import warning_about_large_tables
 from syzygy_client.manifest import manifest_of
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
+from syzygy_client.patching import replaced
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from syzygy_client.progress import Progress
 from syzygy_client.release_check import record_release
@@ -155,7 +158,8 @@ class Command(_Base):
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
         if rounds is None or nested or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
-            super().handle(*args, **options)
+            with replaced(django_migrate, "MigrationExecutor", _watching(django_migrate.MigrationExecutor, self, options)):
+                super().handle(*args, **options)
             if not nested and _has_kept_to_drop(options):
                 drop_kept(connections[options["database"]])
         elif options.get("wait"):
@@ -190,6 +194,13 @@ def _is_pre_deploy(options: Mapping[str, Any]) -> bool:
     return options.get("stage") is Stage.PRE_DEPLOY if _STAGED else bool(options.get("pre_deploy"))
 
 
+def _watching(base: Type[MigrationExecutor], command: Command, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
+    """Adds the checks for migrations that would block the application for long."""
+    if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
+        return base
+    return warning_about_large_tables(refusing_backfills(base), lambda text: command.stderr.write(f"syzygy: warning: {text}"))
+
+
 def _has_kept_to_drop(options: Mapping[str, Any]) -> bool:
     """Whether this command is the post-deploy stage of all apps, and something was kept for old code."""
     is_partial = _STAGED or any(options.get(name) for name in ("pre_deploy", "app_label", "fake", *LOOKS_ONLY))
@@ -204,9 +215,10 @@ class _Migrate:
         self.connection = connections[options["database"]]
         self.pre_deploy = _is_pre_deploy(options)
         self.executor: Type[MigrationExecutor] = django_migrate.MigrationExecutor  # another app's command may have replaced it
-        if self.pre_deploy:
+        self.executor = _watching(PreDeployMigrationExecutor if _STAGED and self.pre_deploy else self.executor, command, options)
+        if self.pre_deploy and not _STAGED:
             warn = None if options.get("wait") else self.warn  # the process that applies the release judges it
-            self.executor = PreDeployMigrationExecutor if _STAGED else pre_deploy_executor(self.executor, warn)
+            self.executor = pre_deploy_executor(self.executor, warn)
         elif self.guards_old_code() and not _STAGED:
             self.executor = keeping(self.executor, self.warn)
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)

@@ -1,0 +1,59 @@
+"""Warns before a migration of an installed package blocks writes to a large table. The project's own migrations have the linter for that."""
+
+from contextlib import nullcontext
+from typing import Any, Callable, Set, Type
+
+from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.state import ProjectState
+
+from .stages.config import is_third_party
+from .statements import is_plain_query, statements
+from .table_locks import ACCESS_EXCLUSIVE, may_scan, table_locks
+
+LARGE_ROWS = 100_000
+
+# Takes no lock. A table that has not been analysed yet has only the second estimate.
+_ROWS = "SELECT greatest(reltuples::bigint, pg_stat_get_live_tuples(oid)) FROM pg_class WHERE oid = to_regclass(%s)"
+
+
+def warning_about_large_tables(base: Type[MigrationExecutor], warn: Callable[[str], None]) -> Type[MigrationExecutor]:
+    class Watching(base):
+        def apply_migration(self, state: ProjectState, migration: Any, fake: bool = False, fake_initial: bool = False) -> ProjectState:
+            is_watched = self.connection.vendor == "postgresql" and is_third_party(migration.app_label)
+            with self.connection.execute_wrapper(_Watch(self.connection, migration, warn)) if is_watched else nullcontext():
+                return super().apply_migration(state, migration, fake=fake, fake_initial=fake_initial)
+
+    return Watching
+
+
+class _Watch:
+    """Sees each statement of one migration before it is sent."""
+
+    def __init__(self, connection: Any, migration: Any, warn: Callable[[str], None]) -> None:
+        self._connection, self._migration, self._warn = connection, migration, warn
+        self._exclusive: Set[str] = set()  # tables that the current transaction has locked against reads
+        self._checked: Set[str] = set()
+
+    def __call__(self, execute: Callable[..., Any], sql: Any, *more: Any) -> Any:
+        for statement in statements(sql) if isinstance(sql, str) and not is_plain_query(sql) else ():
+            self._look_at(statement)
+        return execute(sql, *more)
+
+    def _look_at(self, statement: str) -> None:
+        locks = table_locks([statement])
+        if self._connection.in_atomic_block:
+            self._exclusive.update(lock.table for lock in locks if lock.mode == ACCESS_EXCLUSIVE)
+        if not locks or locks[0].table in self._checked or not may_scan(statement):
+            return
+        table = locks[0].table
+        self._checked.add(table)
+        with self._connection.cursor() as cursor:
+            cursor.execute(_ROWS, [table])
+            (rows,) = cursor.fetchone() or (0,)
+        if rows >= LARGE_ROWS:
+            mode = ACCESS_EXCLUSIVE if table in self._exclusive else locks[0].mode
+            self._warn(
+                f"{self._migration} may scan or rewrite table {table} (about {rows:,} rows) under a lock in {mode} mode, which blocks "
+                f"{'reads and writes' if mode == ACCESS_EXCLUSIVE else 'writes'} meanwhile.\n"
+                f"hint: To see such locks before an upgrade, run manage.py syzygylint {self._migration.app_label} --unapplied."
+            )
