@@ -47,6 +47,11 @@ struct RunEndOf {
 
   // The daemon elects again, and the next claim compares the whole plan with the history.
   RunEnd operator()(const applier::Changed& changed) const {
+    // That comparison would not see what another tool has applied, and would find the same plan for ever.
+    if (const auto read = migrations.read_history(); !read && read.error().reason == "HISTORY_NOT_ADOPTED") {
+      return failed_run(at, changed.detail, CodedMessage{"STEP_NOT_PENDING", {{"step", step_id(at)}}},
+                        "\n" + read.error().message);
+    }
     context.reporter.warn(changed.detail + "; comparing the plan with the history again");
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_CHANGED;
