@@ -230,6 +230,22 @@ TEST(Recording, AProgramIsOutdatedOnceItsCodeHasChanged) {
   EXPECT_FALSE(matches_digest(program("17", "set_b(rand(30))"), digest));
 }
 
+TEST(Recording, AProgramThatWasCapturedWithoutItsCodeStaysCurrent) {
+  RecordedMigration program = cut({"SELECT * FROM a", "DELETE FROM a", records("1")})->migrations[0];
+  const std::string digest = digest_of(program);
+  program.source = SourceFile{"1.py", "clean_up()"};
+  EXPECT_TRUE(matches_digest(program, digest));
+}
+
+TEST(Recording, TheSettingsOfAToolStepAreInsideItsOnlyTransaction) {
+  const RecordedMigration program{.record = {{"", "t", "id"}, "1"},
+                                  .settings = {"SET search_path TO app"},
+                                  .transactions = {{"DELETE FROM a", "DROP TABLE b"}},
+                                  .program = "it reads table a"};
+  EXPECT_THAT(migration_file(program, "0010").text,
+              testing::EndsWith("\n\nBEGIN;\nSET search_path TO app;\nDELETE FROM a;\nDROP TABLE b;\nCOMMIT;\n"));
+}
+
 TEST(Recording, AFileIsOutdatedOnceItsMigrationHasBecomeAProgram) {
   const RecordedMigration plain = cut({"DELETE FROM a WHERE b = 1", records("1")})->migrations[0];
   const RecordedMigration program = cut({"SELECT * FROM a", "DELETE FROM a WHERE b = 1", records("1")})->migrations[0];

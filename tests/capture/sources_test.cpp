@@ -57,8 +57,21 @@ TEST(Sources, AMigrationIsFoundByItsFileNameOrElseByItsText) {
   EXPECT_EQ(source_of("9b", files)->text, "revision = '9b'\n");
   EXPECT_EQ(source_of("9b", files)->name, "");
   EXPECT_EQ(source_of("12", files).value_or(SourceFile{}).name, "012_add_votes.rb");
+  EXPECT_EQ(source_of("/012_add_votes", files).value_or(SourceFile{}).name, "012_add_votes.rb");
   EXPECT_FALSE(source_of("ae1", files));
   EXPECT_FALSE(source_of("30", files));
+  EXPECT_FALSE(source_of("/", files));
+}
+
+TEST(Sources, AFileThatOnlyMentionsAMigrationIsNotItsOwn) {
+  const std::vector<SourceFile> files{
+      {"2024_merge_ae10_and_27c6.py", "revision = '1f'\ndown_revision = ('ae10', '27c6')"},
+      {"2024_27c6_add_fax.py", "revision = '27c6'"},
+      {"add_name.py", "revision_note = 'x'\r\nrevision: str = \"ae10\"\r\n"},
+      {"index.js", "['first', 'second']"}};
+  EXPECT_EQ(own_sources("27c6", files), std::vector{&files[1]});
+  EXPECT_EQ(own_sources("ae10", files), std::vector{&files[2]});
+  EXPECT_TRUE(own_sources("first", files).empty());
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ syzygy_label(compare compare)
 
 syzygy_label(needs-migration-tools e2e_tools e2e_format_oracle e2e_verify_clients compare)
 syzygy_label(needs-drizzle e2e_format_oracle)
-syzygy_label(needs-alembic e2e_capture_oracle e2e_capture_alembic)
+syzygy_label(needs-alembic e2e_capture_oracle e2e_capture_alembic e2e_capture_sources)
 syzygy_label(needs-helm e2e_charts)
 syzygy_label(needs-app-servers e2e_django_presence)
 

@@ -103,6 +103,21 @@ class Check(unittest.TestCase):
             ],
         )
 
+    def test_the_rollback_has_a_condition_if_the_application_migrates_at_startup(self):
+        self.migration("0003_phone", "ALTER TABLE users ADD COLUMN phone text;\n")
+        self.assertIn("rollback     at any time", self.check())
+        (self.root / "syzygy.toml").write_text("migrates_at_startup = true\n")
+        self.assertIn("rollback     only if the previous release can start", self.check())
+        self.migration("0004_fax", "ALTER TABLE users DROP COLUMN fax;\n")
+        self.assertRegex(self.check("--output", "markdown"), "0004_fax.sql` starts: .* Before that, only if")
+        self.assertIn("can start", json.loads(self.check("--output", "json"))["rollback_condition"])
+
+    def test_a_migration_in_a_folder_has_the_name_of_that_folder(self):
+        for name, sql in (("1_users", "CREATE TABLE users (id int, fax text);"), ("2_bio", "ALTER TABLE users ADD COLUMN bio text;")):
+            (self.root / "prisma" / name).mkdir(parents=True)
+            (self.root / "prisma" / name / "migration.sql").write_text(sql)
+        self.assertIn("pre-deploy   1_users, 2_bio\n", self.check("prisma"))
+
     def test_names_in_the_comment_stay_text(self):
         self.migration("0003_odd", 'ALTER TABLE users ADD COLUMN "` @team <b>" text;\n')
         self.assertIn(": `` add users.` @team <b> ``\n", self.check("--output", "markdown"))

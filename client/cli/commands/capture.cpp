@@ -7,6 +7,8 @@
 #include <boost/json.hpp>
 
 #include "base/escaping.h"
+#include "base/step_order.h"
+#include "capture/source_binding.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/output/exit_codes.h"
@@ -72,12 +74,78 @@ void show_captured(const Settings& settings, const std::vector<capture::Captured
   print_result(settings, {{"files", rows}}, text);
 }
 
-int check_captured(const Context& context, const CaptureArgs& args, const capture::CaptureOptions& options) {
-  const std::string& directory = context.settings.dir;
-  const auto base = args.base.empty() ? default_base(directory) : args.base;
-  const auto branch = base ? branch_files(directory, *base) : std::unexpected(base.error());
+void warn_of_unbound(const Context& context, const std::vector<capture::CapturedFile>& files) {
+  const auto first = std::ranges::find_if(files, &capture::CapturedFile::lacks_source);
+  if (first == files.end()) return;
+  const auto others = std::ranges::count_if(files, &capture::CapturedFile::lacks_source) - 1;
+  context.reporter.warn(fmt::format(
+      "found no file that is named after migration {}{}, so a change to its code goes unnoticed once it is merged. If "
+      "there is one, set sources under [capture] in syzygy.toml, delete the new files and run syzygy capture again",
+      shown(first->tool_id), others == 0 ? "" : fmt::format(" (and {} more)", others)));
+}
+
+Result<BranchFiles> captured_branch(const Settings& settings, const CaptureArgs& args) {
+  const auto base = args.base.empty() ? default_base(settings.dir) : args.base;
+  return base ? branch_files(settings.dir, *base) : std::unexpected(base.error());
+}
+
+// Without git, the advice covers both merged and unmerged files.
+std::vector<capture::Mismatch> source_mismatches(const std::vector<capture::ChangedSource>& changes,
+                                                 const Result<BranchFiles>& branch) {
+  std::vector<capture::Mismatch> mismatches;
+  for (const capture::ChangedSource& change : changes) {
+    const capture::Merged merged = !branch                               ? capture::Merged::kUnknown
+                                   : branch->added.contains(change.name) ? capture::Merged::kNo
+                                                                         : capture::Merged::kYes;
+    mismatches.push_back({"CAPTURE_OUTDATED", change.file, message_of(change, merged)});
+  }
+  return mismatches;
+}
+
+int refuse_changed(const Context& context, const CaptureArgs& args,
+                   const std::vector<capture::ChangedSource>& changes) {
+  std::string text;
+  for (const capture::Mismatch& one : source_mismatches(changes, captured_branch(context.settings, args)))
+    text += (text.empty() ? "" : "\n") + one.message;
+  return fail(context, kExitPlan, failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED", text).error());
+}
+
+int accept_changed(const Context& context, const CaptureArgs& args, std::vector<capture::ChangedSource> changes) {
+  const auto names = [](const std::string& id, const capture::ChangedSource& change) {
+    return id == "all" || same_id(StepId{id}, StepId{change.number});
+  };
+  for (const std::string& id : args.accept) {
+    if (id == "all" || std::ranges::any_of(changes, [&](const auto& change) { return names(id, change); })) continue;
+    return fail(context, kExitUsage,
+                "no captured file with the number " + shown(id) +
+                    " has a changed source, so nothing was accepted; syzygy check lists those that have");
+  }
+  std::erase_if(changes, [&](const capture::ChangedSource& change) {
+    return std::ranges::none_of(args.accept, [&](const std::string& id) { return names(id, change); });
+  });
+  const std::filesystem::path directory = context.settings.dir;
+  if (const auto written = changes.empty() ? Result<void>{} : capture::accept_sources(directory, changes); !written)
+    return fail(context, kExitUsage, written.error());
+  boost::json::array rows;
+  std::string text;
+  for (const capture::ChangedSource& change : changes) {
+    rows.push_back(
+        boost::json::object{{"file", shown(change.file)}, {"id", change.tool_id}, {"source", change.source}});
+    text += fmt::format("accepted the {} {}; {} stays as it is\n", change.removed ? "removal of" : "change to",
+                        shown(change.source), shown(change.file));
+  }
+  text += changes.empty() ? "nothing to accept: no source has changed"
+                          : "next: commit " + shown((directory / capture::kAcceptedSourcesFile).string());
+  print_result(context.settings, {{"accepted", rows}}, text);
+  return kExitOk;
+}
+
+int check_captured(const Context& context, const CaptureArgs& args, const capture::CaptureOptions& options,
+                   const std::vector<capture::ChangedSource>& changes) {
+  const auto branch = captured_branch(context.settings, args);
   if (!branch) return fail(context, kExitUsage, branch.error().message);
-  const auto mismatches = capture::check_capture(options, branch->added);
+  const auto mismatches =
+      changes.empty() ? capture::check_capture(options, branch->added) : source_mismatches(changes, branch);
   if (!mismatches) return fail_replay(context, mismatches.error());
   boost::json::array rows;
   std::string text;
@@ -105,12 +173,16 @@ int run_command(const Context& context, const CaptureArgs& args) {
   }
   const auto options = capture_options(context, args);
   if (!options) return fail(context, kExitPlan, options.error());
+  const auto changes = capture::changed_sources(options->listing, s.tool);
+  if (!args.accept.empty()) return accept_changed(context, args, changes);
+  if (!args.check && !changes.empty()) return refuse_changed(context, args, changes);
   end_on_signal(false);  // the temporary database must be removed first
-  if (args.check) return check_captured(context, args, *options);
+  if (args.check) return check_captured(context, args, *options, changes);
   const auto files = args.baseline.empty() ? capture::capture_new(*options) : baseline_from(*options, args.baseline);
   if (!files) return fail_replay(context, files.error());
   if (const auto written = capture::write_new_files(s.dir, *files); !written)
     return fail(context, kExitUsage, written.error());
+  warn_of_unbound(context, *files);
   show_captured(s, *files, !args.baseline.empty());
   return kExitOk;
 }

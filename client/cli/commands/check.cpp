@@ -8,6 +8,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/shell.h"
+#include "capture/source_binding.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/catalogue.h"
 #include "client/cli/lint/findings.h"
@@ -15,6 +16,7 @@
 #include "client/cli/output/check_report.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/migration_summary.h"
+#include "client/cli/run/captured_checks.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/replay_setup.h"
@@ -217,9 +219,10 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   check_merged(*files, settings.dir, *base, report.problems);
   const auto listing = as_merged(settings, *base, *files, report.problems);
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
+  check_captured_files(settings, *files, *listing, report);
   const auto migrations = migration::read_listing(*listing, source);
   if (!migrations) {
-    report.problems.push_back(problem_of(migrations.error()));
+    report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), *listing)));
   } else if (make_plans(settings, *migrations, *files, report)) {
     const auto format = migration::choose_format(*listing, settings.format);
     judge(settings, *migrations, *files, format ? std::string((*format)->name) : "", *options, report);

@@ -232,8 +232,9 @@ struct CheckArgs {
 
 struct CaptureArgs {
   bool check = false;
-  std::string base;      // of --check; empty: the default branch
-  std::string baseline;  // the path of a dump
+  std::string base;                 // of --check; empty: the default branch
+  std::string baseline;             // the path of a dump
+  std::vector<std::string> accept;  // numbers of captured files, or "all"
   Duration time_limit{600'000};
 };
 

@@ -47,10 +47,16 @@ void declare_capture(CLI::App& app, Commands& commands, Settings& s) {
       "--check", args.check, "Write nothing, and fail unless the files match the tool. Only on the command line");
   flags->text("--base", args.base,
               "For --check, the git revision that the branch will be merged into [the default branch]");
-  sub->add_option("--baseline", args.baseline,
-                  "Write the first file from this output of pg_dump. Only on the command line")
-      ->type_name("FILE")
-      ->excludes(check);
+  CLI::Option* baseline = sub->add_option("--baseline", args.baseline,
+                                          "Write the first file from this output of pg_dump. Only on the command line")
+                              ->type_name("FILE")
+                              ->excludes(check);
+  sub->add_option("--accept", args.accept,
+                  "Keep the captured files with these numbers, or all, although their code was reformatted or removed. "
+                  "Only on the command line")
+      ->type_name("ID")
+      ->excludes(check)
+      ->excludes(baseline);
   flags->duration_argument("--timeout", args.time_limit, "How long each run of the tool may take [10m]");
   add_scratch(*flags, s);
   add_directory(*flags, s);
@@ -58,10 +64,11 @@ void declare_capture(CLI::App& app, Commands& commands, Settings& s) {
   sub->footer(R"(Examples:
   syzygy capture
   syzygy capture --check --scratch postgresql://postgres@localhost/postgres
+  syzygy capture --accept 0030
 
 It runs the commands under [capture] in syzygy.toml, which syzygy init writes: status, run, run_to, history, ignore and sources.
-Exit codes: 0 success; 1 --check found a difference; 2 usage, or no scratch server; 65 the tool failed, or cannot be captured;
-66 --scratch is unreachable.)");
+Exit codes: 0 success; 1 --check found a difference; 2 usage, or no scratch server; 65 the tool failed, cannot be captured,
+or has a migration that changed after its capture; 66 --scratch is unreachable.)");
 }
 
 }  // namespace

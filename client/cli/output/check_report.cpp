@@ -31,7 +31,11 @@ std::string counted_noun(std::size_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
-std::string base_name(const std::string& path) { return shown(std::filesystem::path(path).filename().string()); }
+// Prisma and Diesel give each migration a folder, and every file the same name.
+std::string base_name(const std::filesystem::path& path) {
+  const bool in_folder = path.filename() == "migration.sql" || path.filename() == "up.sql";
+  return shown((in_folder ? path.parent_path() : path).filename().string());
+}
 
 std::string file_names(const std::vector<CheckedFile>& files) {
   std::string text;
@@ -39,10 +43,20 @@ std::string file_names(const std::vector<CheckedFile>& files) {
   return text.empty() ? "nothing" : text;
 }
 
+// Empty if there is none.
+std::string start_condition(const CheckReport& report) {
+  if (!report.extends_tool_history) return {};
+  return "only if the previous release can start with newer migrations in its tool's history; a migration command or a "
+         "version check at start-up may refuse them, also on a restart";
+}
+
 // `file` is first_irreversible, as the format shows it.
 std::string rollback_window(const CheckReport& report, const std::string& file) {
-  if (report.first_irreversible.empty()) return "at any time: the previous release is compatible with every migration";
-  return "until " + file + " starts: it and the later files assume that the previous release is gone";
+  const std::string condition = start_condition(report);
+  if (report.first_irreversible.empty())
+    return condition.empty() ? "at any time: the previous release is compatible with every migration" : condition;
+  return "until " + file + " starts: it and the later files assume that the previous release is gone" +
+         (condition.empty() ? "" : ". Before that, " + condition);
 }
 
 std::string strict_verdict(const CheckReport& report) {
@@ -141,6 +155,7 @@ std::string check_as_json(const CheckReport& report) {
                       {"pre_deploy", paths(report.before)},
                       {"post_deploy", paths(report.after)},
                       {"no_rollback_after", report.first_irreversible},
+                      {"rollback_condition", start_condition(report)},
                       {"problems", problems},
                       {"findings", linted.at("findings")},
                       {"strict_failures", strict_failures(report)}};

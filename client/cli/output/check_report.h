@@ -33,8 +33,9 @@ struct CheckReport {
   std::vector<CheckProblem> problems;
   std::vector<CheckedFile> before;  // the deployment, in their order
   std::vector<CheckedFile> after;
-  std::string first_irreversible;  // the first file that rules out a rollback; empty if none
-  migration::LintReport lint;      // without ignored findings, and without those that are problems
+  std::string first_irreversible;     // the first file that rules out a rollback; empty if none
+  bool extends_tool_history = false;  // which the previous release may read when it starts
+  migration::LintReport lint;         // without ignored findings, and without those that are problems
   Presentation presentation;
   std::optional<std::vector<rows::RowCheck>> rows;  // with --rows; the violations are problems too
 };

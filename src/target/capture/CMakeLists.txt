@@ -1,5 +1,5 @@
 # What needs no database or process: the wire protocol, the detection of programs, and the files.
-syzygy_library(syzygy_capture_core conversation.cpp files.cpp meaning.cpp presets.cpp recording.cpp sources.cpp)
+syzygy_library(syzygy_capture_core conversation.cpp files.cpp meaning.cpp presets.cpp recording.cpp source_binding.cpp sources.cpp)
 target_link_libraries(syzygy_capture_core PUBLIC syzygy_migration_source PRIVATE syzygy_db fmt::fmt)
 
 syzygy_library(syzygy_capture capture.cpp loopback.cpp proxy.cpp tool_process.cpp tool_step.cpp workbench.cpp)

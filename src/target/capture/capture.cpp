@@ -10,6 +10,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/shell.h"
+#include "capture/loopback.h"
 #include "capture/workbench.h"
 #include "db/pacing.h"
 #include "history/captured_table.h"
@@ -34,7 +35,8 @@ Result<schema::Directory> read_with(const CaptureOptions& options, const std::ve
   for (const CapturedFile& file : files) listing.files.push_back({file.name, listing.path / file.name, file.text, {}});
   if (listing.files.empty()) return schema::Directory{};
   auto directory = migration::read_listing(listing, {.format = std::string(migration::kPlain.name)});
-  const auto table = directory ? history::captured_table_of(*directory) : std::unexpected(directory.error());
+  if (!directory) return std::unexpected(with_capture_advice(directory.error(), listing));
+  const auto table = history::captured_table_of(*directory);
   if (!table) return std::unexpected(table.error());
   if (!*table || **table == options.tool.history) return directory;
   return capture_failure("CAPTURE_REFUSED",
@@ -57,7 +59,10 @@ std::string differences_text(const schema::Description& of_tool, const schema::D
 
 void add_sources(const Tool& tool, Recording& recording) {
   const std::vector<SourceFile> files = read_source_files(tool);
-  for (RecordedMigration& migration : recording.migrations) migration.source = source_of(migration.record.id, files);
+  for (RecordedMigration& migration : recording.migrations) {
+    migration.source = source_of(migration.record.id, files);
+    migration.hashes = hash_sources(migration.record.id, files);
+  }
 }
 
 // Records what the tool does to the database that `start` builds.
@@ -99,11 +104,14 @@ class Recorder {
     if (transcript.logins > 0 && transcript.refusal.empty()) return std::move(status->transcript);
     const std::string what =
         transcript.refusal.empty() ? "did not connect to the scratch database" : transcript.refusal;
-    return capture_failure("TOOL_OTHER_DATABASE",
-                           with_output(fmt::format("`{}` {} (exit code {}), so nothing was migrated. The tool must use "
-                                                   "DATABASE_URL, or the PG* variables, instead of its own settings",
-                                                   shown(tool_.status), what, status->exit.code),
-                                       status->exit));
+    return capture_failure(
+        "TOOL_OTHER_DATABASE",
+        with_output(fmt::format("`{}` {} (exit code {}), so nothing was migrated. The tool must use "
+                                "DATABASE_URL, or the PG* variables, instead of its own settings. "
+                                "That URL began with {}://; if the tool needs another driver, name it "
+                                "in your own DATABASE_URL, as in DATABASE_URL=postgresql+asyncpg://",
+                                shown(tool_.status), what, status->exit.code, scheme_for_tool()),
+                    status->exit));
   }
 
   Result<Transcript> migrate() {
@@ -236,12 +244,44 @@ Result<bool> changes_schema(const CaptureOptions& options, Workbench& bench, con
   return !schema::compare(*before, *after).empty();
 }
 
+bool has_same_sql(const RecordedMigration& migration, const migration::Script& script) {
+  // The digest of a tool step covers its code, for which a hash of the source or its acceptance is the better evidence.
+  const bool is_bound_tool_step = script.captured.tool_reason && !read_source_comments(script.text).empty();
+  return (is_bound_tool_step ? matches_shapes : matches_digest)(migration, script.captured.digest);
+}
+
+// Compares the rows that records remove from the history table. Of two branches, only the one that the tool runs first
+// removes their parent, so it is enough that some record does.
+class ReplacedRows {
+ public:
+  ReplacedRows(const schema::Directory& directory, std::size_t start, const Recording& recording) {
+    for (std::size_t i = 0; i < directory.size(); ++i) {
+      for (const migration::ToolRecord& record : directory[i].up.captured.records) {
+        by_files_.insert(record.replaces.begin(), record.replaces.end());
+        if (i < start) by_tool_.insert(record.replaces.begin(), record.replaces.end());
+      }
+    }
+    for (const RecordedMigration& one : recording.migrations)
+      by_tool_.insert(one.record.replaces.begin(), one.record.replaces.end());
+  }
+
+  [[nodiscard]] bool agree(const migration::ToolRecord& of_tool, const migration::ToolRecord& of_file) const {
+    return std::ranges::all_of(of_tool.replaces, [&](const std::string& id) { return by_files_.contains(id); }) &&
+           std::ranges::all_of(of_file.replaces, [&](const std::string& id) { return by_tool_.contains(id); });
+  }
+
+ private:
+  std::set<std::string> by_files_;
+  std::set<std::string> by_tool_;
+};
+
 void check_migrations(const schema::Directory& directory, std::size_t start, const Recording& recording,
                       std::vector<Mismatch>& mismatches) {
   std::map<std::string, const migration::Script*> files;
   for (const migration::Migration& migration : std::span(directory).subspan(start)) {
     for (const migration::ToolRecord& record : migration.up.captured.records) files.emplace(record.id, &migration.up);
   }
+  const ReplacedRows replaced(directory, start, recording);
   for (const RecordedMigration& migration : recording.migrations) {
     const std::string id = legible(migration.record.id);
     const auto file = files.extract(migration.record.id);
@@ -250,11 +290,15 @@ void check_migrations(const schema::Directory& directory, std::size_t start, con
       continue;
     }
     const migration::Script& script = *file.mapped();
-    if (matches_digest(migration, script.captured.digest)) continue;
+    const bool same_sql = has_same_sql(migration, script);
+    const auto record = std::ranges::find(script.captured.records, migration.record.id, &migration::ToolRecord::id);
+    if (same_sql && replaced.agree(migration.record, *record)) continue;
     mismatches.push_back({"CAPTURE_OUTDATED", script.path,
                           script.path + ": migration " + id +
-                              " has changed since it was captured. Delete this file, the "
-                              "parts that split made of it and any later ones, then run syzygy capture"});
+                              (same_sql ? " follows another migration than when it was captured"
+                                        : " has changed since it was captured") +
+                              ". Delete this file, the parts that split made of it and the branch's later files, then "
+                              "run syzygy capture"});
   }
   for (const auto& [id, script] : files) {
     mismatches.push_back({"CAPTURE_OUTDATED", script->path,

@@ -4,6 +4,7 @@
 //   conversation.h, proxy.h   record the statements
 //   meaning.h, recording.h    cut them into migrations, and detect the programs among them
 //   sources.h                 adds what only their code shows
+//   source_binding.h          notices when that code changes later
 //   files.h                   writes the files
 //   workbench.h               holds the scratch database
 //   tool_step.h               later runs a program on a target database, without the proxy

@@ -43,19 +43,27 @@ std::string statement_lines(const std::vector<std::string>& statements) {
   return text;
 }
 
+enum class IfExists : std::uint8_t { kFail, kReplace };
+
 // Returns 0, or the errno. A file that was cut short would be a valid migration, so it gets its name last.
-int create_whole_file(const std::filesystem::path& path, const std::string& text) {
+int create_whole_file(const std::filesystem::path& path, const std::string& text, IfExists if_exists) {
   const std::filesystem::path partial = path.parent_path() / ("." + path.stem().string() + ".partial");
   std::FILE* file = std::fopen(partial.c_str(), "w");
   if (file == nullptr) return errno;
   int error = std::fwrite(text.data(), 1, text.size(), file) == text.size() ? 0 : errno;
   if (std::fclose(file) != 0 && error == 0) error = errno;
-  if (error == 0 && ::renameat2(AT_FDCWD, partial.c_str(), AT_FDCWD, path.c_str(), RENAME_NOREPLACE) != 0) {
+  const unsigned flags = if_exists == IfExists::kFail ? RENAME_NOREPLACE : 0;
+  if (error == 0 && ::renameat2(AT_FDCWD, partial.c_str(), AT_FDCWD, path.c_str(), flags) != 0) {
     error =
         errno == EINVAL && ::link(partial.c_str(), path.c_str()) == 0 ? 0 : errno;  // a file system without that flag
   }
   std::remove(partial.c_str());
   return error;
+}
+
+std::unexpected<Error> unwritable(const std::filesystem::path& path, int error) {
+  return failure(ErrorCode::kPermissionDenied, "CAPTURE_UNWRITABLE",
+                 "cannot create " + shown(path.string()) + ": " + std::strerror(error) + ". No file was written");
 }
 
 }  // namespace
@@ -77,7 +85,7 @@ CapturedFile migration_file(const RecordedMigration& migration, const std::strin
                        (transactions.size() == 1 && std::ranges::any_of(transactions.front(), refuses_transaction));
   migration::Captured captured{digest_of(migration), {migration.record}};
   if (is_program) captured.tool_reason = "because " + shown(migration.program);
-  std::string header = markers_of(captured);
+  std::string header = markers_of(captured) + source_comments(migration.hashes);
   if (outside) header += "-- syzygy:no-transaction\n";
   if (is_program && !transactions.empty()) header += kAboutToolStep;
   if (is_program && transactions.empty())
@@ -85,13 +93,16 @@ CapturedFile migration_file(const RecordedMigration& migration, const std::strin
 
   std::string sql = statement_lines(migration.settings);
   for (const std::vector<std::string>& transaction : transactions) {
-    const bool bracketed = (outside || is_program) && transaction.size() > 1;
+    const bool bracketed = outside && transaction.size() > 1;
     sql += bracketed ? "BEGIN;\n" + statement_lines(transaction) + "COMMIT;\n" : statement_lines(transaction);
   }
+  // With the settings, because `split` refuses a statement before the BEGIN of a file's only transaction.
+  if (is_program && !outside && !transactions.empty() && transactions.front().size() > 1)
+    sql = "BEGIN;\n" + sql + "COMMIT;\n";
   if (is_program) sql = shown_lines(sql);
   // `split` keeps the comments above a blank line in the first file.
   return {number + "_" + title_of(migration) + ".sql", header + (sql.empty() ? "" : "\n" + sql), migration.record.id,
-          migration.program};
+          migration.program, migration.hashes.empty()};
 }
 
 CapturedFile setup_file(const std::vector<std::string>& statements, const std::string& number) {
@@ -109,14 +120,17 @@ Result<void> write_new_files(const std::filesystem::path& directory, const std::
   std::error_code ignored;
   std::filesystem::create_directories(directory, ignored);
   for (auto file = files.begin(); file != files.end(); ++file) {
-    const int error = create_whole_file(directory / file->name, file->text);
+    const int error = create_whole_file(directory / file->name, file->text, IfExists::kFail);
     if (error == 0) continue;
     std::for_each(files.begin(), file,
                   [&](const CapturedFile& one) { std::filesystem::remove(directory / one.name, ignored); });
-    return failure(ErrorCode::kPermissionDenied, "CAPTURE_UNWRITABLE",
-                   "cannot create " + shown((directory / file->name).string()) + ": " + std::strerror(error) +
-                       ". No file was written");
+    return unwritable(directory / file->name, error);
   }
+  return {};
+}
+
+Result<void> replace_file(const std::filesystem::path& path, const std::string& text) {
+  if (const int error = create_whole_file(path, text, IfExists::kReplace)) return unwritable(path, error);
   return {};
 }
 

@@ -1,4 +1,4 @@
-// files.h - the SQL files for a recording. Only write_new_files() changes the directory.
+// files.h - the SQL files for a recording. Only write_new_files() and replace_file() change the directory.
 #pragma once
 
 #include <filesystem>
@@ -14,8 +14,9 @@ namespace syzygy::capture {
 struct CapturedFile {
   std::string name;  // "0020_ae1027a6acf_add_email.sql"
   std::string text;
-  std::string tool_id = {};  // empty for the setup and for a baseline
-  std::string program = {};  // as in RecordedMigration
+  std::string tool_id = {};   // empty for the setup and for a baseline
+  std::string program = {};   // as in RecordedMigration
+  bool lacks_source = false;  // the migration's code was not found, so the file is not bound to it
 };
 
 // Numbers the files in tens, which leaves room for the parts that `split` adds.
@@ -35,5 +36,7 @@ CapturedFile baseline_file(const std::string& dump, std::vector<migration::ToolR
 
 // Creates all of them, or none. Never replaces a file. Error: CAPTURE_UNWRITABLE.
 Result<void> write_new_files(const std::filesystem::path& directory, const std::vector<CapturedFile>& files);
+// Atomically; it also creates the file. The same error.
+Result<void> replace_file(const std::filesystem::path& path, const std::string& text);
 
 }  // namespace syzygy::capture

@@ -8,6 +8,7 @@
 
 #include <cctype>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 
 namespace syzygy::capture {
@@ -54,12 +55,23 @@ std::unique_ptr<Socket> LoopbackPort::accept() const {
   return std::make_unique<Socket>(accepted);
 }
 
-NamedValues LoopbackPort::environment(const std::string& user, const Login& login) const {
+NamedValues LoopbackPort::environment(const std::string& scheme, const std::string& user, const Login& login) const {
   const std::string url =
-      fmt::format("postgresql://{}:{}@127.0.0.1:{}/{}", url_component(user), login.password, number, login.database);
+      fmt::format("{}://{}:{}@127.0.0.1:{}/{}", scheme, url_component(user), login.password, number, login.database);
   return {{"DATABASE_URL", url},          {"PGHOST", "127.0.0.1"}, {"PGPORT", std::to_string(number)},
           {"PGDATABASE", login.database}, {"PGUSER", user},        {"PGPASSWORD", login.password},
           {"PGSSLMODE", "disable"}};
+}
+
+std::string scheme_for_tool(std::string_view url) {
+  constexpr std::string_view kWithDriver = "postgresql+";
+  const char* inherited = std::getenv("DATABASE_URL");
+  for (const std::string_view one : {url, std::string_view(inherited == nullptr ? "" : inherited)}) {
+    if (!one.starts_with(kWithDriver)) continue;
+    const std::size_t end = one.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_", kWithDriver.size());
+    return std::string(one.substr(0, end));
+  }
+  return "postgresql";
 }
 
 std::optional<std::string> receive_available(int socket) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 #include "capture/conversation.h"
@@ -34,8 +35,12 @@ struct LoopbackPort {
   // nullptr: no client is waiting.
   [[nodiscard]] std::unique_ptr<Socket> accept() const;
   // DATABASE_URL and the PG* variables.
-  [[nodiscard]] NamedValues environment(const std::string& user, const Login& login) const;
+  [[nodiscard]] NamedValues environment(const std::string& scheme, const std::string& user, const Login& login) const;
 };
+
+// SQLAlchemy chooses its driver by the scheme. This is the first that names one, of `url` and of this process's
+// DATABASE_URL: "postgresql+asyncpg". Otherwise "postgresql", because SQLAlchemy does not know "postgres".
+std::string scheme_for_tool(std::string_view url = {});
 
 // nullopt: the peer has gone.
 std::optional<std::string> receive_available(int socket);

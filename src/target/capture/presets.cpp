@@ -18,13 +18,18 @@ std::string first_existing(const std::filesystem::path& root, std::initializer_l
 }
 
 std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
-  const std::string settings = first_existing(root, {"alembic.ini"});
+  const std::string settings = first_existing(root, {"alembic.ini", "migrations/alembic.ini", "alembic/alembic.ini"});
   if (settings.empty()) return std::nullopt;
-  return Preset{"Alembic",
+  const bool nested = settings.contains('/');
+  // Flask-Migrate's env.py works only inside the application.
+  const bool flask =
+      nested && migration::read_bytes((root / settings).replace_filename("env.py")).value_or("").contains("from flask");
+  const std::string alembic = flask ? "flask db" : nested ? "alembic -c " + settings : "alembic";
+  return Preset{flask ? "Flask-Migrate" : "Alembic",
                 settings,
-                {.status = "alembic current",
-                 .run = "alembic upgrade heads",
-                 .run_to = "alembic upgrade {id}",
+                {.status = alembic + " current",
+                 .run = alembic + " upgrade heads",
+                 .run_to = alembic + " upgrade {id}",
                  .history = {"", "alembic_version", "version_num"}}};
 }
 

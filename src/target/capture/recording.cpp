@@ -334,7 +334,13 @@ std::string digest_of(const RecordedMigration& migration) {
 }
 
 bool matches_digest(const RecordedMigration& migration, const std::string& digest) {
-  return digest == digest_of(migration) || digest == digest_as_program(migration);
+  // The last is that of a program whose source was not found at the time.
+  return digest == digest_of(migration) || digest == digest_as_program(migration) ||
+         digest == digest_of_shapes(migration);
+}
+
+bool matches_shapes(const RecordedMigration& migration, const std::string& digest) {
+  return digest.starts_with(digest_of_shapes(migration));
 }
 
 }  // namespace syzygy::capture

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "capture/conversation.h"
 #include "capture/meaning.h"
+#include "capture/source_binding.h"
 #include "capture/sources.h"
 
 namespace syzygy::capture {
@@ -25,6 +26,7 @@ struct RecordedMigration {
   std::string program = {};
   bool sees_row_counts = false;  // that depend on the data
   std::optional<SourceFile> source = std::nullopt;
+  std::vector<SourceHash> hashes = {};  // of its own files
 };
 
 struct Recording {
@@ -61,5 +63,7 @@ void mark_doubts(Recording& recording, int year, int month);
 std::string digest_of(const RecordedMigration& migration);
 // Whether a file with that digest is still a capture of the migration. A program does not match a capture as SQL.
 bool matches_digest(const RecordedMigration& migration, const std::string& digest);
+// Whether it has the same statements, apart from their values.
+bool matches_shapes(const RecordedMigration& migration, const std::string& digest);
 
 }  // namespace syzygy::capture

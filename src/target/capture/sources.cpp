@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "base/escaping.h"
 #include "migration/source/formats.h"
 #include "migration/source/text.h"
 
@@ -63,15 +64,39 @@ bool begins_with_id(std::string_view name, std::string_view id) {
   return name.starts_with(id) && !is_in_word(name, id.size());
 }
 
-std::optional<SourceFile> joined_sources(const std::vector<SourceFile>& files,
-                                         const std::function<bool(const SourceFile&)>& matches) {
-  std::optional<SourceFile> joined;
+std::vector<const SourceFile*> matching_sources(const std::vector<SourceFile>& files,
+                                                const std::function<bool(const SourceFile&)>& matches) {
+  std::vector<const SourceFile*> found;
   for (const SourceFile& file : files) {
-    if (!matches(file)) continue;
-    if (!joined) joined = SourceFile{file.name, ""};
-    joined->text += file.text + "\n";
+    if (matches(file)) found.push_back(&file);
   }
-  return joined;
+  return found;
+}
+
+std::vector<const SourceFile*> named_sources(std::string_view id, const std::vector<SourceFile>& files) {
+  id.remove_prefix(id.rfind('/') + 1);  // db-migrate records /20240101-add-votes
+  for (const std::string_view key : {id, timestamp_in(id)}) {
+    if (key.empty()) continue;
+    // The name of a merge may also have the IDs of its parents.
+    auto named = matching_sources(files, [&](const SourceFile& file) { return begins_with_id(file.name, key); });
+    if (named.empty())
+      named = matching_sources(files, [&](const SourceFile& file) { return has_whole_word(file.name, key); });
+    if (!named.empty()) return named;
+  }
+  return {};
+}
+
+// The ID in Alembic's `revision = 'ae10'` or `revision: str = "ae10"`. Empty if there is none.
+std::string_view declared_revision(std::string_view source) {
+  constexpr std::string_view kName = "revision";
+  for (const migration::Line& line : migration::lines_of(source)) {
+    const std::size_t equals = line.text.find('=');
+    if (equals == std::string_view::npos || !line.text.starts_with(kName)) continue;
+    if (migration::trimmed(line.text.substr(0, std::min(equals, line.text.find(':')))) != kName) continue;
+    const std::string_view value = migration::trimmed(line.text.substr(equals + 1));
+    if (value.starts_with('\'') || value.starts_with('"')) return value.substr(1, value.find(value.front(), 1) - 1);
+  }
+  return {};
 }
 
 // Trimmed, and without comments and Python's opening docstring.
@@ -130,23 +155,34 @@ std::vector<SourceFile> read_source_files(const Tool& tool) {
   }
   std::vector<SourceFile> files;
   files.reserve(texts.size());
-  for (auto& [path, text] : texts) files.push_back({path.filename().string(), std::move(text)});
+  for (auto& [path, text] : texts) {
+    const fs::path from_root = (tool.sources / path.lexically_relative(top)).lexically_normal();
+    files.push_back({path.filename().string(), std::move(text), shown(from_root.string())});
+  }
   return files;
 }
 
 std::optional<SourceFile> source_of(const std::string& id, const std::vector<SourceFile>& files) {
-  for (const std::string_view key : {std::string_view(id), timestamp_in(id)}) {
-    if (key.empty()) continue;
-    // The name of a merge may also have the IDs of its parents.
-    auto named = joined_sources(files, [&](const SourceFile& file) { return begins_with_id(file.name, key); });
-    if (!named) named = joined_sources(files, [&](const SourceFile& file) { return has_whole_word(file.name, key); });
-    if (named) return named;
+  std::vector<const SourceFile*> found = named_sources(id, files);
+  SourceFile joined{found.empty() ? "" : found.front()->name, ""};
+  if (found.empty()) {
+    found = matching_sources(files, [&](const SourceFile& file) {
+      return file.text.contains("'" + id + "'") || file.text.contains('"' + id + '"');
+    });
   }
-  auto unnamed = joined_sources(files, [&](const SourceFile& file) {
-    return file.text.contains("'" + id + "'") || file.text.contains('"' + id + '"');
+  for (const SourceFile* file : found) joined.text += file->text + "\n";
+  return found.empty() ? std::nullopt : std::optional(std::move(joined));
+}
+
+std::vector<const SourceFile*> own_sources(const std::string& id, const std::vector<SourceFile>& files) {
+  std::vector<const SourceFile*> named = named_sources(id, files);
+  std::erase_if(named, [&](const SourceFile* file) {
+    const std::string_view revision = declared_revision(file->text);
+    return !revision.empty() && revision != id;
   });
-  if (unnamed) unnamed->name.clear();
-  return unnamed;
+  if (!named.empty()) return named;
+  return matching_sources(
+      files, [&](const SourceFile& file) { return file.text.contains(id) && declared_revision(file.text) == id; });
 }
 
 bool has_condition(std::string_view source) {

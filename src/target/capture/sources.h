@@ -20,6 +20,7 @@ inline constexpr std::size_t kSourceBytesMax = std::size_t{256} << 20;  // of al
 struct SourceFile {
   std::string name;  // without its directory
   std::string text;
+  std::string path = {};  // relative to tool.root, and fit for one line of a file
 };
 
 // The text files below tool.sources, ordered by path. Without that setting, those below the directories near the root
@@ -28,6 +29,10 @@ std::vector<SourceFile> read_source_files(const Tool& tool);
 
 // The files that are named after the migration, joined. Failing that, those that quote its ID, without a name.
 std::optional<SourceFile> source_of(const std::string& id, const std::vector<SourceFile>& files);
+
+// The files that hold this migration and no other: those named after it, or else the one that declares it as Alembic's
+// `revision`. They point into `files`.
+std::vector<const SourceFile*> own_sources(const std::string& id, const std::vector<SourceFile>& files);
 
 // Whether it has a branch or a loop with a condition.
 bool has_condition(std::string_view source);

@@ -36,9 +36,10 @@ std::string variable_in(const NamedValues& environment, std::string_view name) {
   return found == environment.end() ? "" : found->second;
 }
 
-// SQLAlchemy knows only the scheme that the tool was given during capture.
-std::string with_long_scheme(const std::string& url) {
-  return url.starts_with("postgres:") ? "postgresql" + url.substr(url.find(':')) : url;
+// With the scheme that the tool was given during capture.
+std::string url_for_tool(const std::string& url) {
+  const bool is_plain = url.starts_with("postgres:") || url.starts_with("postgresql:");
+  return is_plain ? scheme_for_tool() + url.substr(url.find(':')) : url;
 }
 
 // The password may come from a command or a file, so libpq is asked what it has used.
@@ -47,9 +48,9 @@ Result<NamedValues> target_environment(const std::string& url, const db::Postgre
   const auto connected = db::connect_postgres(address, quit);
   if (!connected) return std::unexpected(db::to_error(address, connected.error()));
   const PGconn* connection = connected->connection.get();
-  NamedValues environment{{"DATABASE_URL", with_long_scheme(url)}, {"PGHOST", PQhost(connection)},
-                          {"PGPORT", PQport(connection)},          {"PGDATABASE", PQdb(connection)},
-                          {"PGUSER", PQuser(connection)},          {"PGPASSWORD", PQpass(connection)}};
+  NamedValues environment{{"DATABASE_URL", url_for_tool(url)}, {"PGHOST", PQhost(connection)},
+                          {"PGPORT", PQport(connection)},      {"PGDATABASE", PQdb(connection)},
+                          {"PGUSER", PQuser(connection)},      {"PGPASSWORD", PQpass(connection)}};
   for (const auto& [keyword, variable] : {std::pair{"sslmode", "PGSSLMODE"},
                                           {"sslrootcert", "PGSSLROOTCERT"},
                                           {"sslcert", "PGSSLCERT"},
@@ -80,8 +81,9 @@ class Decoy {
  public:
   explicit Decoy(LoopbackPort port) : port_(std::move(port)) {}
 
-  [[nodiscard]] NamedValues environment(const std::string& user) const {
-    return port_.environment(user, {name_, name_});
+  [[nodiscard]] NamedValues environment(const NamedValues& of_target) const {
+    return port_.environment(scheme_for_tool(variable_in(of_target, "DATABASE_URL")), variable_in(of_target, "PGUSER"),
+                             {name_, name_});
   }
 
   // Whether a client has asked for its database. One that requires TLS leaves before it names any.
@@ -170,7 +172,7 @@ class AddressCheck {
     if (!port) return std::unexpected(port.error());
     Decoy decoy(std::move(*port));
     const db::Deadline limit(options_.lock_patience);
-    const auto ended = call_tool(tool_, {tool_.status, decoy.environment(variable_in(environment_, "PGUSER"))}, [&] {
+    const auto ended = call_tool(tool_, {tool_.status, decoy.environment(environment_)}, [&] {
       return db::pause(kToolPollInterval, {}) && !decoy.was_reached() && !is_over(limit) && run_.may_continue();
     });
     if (!ended) return std::unexpected(ended.error());

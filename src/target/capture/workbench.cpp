@@ -96,24 +96,28 @@ Result<void> Workbench::build(const schema::Directory& directory, const migratio
   const std::vector<history::KnownStep> known = history::known_steps(directory);
   std::vector<const history::KnownStep*> all;
   for (const history::KnownStep& step : known) all.push_back(&step);
-  for (const db::Query& insert : history::queries_to_list({tool_.history}, known, all)) {
-    if (const auto inserted = query(insert.sql); !inserted) return std::unexpected(inserted.error());
+  const auto rows = history_rows();  // a baseline has loaded some, which later records may replace
+  if (!rows) return std::unexpected(rows.error());
+  history::CapturedTable table{tool_.history};
+  for (const migration::ToolRecord& row : *rows) table.ids.push_back(row.id);
+  for (const db::Query& change : history::queries_to_list(table, known, all)) {
+    std::vector<Parameter> parameters;
+    for (const std::string& value : change.params) parameters.push_back(text_parameter(value));
+    if (const auto changed = query(change.sql, parameters); !changed) return std::unexpected(changed.error());
   }
   return {};
 }
 
-Result<void> Workbench::load(const migration::PlannedStep& dump) {
+Result<void> Workbench::load(migration::PlannedStep dump) {
+  // A replay would skip a COPY that fails, but not an INSERT.
+  for (migration::Statement& statement : dump.statements) {
+    if (!statement.runs_as.empty()) statement.text = std::exchange(statement.runs_as, {});
+  }
   connection_.reset();
   auto done = replay_->reset();
   if (done) done = replay_->apply(dump, {});
   if (done) done = connect();
-  if (!done) return done;
-  // A replay skips COPY.
-  for (const migration::Statement& statement : dump.statements) {
-    if (statement.runs_as.empty() || !statement.text.contains(tool_.history.name)) continue;
-    if (const auto copied = query(statement.runs_as); !copied) return std::unexpected(copied.error());
-  }
-  return {};
+  return done;
 }
 
 Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter filter, std::size_t statements_max) {
@@ -125,7 +129,8 @@ Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter 
   const auto roles = query("select array_agg(oid) from pg_roles");
   if (!roles) return std::unexpected(roles.error());
   const db::Deadline deadline(time_limit_);
-  auto ended = call_tool(tool_, {command, (*proxy)->port().environment(PQuser(connection_.get()), login)}, [&] {
+  const NamedValues environment = (*proxy)->port().environment(scheme_for_tool(), PQuser(connection_.get()), login);
+  auto ended = call_tool(tool_, {command, environment}, [&] {
     (*proxy)->serve(kProxyWait, quit_);
     return !quit_.stop_requested() && !deadline.over() && result.transcript.refusal.empty();
   });

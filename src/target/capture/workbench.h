@@ -28,8 +28,8 @@ class Workbench {
   // Replaces the database with one in which the directory is applied and recorded. Errors: those of pending_steps()
   // and Replay.
   Result<void> build(const schema::Directory& directory, const migration::PlanRequest& request);
-  // The same without records, for a dump, whose rows of the history table it loads.
-  Result<void> load(const migration::PlannedStep& dump);
+  // The same without records, for a dump. It fails unless all of its rows can be loaded.
+  Result<void> load(migration::PlannedStep dump);
   // Runs a command through a proxy with a new password. Errors: those of Proxy and call_tool(); TOOL_TIMED_OUT;
   // STOPPED.
   Result<ToolRunResult> run(const std::string& command, RowCountFilter filter = {},

@@ -145,6 +145,17 @@ bool is_harmless_failure(const db::Sql<bool>& failed, const migration::Analysis&
   return state == "42710" && creates_new(action) && action.object.kind == migration::ObjectKind::kRole;
 }
 
+// Rows that fail are skipped: a dump that every database has adopted never had to run, and can no longer be changed.
+db::Sql<std::string> load_rows(db::PostgresSession& session, const migration::Statement& copy,
+                               const std::stop_token& stop) {
+  const auto loaded = run_confined(session, copy.runs_as, stop);
+  if (loaded) return *loaded ? "" : kReachesOutside;
+  const db::SqlError& error = loaded.error();
+  if (error.kind == db::SqlError::Kind::kCancelled || error.kind == db::SqlError::Kind::kLost)
+    return std::unexpected(error);
+  return "the temporary database refused its rows with SQLSTATE " + error.state;
+}
+
 }  // namespace
 
 std::unexpected<Error> migration_failure(const migration::PlannedStep& step, std::optional<std::size_t> index,
@@ -181,7 +192,9 @@ Result<void> Migrator::run_step(const migration::PlannedStep& step, const std::s
   for (std::size_t i = 0; i < step.statements.size(); ++i) {
     if (stop_.stop_requested()) return stopped();
     const migration::Statement& statement = step.statements[i];
-    const auto why_skipped = run_statement(statement.text, step.analyses[i]);
+    const bool has_rows = !statement.runs_as.empty() && is_about_the_server(statement.text);  // COPY ... FROM stdin
+    const auto why_skipped =
+        has_rows ? load_rows(session, statement, stop_) : run_statement(statement.sql(), step.analyses[i]);
     if (!why_skipped) return migration_failure(step, i, why_skipped.error());
     if (!why_skipped->empty()) skipped_.push_back({&step, i, *why_skipped, may_change_schema(statement.text)});
     if (!after) continue;

@@ -219,7 +219,7 @@ class ToolSteps(AlembicTest):
     def test_a_backfill_can_replace_it(self) -> None:
         project, database = self.applied("top_up")
         (step,) = project.files("0030*")
-        kept = [line for line in step.read_text().splitlines() if line.startswith(("-- syzygy:captured", "-- syzygy:record"))]
+        kept = [line for line in step.read_text().splitlines() if line.startswith(("-- syzygy:captured", "-- syzygy:record", "-- source"))]
         step.write_text("\n".join([*kept, "-- syzygy:backfill", "UPDATE accounts SET balance = 3 WHERE balance < 3;\n"]))
         self.ends(0, project.syzygy("migrate", "--local", database=database))
         self.assertEqual(sql(database, "SELECT min(balance), min(version_num) FROM accounts, alembic_version"), [(3, "r2")])

@@ -1,0 +1,199 @@
+#include "capture/source_binding.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/sha256.h"
+#include "capture/files.h"
+#include "migration/source/markers.h"
+#include "migration/source/text.h"
+
+namespace syzygy::capture {
+namespace {
+
+constexpr std::string_view kSourceComment = "-- source ";
+constexpr std::string_view kBeforeHash = " sha256:";
+constexpr std::size_t kSourceHashDigits = 16;
+constexpr std::string_view kAcceptedHeading =
+    "# Written by syzygy capture --accept. These changes to a migration's code do not affect its captured SQL.\n";
+
+std::string hash_of_code(std::string_view code) {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  if (code.starts_with(kByteOrderMark)) code.remove_prefix(kByteOrderMark.size());
+  std::string text;
+  for (const char c : code) {
+    if (c == '\n' && text.ends_with('\r')) text.pop_back();
+    text += c;
+  }
+  return sha256_hex(text).substr(0, kSourceHashDigits);
+}
+
+std::set<std::string> acceptances_in(std::string_view accepted) {
+  std::set<std::string> lines;
+  for (const migration::Line& line : migration::lines_of(accepted)) {
+    const std::string_view text = line.text.substr(0, line.text.find_last_not_of(" \t\r") + 1);
+    if (!text.empty() && !text.starts_with('#')) lines.emplace(text);
+  }
+  return lines;
+}
+
+// None if its markers are wrong, which reading the directory reports.
+std::vector<migration::ToolRecord> records_in(const migration::SourceFile& file) {
+  auto marked = migration::read_markers(migration::Dialect::kPostgres, file.text, file.path.string());
+  return marked ? std::move(marked->up.captured.records) : std::vector<migration::ToolRecord>{};
+}
+
+class SourceComparer {
+ public:
+  SourceComparer(const std::vector<SourceFile>& files, std::string_view accepted)
+      : files_(files), accepted_(acceptances_in(accepted)) {
+    for (const SourceFile& file : files) by_path_.emplace(file.path, &file);
+  }
+
+  [[nodiscard]] std::optional<ChangedSource> compare(const migration::SourceFile& sql) const {
+    const std::vector<SourceHash> captured = read_source_comments(sql.text);
+    if (captured.empty()) return std::nullopt;
+    const std::vector<migration::ToolRecord> records = records_in(sql);
+    if (records.size() != 1) return std::nullopt;
+    const std::string& id = records.front().id;
+    std::vector<SourceHash> current = current_hashes(id, captured);
+    const bool removed = current.empty();
+    if (removed) current.push_back({captured.front().path, "removed"});
+
+    ChangedSource change{sql.name, sql.path.string(), sql.name.substr(0, sql.name.find_first_of("_-.")), id, "",
+                         removed};
+    for (const SourceHash& source : current) {
+      if (std::ranges::count(captured, source.hash, &SourceHash::hash) > 0) continue;
+      std::string line = acceptance(id, captured, source.hash);
+      if (accepted_.contains(line)) continue;
+      if (change.source.empty()) change.source = source.path;
+      change.acceptances.push_back(std::move(line));
+    }
+    return change.acceptances.empty() ? std::nullopt : std::optional(std::move(change));
+  }
+
+ private:
+  // One of several files may be missing, such as a compiled copy or a backup that only the author had.
+  [[nodiscard]] std::vector<SourceHash> current_hashes(const std::string& id,
+                                                       const std::vector<SourceHash>& captured) const {
+    std::vector<SourceHash> current;
+    for (const SourceHash& source : captured) {
+      const auto file = by_path_.find(source.path);
+      if (file != by_path_.end()) current.push_back({source.path, hash_of_code(file->second->text)});
+    }
+    return current.empty() ? hash_sources(id, files_) : current;
+  }
+
+  // It names the captured version, so that it lapses if the migration is captured again.
+  static std::string acceptance(const std::string& id, const std::vector<SourceHash>& captured,
+                                const std::string& hash) {
+    std::string line = shown(id) + ":";
+    for (const SourceHash& source : captured) line += " " + source.hash;
+    return line + " -> " + hash;
+  }
+
+  const std::vector<SourceFile>& files_;
+  std::set<std::string> accepted_;
+  std::map<std::string_view, const SourceFile*> by_path_;
+};
+
+}  // namespace
+
+std::vector<SourceHash> hash_sources(const std::string& id, const std::vector<SourceFile>& files) {
+  std::vector<SourceHash> hashes;
+  for (const SourceFile* file : own_sources(id, files)) hashes.push_back({file->path, hash_of_code(file->text)});
+  return hashes;
+}
+
+std::string source_comments(const std::vector<SourceHash>& sources) {
+  std::string text;
+  for (const SourceHash& one : sources)
+    text += fmt::format("{}{}{}{}\n", kSourceComment, one.path, kBeforeHash, one.hash);
+  return text;
+}
+
+std::vector<SourceHash> read_source_comments(std::string_view sql) {
+  std::vector<SourceHash> sources;
+  for (const migration::Line& line : migration::lines_of(sql)) {
+    std::string_view text = migration::trimmed(line.text);
+    if (!text.starts_with(kSourceComment)) continue;
+    text.remove_prefix(kSourceComment.size());
+    const std::size_t end = text.rfind(kBeforeHash);
+    if (end == std::string_view::npos || text.size() != end + kBeforeHash.size() + kSourceHashDigits) continue;
+    sources.push_back({std::string(text.substr(0, end)), std::string(text.substr(end + kBeforeHash.size()))});
+  }
+  return sources;
+}
+
+std::vector<ChangedSource> changed_sources(const migration::Listing& listing, const std::vector<SourceFile>& files,
+                                           std::string_view accepted) {
+  const SourceComparer comparer(files, accepted);
+  std::vector<ChangedSource> changes;
+  for (const migration::SourceFile& sql : listing.files) {
+    if (auto change = comparer.compare(sql)) changes.push_back(std::move(*change));
+  }
+  return changes;
+}
+
+std::vector<ChangedSource> changed_sources(const migration::Listing& listing, const Tool& tool) {
+  return changed_sources(listing, read_source_files(tool),
+                         migration::read_bytes(listing.path / kAcceptedSourcesFile).value_or(""));
+}
+
+std::string message_of(const ChangedSource& change, Merged merged) {
+  const std::string source = shown(change.source);
+  std::string text = shown(change.file) + ": " + source +
+                     (change.removed ? " was not found, but its captured SQL would still run."
+                                     : " has changed since it was captured, and this file has the old SQL.");
+  if (merged != Merged::kYes) {
+    text += merged == Merged::kNo ? "\nDelete this file" : "\nIf this file is not merged yet, delete it";
+    text += ", the parts that split made of it and the branch's later files, then run: syzygy capture";
+  }
+  if (merged != Merged::kNo) {
+    text += merged == Merged::kYes ? "\nThis file is merged, so" : "\nIf it is merged,";
+    text += " a database may have applied it. Restore " + source + ", and make the change in a new migration.";
+  }
+  text += change.removed ? "\nIf the code has moved, set sources under [capture]. If the SQL should stay without it"
+                         : "\nIf the code does the same as before, as after reformatting";
+  return text + ", run: syzygy capture --accept " + shown(change.number);
+}
+
+std::string with_acceptances(std::string_view accepted, std::span<const ChangedSource> changes) {
+  std::set<std::string> lines = acceptances_in(accepted);
+  for (const ChangedSource& change : changes) lines.insert(change.acceptances.begin(), change.acceptances.end());
+  std::string text(kAcceptedHeading);
+  for (const std::string& line : lines) text += line + "\n";
+  return text;
+}
+
+Result<void> accept_sources(const std::filesystem::path& directory, std::span<const ChangedSource> changes) {
+  const std::filesystem::path path = directory / kAcceptedSourcesFile;
+  std::error_code ignored;
+  const auto accepted = std::filesystem::exists(path, ignored) ? migration::read_bytes(path) : std::string();
+  if (!accepted) return std::unexpected(accepted.error());
+  return replace_file(path, with_acceptances(*accepted, changes));
+}
+
+bool is_captured(const migration::SourceFile& file) { return !records_in(file).empty(); }
+
+Error with_capture_advice(Error error, const migration::Listing& listing) {
+  if (error.reason != "MIGRATIONS_TWO_OF_ONE_NUMBER" || !error.metadata.contains("other")) return error;
+  const std::string& first = error.metadata.at("path");
+  const std::string& second = error.metadata.at("other");
+  const auto is_one_of_them = [&](const migration::SourceFile& file) {
+    return (file.path == first || file.path == second) && is_captured(file);
+  };
+  if (std::ranges::none_of(listing.files, is_one_of_them)) return error;
+  error.message = "two migrations have the number " + error.metadata.at("id") + ": " + first + " and " + second +
+                  ".\nA captured file depends on the migrations before it, so do not renumber it. Bring the branch up "
+                  "to date, delete the captured files that it adds, then run: syzygy capture";
+  return error;
+}
+
+}  // namespace syzygy::capture
