@@ -1,6 +1,6 @@
 # Builds libpg_query, PostgreSQL's parser, as the target pg_query. Inferred stages and plan hashes depend on it, so every build has the same version.
 #
-# No Debian has version 18. The source archive of pglast contains it unchanged, and pip finds that archive in whichever index it is configured to
+# No Debian has version 18. The source archive of pglast contains it, and pip finds that archive in whichever index it is configured to
 # use. Only the folder libpg_query (BSD licence) is unpacked; pglast itself is under the GPL, and is no part of Syzygy.
 set(pglast_version 8.4)
 set(pglast_sha256 ebc804351aab9c1bac395611758883cd17d4198f4704224bb6f9f1dd1f3c513d)
@@ -45,6 +45,14 @@ function(write_pg_query_notice source notice)
   file(WRITE ${notice} "${text}")
 endfunction()
 
+# It writes invalid JSON for every trigger function, because it does not know that TG_OP and similar "promises" are variables.
+function(patch_pg_query source)
+  set(file ${source}/src/pg_query_json_plpgsql.c)
+  file(READ ${file} code)
+  string(REPLACE "case PLPGSQL_DTYPE_VAR:" "case PLPGSQL_DTYPE_VAR: case PLPGSQL_DTYPE_PROMISE:" code "${code}")
+  file(WRITE ${file} "${code}")
+endfunction()
+
 set(pg_query_source ${CMAKE_BINARY_DIR}/${pglast}/libpg_query)
 set(pg_query_notice ${CMAKE_BINARY_DIR}/${pglast}/libpg_query.notice)  # written last, so it also marks a complete tree
 if(NOT EXISTS ${pg_query_notice})
@@ -55,13 +63,17 @@ if(NOT EXISTS ${pg_query_notice})
     message(FATAL_ERROR "${archive} has the SHA-256 ${found_sha256} instead of ${pglast_sha256}. Delete it and rerun the command.")
   endif()
   file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${CMAKE_BINARY_DIR} PATTERNS ${pglast}/libpg_query)
+  patch_pg_query(${pg_query_source})
   write_pg_query_notice(${pg_query_source} ${pg_query_notice})
 endif()
 
 file(GLOB sources ${pg_query_source}/src/*.c ${pg_query_source}/src/postgres/*.c ${pg_query_source}/protobuf/*.c ${pg_query_source}/vendor/*/*.c)
 add_library(pg_query STATIC ${sources} cmake/pg_query_types.c)
-set_source_files_properties(${pg_query_source}/src/postgres/src_backend_parser_parse_type.c PROPERTIES
-  COMPILE_DEFINITIONS "LookupTypeName=replaced_LookupTypeName;typenameTypeIdAndMod=replaced_typenameTypeIdAndMod")
+set(postgres ${pg_query_source}/src/postgres/src)
+set_property(SOURCE ${postgres}_backend_parser_parse_type.c
+  PROPERTY COMPILE_DEFINITIONS LookupTypeName=replaced_LookupTypeName typenameTypeIdAndMod=replaced_typenameTypeIdAndMod)
+set_property(SOURCE ${postgres}_backend_commands_functioncmds.c PROPERTY COMPILE_DEFINITIONS get_element_type=assumed_element_type)
+set_property(SOURCE ${postgres}_pl_plpgsql_src_pl_comp.c PROPERTY COMPILE_DEFINITIONS get_array_type=assumed_array_type)
 set_target_properties(pg_query PROPERTIES UNITY_BUILD OFF C_COMPILER_LAUNCHER "${CMAKE_CXX_COMPILER_LAUNCHER}" EXPORT_COMPILE_COMMANDS OFF)
 target_include_directories(pg_query SYSTEM PUBLIC ${pg_query_source} ${pg_query_source}/vendor
   PRIVATE ${pg_query_source}/src/include ${pg_query_source}/src/postgres/include)

@@ -170,15 +170,25 @@ TEST(NewerSyntax, ARequiredVirtualColumnIsAQuestion) {
 
 // The parser has no catalog, so it knows none of these types.
 TEST(NewerSyntax, BodiesWithUserDefinedTypesAreRead) {
-  for (const char* type : {"mood", "billing.mood", "billing.mood[]", "public.mood", "vector(3)", "t.a%TYPE"}) {
+  for (const char* type :
+       {"mood", "billing.mood", "billing.mood[]", "public.mood", "vector(3)", "pg_class", "t.a%TYPE"}) {
     const std::string body =
-        "DECLARE a " + std::string(type) + "; b int; BEGIN SELECT 1, 2 INTO a, b; DELETE FROM t; END";
+        "DECLARE a " + std::string(type) + "; b t.a%TYPE[]; BEGIN SELECT 1, 2 INTO a, b; DELETE FROM t; END";
     const Analysis block = analyze_statement(Dialect::kPostgres, "DO $$ " + body + " $$");
     EXPECT_TRUE(block.actions.back().is<op::Delete>()) << type;
-    const Analysis routine =
-        analyze_statement(Dialect::kPostgres, "CREATE FUNCTION f(x " + std::string(type) + ", OUT y " + type +
-                                                  ") LANGUAGE plpgsql AS $$ " + body + " $$");
+    const Analysis routine = analyze_statement(Dialect::kPostgres, "CREATE FUNCTION f(x " + std::string(type) +
+                                                                       ", VARIADIC rest mood[], OUT y " + type +
+                                                                       ") LANGUAGE plpgsql AS $$ " + body + " $$");
     EXPECT_TRUE(parts_of(routine.actions.front()).back().is<op::Delete>()) << type;
+  }
+}
+
+TEST(NewerSyntax, TriggerFunctionsAreRead) {
+  for (const std::string returns : {"trigger", "event_trigger"}) {
+    const Analysis routine =
+        analyze_statement(Dialect::kPostgres,
+                          "CREATE FUNCTION f() RETURNS " + returns + " LANGUAGE plpgsql AS 'BEGIN DELETE FROM t; END'");
+    EXPECT_TRUE(parts_of(routine.actions.front()).back().is<op::Delete>()) << returns;
   }
 }
 
