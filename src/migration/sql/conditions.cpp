@@ -50,7 +50,9 @@ void spell(const JsonValue& value, std::string& text) {
   if (value.is_object()) {
     text += '{';
     for (const JsonValue& inner : without_casts(value)) {
-      if (inner.key() == "location") continue;
+      const std::string_view key = inner.key();
+      if (key.ends_with("location") || key.ends_with("list_start") || key.ends_with("list_end"))
+        continue;  // in the text
       if (text.back() != '{') text += ',';
       quote(inner.key(), text);
       text += ':';
