@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/postgres_support.h"
 #include "base/reasons.h"
 #include "store/postgres_schema.h"
 #include "store/postgres_session.h"
@@ -738,10 +739,10 @@ Result<std::vector<StoreFinding>> PostgresStore::examine() {
   const auto say = [&](Verdict verdict, std::string about, std::string text) {
     found.push_back({verdict, std::move(about), std::move(text)});
   };
-  const bool old = number(row[1]) < 120000;
+  const bool old = number(row[1]) / 10000 < kOldestSupportedPostgres;
   say(old ? Verdict::kWarning : Verdict::kGood, "version",
       fmt::format("PostgreSQL {}, schema {} at version {}{}", row[0], inside_->address().schema, pg::kSchemaVersion,
-                  old ? "; only 12 and later are tested" : ""));
+                  old ? fmt::format("; Syzygy supports {} and later", kOldestSupportedPostgres) : ""));
   if (row[2] == "off" || row[9] == "off") {
     say(Verdict::kBad, "durability",
         "fsync or full_page_writes is off: a power failure can lose acknowledged commits. Turn both on");

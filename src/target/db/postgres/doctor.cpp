@@ -5,12 +5,14 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/postgres_support.h"
 #include "db/postgres/advice.h"
 
 namespace syzygy::db {
 namespace {
 
 constexpr std::chrono::seconds kClockMax{30};
+constexpr int kFailsBelowVersion = 12;  // a later unsupported one is only noted, because pipelines test the exit code
 
 class Diagnostics {
  public:
@@ -18,8 +20,9 @@ class Diagnostics {
 
   std::vector<Finding> check_all(int server_version, bool pooled) {
     const int major = server_version / 10000;
-    found("server version", major >= 12,
-          "PostgreSQL " + std::to_string(major) + (major >= 12 ? "" : ": Syzygy is tested with 12 and newer"));
+    const std::string unsupported = ": Syzygy supports " + std::to_string(kOldestSupportedPostgres) + " and later";
+    found("server version", major >= kFailsBelowVersion,
+          "PostgreSQL " + std::to_string(major) + (major >= kOldestSupportedPostgres ? "" : unsupported));
     if (pooled) {
       found("pooler", false,
             "the connection goes through a pooler: non-transactional steps (CREATE INDEX CONCURRENTLY) run unfenced, "
