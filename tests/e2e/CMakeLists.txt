@@ -58,14 +58,13 @@ syzygy_label(needs-helm e2e_charts)
 syzygy_label(needs-app-servers e2e_django_presence)
 
 # These test scripts, documents and other tools. What e2e_install links against the library would have to be instrumented too.
-syzygy_label(no-sanitizer e2e_charts e2e_ci e2e_deploy e2e_dev e2e_docs e2e_docs_examples e2e_docs_pages e2e_docs_recipes e2e_format_oracle e2e_grafana
-  e2e_install e2e_proxies
-  e2e_tidy_changes e2e_tidy_tests e2e_tools)
+syzygy_label(no-sanitizer e2e_charts e2e_ci e2e_corpus e2e_deploy e2e_dev e2e_docs e2e_docs_examples e2e_docs_pages e2e_docs_recipes e2e_format_oracle
+  e2e_grafana e2e_install e2e_proxies e2e_tidy_changes e2e_tidy_tests e2e_tools)
 # These depend on leases and timeouts that a program twenty times slower does not meet.
 syzygy_label(no-tsan e2e_capture_oracle e2e_continuous_delivery e2e_fault_oracle e2e_gate e2e_hostile e2e_kill_loop e2e_replicas e2e_restart e2e_restore
   e2e_store_secrets e2e_store_trouble e2e_cli_guard e2e_cli_interrupted e2e_cli_recovery)
 # These spend their time in code that has one thread.
-syzygy_label(no-tsan e2e_backfill_oracle e2e_split_oracle e2e_row_data e2e_verify_clients e2e_verify_findings e2e_verify_scratch
+syzygy_label(no-tsan e2e_backfill_oracle e2e_split_oracle e2e_real_shapes e2e_row_data e2e_verify_clients e2e_verify_findings e2e_verify_scratch
   e2e_schema_down e2e_schema_drift e2e_schema_drift_oracle e2e_schema_rows e2e_schema_rows_oracle e2e_schema_schema_file
   e2e_cli_advice e2e_cli_bad_input e2e_cli_branch e2e_cli_disagreement e2e_cli_formats e2e_cli_json e2e_cli_lint e2e_cli_local e2e_cli_plan
   e2e_cli_split e2e_cli_split_keys e2e_cli_split_recovery e2e_cli_split_released e2e_cli_split_stages e2e_cli_split_verification e2e_cli_split_writes)

@@ -5,10 +5,10 @@ import os
 import re
 from pathlib import Path
 
-from ....bench.hands_free import Project
 from ...support.site import Ended
 from ..migrations import File
 from ..pipeline import Refusal, Release, accepted, answer, refusal_of_split, stages_of
+from .project import Project
 
 _DOWN_SECTION = re.compile(r"^-- *(?:\+goose |\+migrate |migrate:)down", re.IGNORECASE | re.MULTILINE)
 
@@ -19,7 +19,7 @@ def _read(root: Path, name: str, atomic: bool) -> File:
 
 class Branches:
     def __init__(self, directory: Path, scratch: Path) -> None:
-        self._project = project = Project(Path(os.environ["SYZYGY"]), directory, scratch, config=None)
+        self._project = project = Project(Path(os.environ["SYZYGY"]), directory, scratch)
         self.originals = [_read(project.source, str(migration.up), migration.atomic) for migration in project.migrations]
         self._merged = 0
 

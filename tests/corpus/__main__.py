@@ -1,0 +1,100 @@
+"""Runs the migration histories of public projects through the program that $SYZYGY names. ./dev check corpus builds it and runs this.
+
+SYZYGY_CORPUS_CLONES=DIR    read the clones DIR/OWNER/NAME, bare or not, instead of downloading
+SYZYGY_RELEASED=PROGRAM     also require that program's plan hashes and stages
+SYZYGY_REWRITE=1            update refusals.toml instead of failing on a new refusal
+"""
+
+import argparse
+import os
+import random
+import sys
+import textwrap
+from collections import Counter
+from concurrent.futures import ProcessPoolExecutor, as_completed
+from pathlib import Path
+
+from . import projects, refusals
+from .releases import Outcome
+from .trial import Options, Report, examine
+
+
+def parse_arguments(names: list[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="python -m tests.corpus", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("names", nargs="*", metavar="PROJECT", help="names from projects.toml [all]")
+    parser.add_argument("--sample", type=int, metavar="N", help="only N of the projects, chosen by SYZYGY_SEED")
+    parser.add_argument("--releases", type=int, default=30, metavar="N", help="how many migrations of each project ship one by one [30]")
+    parser.add_argument("--plans-only", action="store_true", help="apply nothing; with SYZYGY_RELEASED, a quick comparison of the plans")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), metavar="N", help="projects at a time [one per core]")
+    arguments = parser.parse_intermixed_args()
+    if unknown := set(arguments.names) - set(names):
+        parser.error(f"unknown project {', '.join(sorted(unknown))}; choose from {', '.join(names)}")
+    for variable in ("SYZYGY", *(["SYZYGY_RELEASED"] if os.environ.get("SYZYGY_RELEASED") else [])):
+        if not os.access(os.environ.get(variable, ""), os.X_OK):
+            parser.error(f"{variable} does not name a program; set it to the path of syzygy")
+    return arguments
+
+
+def path_in(variable: str) -> Path | None:
+    return Path(os.environ[variable]).absolute() if os.environ.get(variable) else None
+
+
+def print_row(name: str, *cells: object) -> None:
+    print(f"{name:24}" + "".join(f"{cell:>13}" for cell in cells), flush=True)
+
+
+def print_report(report: Report) -> None:
+    print_row(report.project, report.migrations, *(report.outcomes[outcome] for outcome in Outcome), round(report.seconds))
+    for text in (*report.notes, *(f"FAILED: {fault}" for fault in report.faults)):
+        print(textwrap.indent(text.rstrip(), "    "), flush=True)
+
+
+def print_total(reports: list[Report]) -> None:
+    total = sum((report.outcomes for report in reports), Counter[Outcome]())
+    print_row(f"all {len(reports)}", sum(report.migrations for report in reports), *(total[outcome] for outcome in Outcome))
+    if total:
+        unattended = total[Outcome.AS_WRITTEN] + total[Outcome.AFTER_SPLIT]
+        print(f"{unattended} of {total.total()} releases ({unattended / total.total():.0%}) need no decision")
+
+
+def judge_refusals(report: Report, known: refusals.Refusals, rewrite: bool) -> None:
+    """Adds the differences from the list to the report, and updates `known`."""
+    before, after = known.get(report.project, {}), refusals.updated(known, report)
+    report.notes += [f"no longer refused: {name}; SYZYGY_REWRITE=1 removes it from refusals.toml" for name in sorted(before.keys() - after)]
+    for name in sorted(after.keys() - before):
+        if rewrite:
+            report.notes.append(f"added to refusals.toml: {name}: {after[name]}")
+        else:
+            report.faults.append(f"newly refused: {name}: {report.refusals[name]}\nIf that is right, rerun with SYZYGY_REWRITE=1.")
+    known[report.project] = after
+
+
+def main() -> int:
+    listed = projects.load()
+    arguments = parse_arguments([project.name for project in listed])
+    chosen = [project for project in listed if not arguments.names or project.name in arguments.names]
+    if arguments.sample:
+        chosen = random.Random(int(os.environ.get("SYZYGY_SEED", "1"))).sample(chosen, min(arguments.sample, len(chosen)))
+    syzygy = Path(os.environ["SYZYGY"]).absolute()
+    options = Options(syzygy, path_in("SYZYGY_RELEASED"), path_in("SYZYGY_CORPUS_CLONES"), arguments.releases, arguments.plans_only)
+    known, rewrite, reports = refusals.load(), bool(os.environ.get("SYZYGY_REWRITE")), []
+
+    print_row("project", "migrations", *(outcome.value for outcome in Outcome), "seconds")
+    # Only the first server of a process is copied from a saved initdb.
+    with ProcessPoolExecutor(arguments.jobs, max_tasks_per_child=1) as pool:
+        for done in as_completed([pool.submit(examine, project, options) for project in chosen]):
+            reports.append(done.result())
+            judge_refusals(reports[-1], known, rewrite)
+            print_report(reports[-1])
+            if rewrite:
+                refusals.save(known)
+    print_total(reports)
+    if failed := [report.project for report in reports if report.faults]:
+        print(f"{len(failed)} failed; to rerun them: SYZYGY_CORPUS='{' '.join(sorted(failed))}' ./dev check corpus")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,2 @@
+CREATE ROLE events_app;
+CREATE SCHEMA app;
