@@ -7,36 +7,41 @@
 oldest_postgres=15
 newest_postgres=18
 checks='
-format       | -          | formatting of C++ and Python
-scripts      | -          | linters and type checker for Python, shell and JavaScript
-tidy-changed | on request | clang-tidy on the files that differ from SYZYGY_TIDY_BASE
-tidy         | -          | clang-tidy on every file
-analyzer     | -          | the clang static analyzer
-test         | -          | ./dev test with a fresh seed
-no-skips     | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
-upgrade      | -          | the clients and daemons of each released commit beside the new ones, on each shared store
-claims       | newest     | the predicted locks, scans and rewrites of statements and lint rules, against the server
-verify       | newest     | syzygy verify with real clients
-long         | -          | long random tests, planted bugs and every kill point
-kill         | -          | daemons, clients and stores killed at random moments
-sim          | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
-fleet        | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
-split        | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
-backfill     | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
-drift        | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
-rows         | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
-faults       | both       | every fault at every round trip between the applier and the database
-formats      | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
-capture      | both       | syzygy capture against Alembic, Rails, Knex and TypeORM themselves
-django       | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
-compare      | -          | the statements about other tools in docs/comparison.md
-fuzz         | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
-asan         | -          | the tests under AddressSanitizer and UndefinedBehaviorSanitizer
-tsan         | -          | the tests under ThreadSanitizer
-gcc          | -          | the build with g++, and the tests that need no server
-quick        | -          | the build that a first ./dev demo uses
-kubernetes   | -          | the Helm charts on a real API server
-package      | -          | each package and image in an empty system; needs root
+format        | -          | formatting of C++ and Python
+scripts       | -          | linters and type checker for Python, shell and JavaScript
+tidy-changed  | on request | clang-tidy on the files that differ from SYZYGY_TIDY_BASE
+tidy          | -          | clang-tidy on every file
+analyzer      | -          | the clang static analyzer
+test          | -          | ./dev test with a fresh seed
+tools         | -          | the tests beside goose, golang-migrate, tern and the other tools that Go or npm installs
+charts        | -          | the Helm charts, rendered and run as local processes
+dashboard     | -          | the dashboard in Chromium
+corpus        | -          | the migrations of public projects, with the release build or SYZYGY (SYZYGY_CORPUS, SYZYGY_CORPUS_CLONES)
+corpus-sample | on request | the same for eight projects that the seed chooses
+no-skips      | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
+upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store
+claims        | newest     | the predicted locks, scans and rewrites of statements and lint rules, against the server
+verify        | newest     | syzygy verify with real clients
+long          | -          | long random tests, planted bugs and every kill point
+kill          | -          | daemons, clients and stores killed at random moments
+sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
+fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
+split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
+backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
+drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
+rows          | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
+faults        | both       | every fault at every round trip between the applier and the database
+formats       | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
+capture       | both       | syzygy capture against Alembic, Rails, Knex and TypeORM themselves
+django        | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
+compare       | -          | the statements about other tools in docs/comparison.md
+fuzz          | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
+asan          | -          | the tests under AddressSanitizer and UndefinedBehaviorSanitizer
+tsan          | -          | the tests under ThreadSanitizer
+gcc           | -          | the build with g++, and the tests that need no server
+quick         | -          | the build that a first ./dev demo uses
+kubernetes    | -          | the Helm charts on a real API server
+package       | -          | each package and image in an empty system; needs root
 '
 
 install_test_packages() { install_packages build run unit test demo "$@"; }
@@ -51,11 +56,41 @@ prepare_programs() {
 
 check_test() { ./dev test; }
 
+# run_labelled LABEL: end-to-end tests that ./dev test leaves out for the cost of their tools.
+run_labelled() {
+  prepare_programs dev
+  run_tests dev --label-regex "^$1\$" --label-exclude "^($slow_labels)\$"
+}
+
+check_tools() { run_labelled needs-migration-tools; }
+
+check_charts() { run_labelled needs-helm; }
+
+check_dashboard() { run_labelled browser; }
+
+# run_corpus OPTION...: SYZYGY_CORPUS holds further arguments of tests/corpus, such as the names of projects.
+run_corpus() {
+  install_packages run test demo
+  if [ -z "${SYZYGY:-}" ]; then
+    install_packages build unit
+    build release syzygy
+    export SYZYGY=$PWD/build/release/client/cli/syzygy
+  fi
+  scratch_in_memory
+  # shellcheck disable=SC2086
+  in_venv -m tests.corpus --jobs "$jobs" "$@" ${SYZYGY_CORPUS:-}
+}
+
+check_corpus() { run_corpus; }
+
+check_corpus_sample() { run_corpus --sample 8; }
+
 # build_released COMMIT: builds syzygy and syzygyd of that commit into build/released/COMMIT, unless they are there.
 build_released() {
   local programs=$PWD/build/released/$1 preset=quick
   [ ! -x "$programs/syzygyd" ] || return 0
   git cat-file -e "$1" 2>/dev/null || die "this clone lacks the released commit $1; run git fetch --unshallow"
+  install_packages released
   mkdir -p "$programs/tree"
   git archive "$1" | tar -x -C "$programs/tree"
   if ! grep -q '"quick"' "$programs/tree/CMakePresets.json"; then  # the first release
@@ -151,7 +186,7 @@ check_faults() {
 }
 
 check_formats() {
-  install_packages java
+  install_packages java tools
   prepare_programs dev
   SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-10} in_venv -m unittest -v tests.e2e.test_format_oracle
 }

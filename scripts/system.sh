@@ -16,7 +16,7 @@ container_command() {
   local engine=docker image=debian:12 argument arguments=()
   [ "$1" != package ] || image=debian:13  # Debian 12 would need privileges for a chroot
   command -v docker >/dev/null || ! command -v podman >/dev/null || engine=podman
-  local options=(--rm --init --shm-size 1g)
+  local options=(--rm --init --tmpfs "/dev/shm:exec,size=8g")  # for scratch_in_memory
   [ ! -t 0 ] || options+=(-it)
   [ "$1" != check ] || options+=(--privileged)  # some checks mount file systems
   for argument in "$@"; do

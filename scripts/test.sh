@@ -2,6 +2,7 @@
 # Runs the tests through CTest, selected by the labels that tests/CMakeLists.txt defines. Sourced by ./dev.
 
 slow_labels='long|planted|compare'  # what ./dev test leaves to ./dev check
+costly_labels='needs-migration-tools|needs-helm|browser'  # the checks tools, charts and dashboard, whose programs take minutes to install
 scratch=
 
 # Passing tests are listed on a terminal, but not in a log, where they would hide the failures.
@@ -39,6 +40,8 @@ labels_of() { ctest --test-dir "build/$1" --print-labels "${@:2}" | sed -n 's/^ 
 install_tools() {
   local tools
   grep -qx e2e <<<"$1" || return 0
+  ! grep -qx browser <<<"$1" || install_packages browser
+  ! grep -qx needs-migration-tools <<<"$1" || install_packages tools
   mapfile -t tools < <(sed -n 's/^needs-//p' <<<"$1")
   in_venv -m tests.e2e.support.tools "${tools[@]}"
 }
@@ -67,9 +70,10 @@ run_tests() {
   printf -- '-- flaky: failed once, passed when repeated: %s\n' "$failed"
 }
 
-# ./dev test [unit] [REGEX]
+# ./dev test [unit | --all] [REGEX]
+# Any argument also selects from the costly tests. They mostly wait, so --all takes less time than their checks would after the suite.
 command_test() {
-  local selection labels
+  local selection labels left_out=$slow_labels
   export SYZYGY_SEED=${SYZYGY_SEED:-1}
   install_packages build unit
   say "building"
@@ -77,7 +81,9 @@ command_test() {
     selection=(--label-regex '^unit$' ${2:+--tests-regex "$2"})
     build dev unit_test_programs
   else
-    selection=(--label-exclude "^($slow_labels)\$" ${1:+--tests-regex "$1"})
+    [ $# -gt 0 ] || left_out+="|$costly_labels"
+    [ "${1:-}" != --all ] || shift
+    selection=(--label-exclude "^($left_out)\$" ${1:+--tests-regex "$1"})
     configure dev
     labels=$(labels_of dev "${selection[@]}")  # before the build starts to rewrite the lists of tests
     start_build build dev test_programs

@@ -20,6 +20,8 @@ add_custom_target(test_programs)  # what ./dev test builds
 #   no-sanitizer    a sanitizer would learn nothing from it
 #   no-tsan         the same for ThreadSanitizer only, or it cannot pass there
 #   needs-TOOL      TOOL is installed first (tests/e2e/support/tools.py)
+#   needs-migration-tools, needs-helm, browser
+#                   the checks tools, charts and dashboard; ./dev test runs them only with --all or a REGEX
 #
 # syzygy_label(LABEL TEST...): adds a label to tests of the current directory.
 function(syzygy_label label)

@@ -12,6 +12,14 @@ on:
         description: Empty means a fresh seed for each job.
         type: string
         default: ""
+      machine:
+        description: The runner.
+        type: string
+        default: ubuntu-24.04
+      save-cache:
+        description: Whether each job saves its compiler cache. The caches of all checks would exceed the repository's quota.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -42,11 +50,12 @@ jobs:
       fail-fast: false
       matrix:
         job: ${{ fromJSON(needs.list.outputs.jobs) }}
-    runs-on: ubuntu-24.04
+    runs-on: ${{ inputs.machine }}
     container:
-      image: debian:12
-      # The tests mount a small disk, leave orphaned processes to be reaped, and run many PostgreSQL servers, which use shared memory.
-      options: --privileged --init --shm-size 1g
+      # The packages are built on Debian 13. Debian 12 has the oldest g++ that is supported, and the libraries of the earlier releases.
+      image: ${{ (matrix.job == 'gcc' || matrix.job == 'upgrade' || startsWith(matrix.job, 'no-skips')) && 'debian:12' || 'debian:13' }}
+      # The tests mount a small disk, leave orphaned processes to be reaped, and keep their servers in /dev/shm if it is large and executable.
+      options: --privileged --init --tmpfs /dev/shm:exec,size=8g
     timeout-minutes: 300
     env:
       JOB: ${{ matrix.job }}
@@ -63,15 +72,28 @@ jobs:
         with:
           init-shell: none
           generate-run-shell: false
-      - name: Restore the compiler cache and the test tools that the pull request workflow saved
+      - name: Name the caches of this system
+        run: . /etc/os-release && echo "SYSTEM=$ID-$VERSION_ID-$RUNNER_ARCH" >>"$GITHUB_ENV"
+      - name: Restore the compiler cache and the test tools of this check, or else those of the test suite
+        id: cache
         uses: actions/cache/restore@v4
         with:
           path: |
             ~/.cache/ccache
             ~/.cache/syzygy
-          key: debian-12-${{ github.sha }}
-          restore-keys: debian-12-
+          key: ${{ env.SYSTEM }}-${{ matrix.job }}-${{ github.sha }}
+          restore-keys: |
+            ${{ env.SYSTEM }}-${{ matrix.job }}-
+            ${{ env.SYSTEM }}-test-
       - name: Run the check
         run: |
           git config --global --add safe.directory "$PWD"
           ./dev check "$JOB"
+      - name: Save the caches, even after a failure
+        if: ${{ inputs.save-cache && !cancelled() && steps.cache.outputs.cache-hit != 'true' }}
+        uses: actions/cache/save@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/syzygy
+          key: ${{ steps.cache.outputs.cache-primary-key }}

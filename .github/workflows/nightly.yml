@@ -1,4 +1,4 @@
-# Runs every check of ./dev check with fresh seeds.
+# Runs every check of ./dev check with fresh seeds, and on arm64 what a release runs there.
 name: nightly
 
 on:
@@ -12,3 +12,9 @@ permissions:
 jobs:
   checks:
     uses: ./.github/workflows/checks.yml
+
+  arm64:
+    uses: ./.github/workflows/checks.yml
+    with:
+      checks: test tools charts dashboard package
+      machine: ubuntu-24.04-arm

@@ -1,4 +1,4 @@
-# Runs .ci/run and the sanitizers for every pull request.
+# For every pull request: .ci/run on Debian 12, and the test suite, the sanitizers and a sample of the corpus on Debian 13.
 # It also runs on main, because a pull request can restore only its own caches and those of its base.
 name: pull request
 
@@ -19,8 +19,8 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: debian:12
-      # The tests mount a small disk, leave orphaned processes to be reaped, and run many PostgreSQL servers, which use shared memory.
-      options: --privileged --init --shm-size 1g
+      # The tests mount a small disk, leave orphaned processes to be reaped, and keep their servers in /dev/shm if it is large and executable.
+      options: --privileged --init --tmpfs /dev/shm:exec,size=8g
     timeout-minutes: 90
     steps:
       - name: Install what checkout and cache need
@@ -36,8 +36,8 @@ jobs:
           path: |
             ~/.cache/ccache
             ~/.cache/syzygy
-          key: debian-12-${{ github.sha }}
-          restore-keys: debian-12-
+          key: debian-12-${{ runner.arch }}-test-${{ github.sha }}
+          restore-keys: debian-12-${{ runner.arch }}-test-
       - name: Run the tests and checks
         run: |
           git config --global --add safe.directory "$PWD"
@@ -63,8 +63,16 @@ jobs:
             ~/.cache/syzygy
           key: ${{ steps.cache.outputs.cache-primary-key }}
 
-  sanitizers:
+  debian-13:
     uses: ./.github/workflows/checks.yml
     with:
-      checks: asan tsan
+      checks: test asan tsan
       seed: "1"
+      save-cache: true
+
+  corpus:
+    uses: ./.github/workflows/checks.yml
+    with:
+      checks: corpus-sample
+      seed: ${{ format('{0}', github.event.number || github.run_number) }} # a pull request keeps its sample
+      save-cache: true

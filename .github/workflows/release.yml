@@ -7,7 +7,8 @@
 # Nothing is published before everything is built, and the release is a draft until all the rest is out. When a job fails, "Re-run failed jobs"
 # goes on from there.
 #
-# Before the first tag: on Python's index this workflow, in the environment `release`, is the trusted publisher of syzygy-cli and syzygy-client.
+# Before the first tag, make this workflow the trusted publisher of two projects on Python's index: syzygy-cli in the environment
+# `syzygy-cli`, and syzygy-client in `syzygy-client`. The index allows only one pending publisher for each workflow and environment.
 name: release
 
 on:
@@ -31,8 +32,8 @@ jobs:
     runs-on: ${{ matrix.machine }}
     container:
       image: debian:13
-      # The tests enter systems of their own, kill servers that somebody must then bury, and run many PostgreSQLs, which share memory.
-      options: --privileged --init --shm-size 1g
+      # The tests mount a small disk, leave orphaned processes to be reaped, and keep their servers in /dev/shm if it is large and executable.
+      options: --privileged --init --tmpfs /dev/shm:exec,size=8g
     timeout-minutes: 120
     steps:
       - name: What a checkout needs
@@ -46,7 +47,7 @@ jobs:
           [ "v$(./dev version)" = "$GITHUB_REF_NAME" ] || { echo "this tree is v$(./dev version)"; exit 1; }
           grep -qx "## $(./dev version)" CHANGELOG.md || { echo "CHANGELOG.md has no heading '## $(./dev version)'"; exit 1; }
       - name: Every test
-        run: ./dev test
+        run: ./dev test --all
       - name: Build the packages and images, and try each in an empty system
         run: ./dev check package
       - name: Archive the contents of the images, because an artifact loses file modes
@@ -108,7 +109,7 @@ jobs:
     environment: release
     permissions:
       contents: write # the release
-      id-token: write # signs, and publishes on Python's index, without a stored secret
+      id-token: write # signs without a stored secret
       attestations: write
       packages: write # the image
     steps:
@@ -124,12 +125,18 @@ jobs:
           merge-multiple: true
       - name: One folder, one list of checksums
         run: |
-          mkdir dist wheels
+          mkdir -p dist wheels/syzygy-cli
           find built -type f ! -name SHA256SUMS -exec mv -t dist {} +
           (cd dist && sha256sum -- * >SHA256SUMS)
-          cp dist/*.whl wheels/
+          cp dist/*.whl wheels/syzygy-cli/
       - name: The Python client
-        run: python3 client/python/for_release.py "$RUNNER_TEMP/client" && pipx run build --outdir wheels "$RUNNER_TEMP/client"
+        run: python3 client/python/for_release.py "$RUNNER_TEMP/client" && pipx run build --outdir wheels/syzygy-client "$RUNNER_TEMP/client"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: wheels
+          path: wheels/
+          if-no-files-found: error
+          overwrite: true
       - uses: actions/attest-build-provenance@v2
         with:
           subject-path: dist/*
@@ -177,11 +184,36 @@ jobs:
         with:
           subject-name: ${{ steps.pushed.outputs.image }}-client
           subject-digest: ${{ steps.pushed.outputs.client }}
+
+  python:
+    needs: publish
+    strategy:
+      max-parallel: 1 # the second depends on the first
+      matrix:
+        project: [syzygy-cli, syzygy-client]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: ${{ matrix.project }}
+    permissions:
+      id-token: write # publishes without a stored secret
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: wheels
+          path: wheels
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:
-          packages-dir: wheels/
+          packages-dir: wheels/${{ matrix.project }}/
           skip-existing: true
+
+  announce:
+    needs: python
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      contents: write # the release
+    steps:
       - name: All of it is out
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release edit "$GITHUB_REF_NAME" --draft=false
+        run: gh release edit "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft=false

@@ -10,6 +10,7 @@ import shlex
 import subprocess
 import sys
 import unittest
+from pathlib import Path
 from typing import Any, Dict, List
 
 import yaml
@@ -100,7 +101,27 @@ class CiTest(unittest.TestCase):
         self.assertIn("checks", jobs["publish"]["needs"])
         for workflow in (RELEASE, NIGHTLY):  # without inputs, so every check runs with a fresh seed
             self.assertEqual(load(workflow)["jobs"]["checks"], {"uses": "./.github/workflows/checks.yml"})
-        self.assertIn('./dev check "$JOB"', load(CHECKS)["jobs"]["check"]["steps"][-1]["run"].splitlines())
+        self.assertIn(
+            './dev check "$JOB"', [line for step in load(CHECKS)["jobs"]["check"]["steps"] for line in step.get("run", "").splitlines()]
+        )
+
+    def test_the_workflows_name_checks_that_exist(self) -> None:
+        named = " ".join(job["with"]["checks"] for path in (PULL_REQUEST, NIGHTLY) for job in load(path)["jobs"].values() if "with" in job)
+        done = subprocess.run([os.path.join(ROOT, "dev"), "check", "--list", *named.split()], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertLessEqual({"asan", "tsan", "corpus-sample", "package"}, set(named.split()))
+
+    def test_the_containers_let_the_tests_work_in_memory(self) -> None:
+        (needed,) = re.findall(r"/dev/shm .* -gt \$\(\((\d+) << 20", Path(ROOT, "scripts/test.sh").read_text())
+        for path, job in ((PULL_REQUEST, "ci"), (CHECKS, "check"), (RELEASE, "packages")):
+            (size,) = re.findall(r"--tmpfs /dev/shm:exec,size=(\d+)g", load(path)["jobs"][job]["container"]["options"])
+            self.assertGreater(int(size), int(needed), path)
+
+    def test_the_oldest_supported_postgresql_is_the_oldest_that_is_checked(self) -> None:
+        oldest, newest = re.findall(r"(?m)^(?:old|new)est_postgres=(\d+)", Path(ROOT, "scripts/checks.sh").read_text())
+        self.assertIn(f"kOldestSupportedPostgres = {oldest};", Path(ROOT, "src/shared/base/postgres_support.h").read_text())
+        manual = "".join(page.read_text() for page in Path(ROOT, "docs").rglob("*.md"))
+        self.assertEqual(set(re.findall(r"supports PostgreSQL (\d+) to (\d+)", manual)), {(oldest, newest)})
 
     def test_nothing_runs_where_no_migration_changed(self) -> None:
         for changes in (load(GITHUB)[True]["pull_request"], load(GITLAB)["migrations"]["rules"][0]["changes"]):  # YAML reads `on` as true

@@ -26,11 +26,14 @@ enable_testing()
 foreach(target test_programs unit_test_programs)
   add_custom_target(${target} COMMAND echo ${target} >>${CMAKE_SOURCE_DIR}/events)
 endforeach()
-foreach(name parser e2e_charts)
+foreach(name parser e2e_capture e2e_charts e2e_dashboard e2e_tools)
   add_test(NAME ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND sh -c "echo ${name} >>events; ! rm fail-${name}")
 endforeach()
 set_tests_properties(parser PROPERTIES LABELS unit)
 set_tests_properties(e2e_charts PROPERTIES LABELS "e2e;needs-helm;no-sanitizer")
+set_tests_properties(e2e_capture PROPERTIES LABELS "e2e;needs-alembic;no-sanitizer")
+set_tests_properties(e2e_dashboard PROPERTIES LABELS "e2e;browser")
+set_tests_properties(e2e_tools PROPERTIES LABELS "e2e;needs-migration-tools;no-sanitizer")
 """
 IN_VENV = """
 import os, sys
@@ -103,7 +106,7 @@ class CheckTest(MiniatureProject):
         source = "".join(path.read_text() for path in (self.root / "scripts").iterdir())
         defined = {name.replace("_", "-") for name in re.findall(r"^check_(\w+)\(\)", source, re.MULTILINE)}
         listed = {job.split("@")[0] for job in self.jobs(SYZYGY_OS_RELEASE="missing")}
-        self.assertEqual(listed, defined - {"tidy-changed"})
+        self.assertEqual(listed, defined - {"tidy-changed", "corpus-sample"})
 
     def test_an_oracle_runs_on_the_oldest_and_the_newest_postgresql(self) -> None:
         self.assertEqual(self.jobs("split", "claims", "faults@16", "sim"), ["split@15", "split@18", "claims@18", "faults@16", "sim"])
@@ -143,8 +146,36 @@ class SelectionTest(MiniatureProject):
 
     def test_tools_are_installed_before_any_test_starts(self) -> None:
         self.execute("./dev", "test")
-        self.assertEqual(set(self.events()[:-2]), {"install helm", "test_programs"})
-        self.assertEqual(set(self.events()[-2:]), {"parser", "e2e_charts"})
+        self.assertEqual(set(self.events()[:-2]), {"install alembic", "test_programs"})
+        self.assertEqual(set(self.events()[-2:]), {"parser", "e2e_capture"})
+
+    def record_packages(self) -> None:
+        with open(self.root / "scripts/system.sh", "a") as script:
+            script.write('install_packages() { printf "package %s\\n" "$@" >>events; }\n')
+
+    def test_the_costly_tests_run_only_on_request(self) -> None:
+        self.record_packages()
+        self.write("CMakeLists.txt", PROJECT.replace("unit_test_programs", "syzygy syzygyd"))
+        charts = {"e2e_charts", "install helm"}
+        dashboard = {"e2e_dashboard", "package browser"}
+        tools = {"e2e_tools", "install migration-tools", "package tools"}
+        together = {"install alembic helm migration-tools"}
+        for command, expected in (
+            ("test", set()),
+            ("test charts", charts),
+            ("check charts", charts),
+            ("check dashboard", dashboard),
+            ("check tools", tools),
+            ("test --all", {"e2e_charts", "e2e_tools", "package tools"} | dashboard | together),
+        ):
+            self.write("events", "")
+            self.execute("./dev", *command.split())
+            self.assertEqual(set(self.events()) & (charts | dashboard | tools | together), expected, command)
+
+    def test_the_corpus_check_builds_nothing_for_a_named_program(self) -> None:
+        self.execute("./dev", "check", "corpus", SYZYGY="/usr/bin/syzygy", SYZYGY_CORPUS="guac umami")
+        self.assertRegex(*self.events(), r"^install --jobs \d+ guac umami$")
+        self.assertFalse((self.root / "build").exists())
 
     def test_a_filter_skips_the_tools_of_other_tests(self) -> None:
         self.execute("./dev", "test", "parser")
@@ -160,7 +191,7 @@ class SelectionTest(MiniatureProject):
         self.write("demo/run", "#!/bin/sh\necho demo >>events")
         self.execute("./dev", "test", status=1)
         self.execute("./dev", "demo", status=1)
-        self.assertEqual(self.events(), ["install helm"])
+        self.assertEqual(self.events(), ["install alembic"])
 
     def test_the_demo_uses_installed_programs(self) -> None:
         self.write("demo/run", '#!/bin/sh\necho "$@"')
@@ -198,11 +229,11 @@ class CiScriptTest(MiniatureProject):
 
     def test_it_runs_the_tests_and_then_the_linters(self) -> None:
         self.execute(".ci/run", FAIL="")
-        self.assertEqual(self.events(), ["test", "check format scripts tidy-changed"])
+        self.assertEqual(self.events(), ["test --all", "check format scripts tidy-changed"])
 
     def test_a_failure_ends_the_run(self) -> None:
-        self.execute(".ci/run", status=1, FAIL="test")
-        self.assertEqual(self.events(), ["test"])
+        self.execute(".ci/run", status=1, FAIL="test --all")
+        self.assertEqual(self.events(), ["test --all"])
 
 
 if __name__ == "__main__":
