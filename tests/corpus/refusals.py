@@ -9,7 +9,7 @@ from .trial import Report
 
 PATH = Path(__file__).parent / "refusals.toml"
 HEADER = """\
-# What Syzygy is known to refuse in the corpus: migrations that no flag of split and no stage lets ship, and commands that refuse a directory.
+# What Syzygy is known to refuse in the corpus: migrations that cannot ship without an edit, and commands that refuse a directory.
 # Any other refusal fails ./dev check corpus. SYZYGY_REWRITE=1 updates this file; review the difference.
 """
 

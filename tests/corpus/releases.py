@@ -21,7 +21,7 @@ class Outcome(enum.Enum):
     AS_WRITTEN = "as written"
     AFTER_SPLIT = "after split"
     DECISION = "decision"  # ships with flags of split, or with a stage that the user sets
-    REFUSED = "refused"  # no flag or stage suffices
+    REFUSED = "refused"  # no flag or stage suffices, or the SQL that split wrote refuses to run
 
 
 @dataclass
@@ -47,8 +47,10 @@ class Release:
             self._migrate(original)
             expected = original.snapshot()
             flags = self._split(original)
-        if flags is not None and self._split_applies(expected):
-            return Outcome.DECISION if flags else Outcome.AFTER_SPLIT
+        if flags is not None:
+            applies = self._split_applies(expected)
+            self._migrate(self.database)
+            return Outcome.REFUSED if not applies else Outcome.DECISION if flags else Outcome.AFTER_SPLIT
         for stage in STAGES:
             with self._staged(stage):
                 if not self._problems():
@@ -110,7 +112,6 @@ class Release:
             return False
         finally:
             self.checkout.undo_split()
-        self._migrate(self.database)
         return True
 
     @contextmanager

@@ -151,7 +151,7 @@ class Trial:
             self.report.outcomes[outcome] += 1
             self.report.tried.add(path)
             if outcome is Outcome.REFUSED:
-                self.report.refusals[path] = release.refusal.replace(f"{self.checkout.directory}/{path}:", "line ")
+                self.report.refusals[path] = release.refusal.replace(f"{self.checkout.directory}/", "").replace(f"{path}:", "line ")
 
 
 def plan_differences(released: dict[str, Any], new: dict[str, Any]) -> list[str]:
