@@ -41,10 +41,9 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
   pieces.back().purpose = column_purpose("verify", "verify that {} has no NULL", action.object, action.part);
   const std::string drop_proof = "ALTER TABLE " + proof.table + " DROP CONSTRAINT " + proof.name;
   const auto* const named = action.as<op::SetNotNull>();
-  const std::string requirement = named == nullptr || named->constraint_name.empty()
-                                      ? alter_column(action) + " SET NOT NULL"
-                                      : "ALTER TABLE " + proof.table + " ADD CONSTRAINT " +
-                                            sql_name(named->constraint_name) + " NOT NULL " + column;
+  const auto written =
+      named != nullptr && !named->constraint_name.empty() ? only_command(statement_, action.position) : std::nullopt;
+  const std::string requirement = written.value_or(alter_column(action) + " SET NOT NULL");
   Piece set = piece(stage, step + 1, requirement + ";\n" + drop_proof, proof.add() + ";\n" + proof.validate());
   // For a new column, the author's down migration belongs to ADD COLUMN.
   set.principal = action.is<op::SetNotNull>();

@@ -157,7 +157,14 @@ Rewriter::Treated Rewriter::add_key(const Action& action, Stage stage) {
   // The index of a replaced constraint still has the name while the new one is built.
   const auto apart = unique_apart(statement_, action.position, table_of(action), name,
                                   replaces ? constraint_name(action, name, "pending") : "");
-  if (!apart) return not_taken_apart();
+  if (!apart && command_count(statement_) == 0) return not_taken_apart();
+  if (!apart) {
+    notes_.push_back(
+        place_ +
+        ": split cannot build the index of a key with WITHOUT OVERLAPS or storage parameters CONCURRENTLY, so the "
+        "constraint is unchanged and its index build blocks writes; apply it when traffic is low");
+    return std::nullopt;
+  }
   Piece index =
       outside(piece(stage, 0, apart->index, "DROP INDEX CONCURRENTLY IF EXISTS " + name_beside(action, apart->name)));
   index.down_outside = true;

@@ -132,10 +132,9 @@ std::unexpected<Error> Rewriter::not_taken_apart() const {
                   "this DO block contains a statement that needs rewriting. Move that statement out of the block, or "
                   "pass --organize to sort the statements without rewriting them");
   }
-  return refuse(
-      "SPLIT_NOT_UNDERSTOOD",
-      "cannot rewrite this statement (it is larger than " + std::to_string(kDeparseBytesMax >> 10) +
-          " KiB, or uses syntax newer than PostgreSQL 15); write each of its subcommands as a separate statement");
+  return refuse("SPLIT_NOT_UNDERSTOOD",
+                "cannot rewrite this statement (it is larger than " + std::to_string(kDeparseBytesMax >> 10) +
+                    " KiB, or cannot be written back exactly); write each of its subcommands as a separate statement");
 }
 
 std::optional<std::string> Rewriter::given_default(const Action& action) const {
