@@ -22,6 +22,7 @@ class Actions : std::vector<Action> {
   using vector::const_iterator;
   using vector::value_type;
 
+  using vector::at;
   using vector::back;
   using vector::begin;
   using vector::data;
