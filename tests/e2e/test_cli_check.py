@@ -52,6 +52,20 @@ class Check(unittest.TestCase):
         self.migration("0001_bills", "CREATE TABLE bills (id int);\n", "services/billing/migrations")
         self.assertIn("syzygy check services/billing/migrations", self.check(code=2))
 
+    def test_a_required_column_is_sent_to_split_and_not_asked_for_a_stage(self):
+        self.migration("0003_plan", "ALTER TABLE users ADD COLUMN plan text NOT NULL;\n")
+        report = self.check(code=65)
+        self.assertIn("Run syzygy split", report)
+        self.assertNotIn("syzygy:stage", report)
+
+    def test_a_replaced_column_gets_no_advice_that_would_empty_it(self):
+        for marker in ("", "-- syzygy:stage pre_deploy\n", "-- syzygy:stage post_deploy\n"):
+            with self.subTest(marker):
+                self.migration("0003_fax", marker + "ALTER TABLE users DROP COLUMN fax, ADD COLUMN telefax text NOT NULL;\n")
+                report = self.check(code=65)
+                self.assertIn("ALTER TABLE users RENAME COLUMN fax TO telefax;", report)
+                self.assertNotRegex(report, "syzygy:stage|DEFAULT|post_deploy")
+
     def test_it_finds_the_base(self):
         self.assertEqual(self.base(), "main")
         for branch in ("develop", "release"):

@@ -7,7 +7,7 @@ from .support.project import Project, ProjectTest
 
 LOCAL = ("migrate", "--local")
 TABLE = "CREATE TABLE users (id int PRIMARY KEY, name text, fax text);\n"
-MIXED = "ALTER TABLE users ADD COLUMN email text;\nALTER TABLE users DROP COLUMN fax;\n"
+MIXED = "ALTER TABLE users ADD COLUMN email varchar(80);\nALTER TABLE users DROP COLUMN fax;\n"
 
 
 class Init(ProjectTest):
@@ -76,7 +76,7 @@ class SplitAfterLocalRun(ProjectTest):
     def test_a_migration_that_was_edited_before_the_split_is_not_recorded(self):
         project = self.project(True, m0001_users=TABLE, m0002_change=MIXED)
         self.ends(0, project.run(*LOCAL))
-        project.site.write(m0002_change=MIXED + "ALTER TABLE users ADD COLUMN phone text;\n")
+        project.site.write(m0002_change=MIXED + "ALTER TABLE users ADD COLUMN born date;\n")
         self.ends(0, project.run("split", "migrations/0002_change.sql"))
         self.ends(65, project.run(*LOCAL))
         self.assertEqual(project.states()[1:], [("0002", "changed"), ("0003", "pending")])

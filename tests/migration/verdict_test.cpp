@@ -113,7 +113,7 @@ TEST(Verdict, NamesWhatBreaksARelease) {
       {std::string(kPre) + "ALTER TABLE users ADD phone text NOT NULL", "add-not-null-column"},
       {std::string(kPre) + "ALTER TABLE users DROP fax", "drop-column"},
       {std::string(kPre) + "ALTER TABLE users ALTER fax SET NOT NULL", "set-not-null"},
-      {std::string(kPost) + "ALTER TABLE users ADD phone text, DROP fax", "late-addition"},
+      {std::string(kPost) + "ALTER TABLE users ADD born date, DROP fax", "late-addition"},
       {std::string(kPost) + "ALTER TABLE users ALTER email DROP NOT NULL", "late-addition"},
   };
   for (const auto& [sql, rule] : cases) EXPECT_EQ(said({sql}), "breaks " + rule) << sql;
@@ -135,14 +135,14 @@ TEST(Verdict, AsksWhatOnlyTheAuthorKnows) {
       {"ALTER TABLE users ALTER score TYPE numeric(8,6)", "late-type-change"},
       {"ALTER TABLE users ALTER score TYPE numeric(8,1)", "late-type-change"},
       {"ALTER TABLE users ALTER email TYPE varchar(4) USING email::varchar(4)", "late-type-change"},
-      {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey", "changed-key-action"},
+      {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey", "changed-key-action, asks late-foreign-key-drop"},
       {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
        "REFERENCES teams ON DELETE SET NULL",
        "changed-key-action"},
       {"ALTER TABLE users DROP age; ALTER TABLE users RENAME visits TO age", "late-swap"},
       {"ALTER TABLE users DROP CONSTRAINT users_email_key", "late-unique-drop"},
       {"ALTER TABLE created_elsewhere DROP note", "drop-not-null-column"},
-      {"ALTER TABLE users ADD phone text, DROP fax", "stage-ambiguous"},
+      {"ALTER TABLE users ADD born date, DROP fax", "stage-ambiguous"},
   };
   for (const auto& [sql, rule] : cases) EXPECT_EQ(said({sql}), "asks " + rule) << sql;
 }
@@ -151,6 +151,154 @@ TEST(Verdict, AsksAboutACheckThatIsReplacedLate) {
   const std::string replace = "ALTER TABLE users DROP CONSTRAINT adult, ADD CONSTRAINT adult CHECK (age < 99)";
   EXPECT_EQ(said({std::string(kBySplit) + kPost + replace}), "asks late-check-drop");
   EXPECT_EQ(said({std::string(kByAnswer) + kPost + replace}), "ships");
+}
+
+constexpr const char* kDropAndAdd = "ALTER TABLE users DROP fax, ADD telefax text NOT NULL;";
+
+TEST(ReplacedColumn, IsTheOnlyObjection) {
+  for (const char* sql : {
+           kDropAndAdd,
+           "ALTER TABLE users DROP fax; ALTER TABLE users ADD fax int",
+           "ALTER TABLE users ADD mail varchar(200) NOT NULL DEFAULT ''; ALTER TABLE users DROP email",
+           "ALTER TABLE users DROP id; ALTER TABLE users ADD number int",
+           "ALTER TABLE users DROP feeling, ADD temper public.mood",
+           "ALTER TABLE users ADD telefax text; UPDATE users SET telefax = 'fax' || email; ALTER TABLE users DROP fax",
+           "UPDATE users SET fax = trim(fax); ALTER TABLE users DROP fax, ADD telefax text",
+           "ALTER TABLE users DROP fax, ADD fax text; UPDATE users SET fax = lower(fax)",
+           "ALTER TABLE users ADD fresh date; ALTER TABLE users DROP fax; ALTER TABLE users RENAME fresh TO fax",
+           "ALTER TABLE users RENAME fax TO stale; ALTER TABLE users ADD fax date; ALTER TABLE users DROP stale",
+           "DO $$ BEGIN ALTER TABLE users ADD telefax text; ALTER TABLE users DROP fax; END $$",
+           "ALTER TABLE created_elsewhere DROP fax, ADD born date",
+       }) {
+    for (const char* marker : {"", kPre, kPost}) {
+      EXPECT_EQ(said({std::string(marker) + sql}), "asks replaced-column") << marker << sql;
+    }
+  }
+}
+
+TEST(ReplacedColumn, IsNotSuspectedIfNothingIsLost) {
+  for (const char* sql : {
+           "ALTER TABLE users DROP fax, ADD faxes text[]",
+           "ALTER TABLE users DROP fax; ALTER TABLE teams ADD fax text",
+           "ALTER TABLE users DROP fax, ADD fax text GENERATED ALWAYS AS (lower(email)) STORED",
+           "ALTER TABLE users ADD a text, ADD b text; UPDATE users SET a = trim(fax); ALTER TABLE users DROP fax",
+           "DO $$ BEGIN ALTER TABLE users ADD a text; UPDATE users SET a = fax; ALTER TABLE users DROP fax; END $$",
+           "ALTER TABLE users ADD scratch text; ALTER TABLE users DROP scratch, DROP fax",
+           "ALTER TABLE users DROP IF EXISTS phone; ALTER TABLE users ADD phone text",
+           "CREATE TABLE posts (a text); ALTER TABLE posts DROP a, ADD b text",
+           ("CREATE TEMP TABLE kept AS SELECT id, fax FROM users; ALTER TABLE users DROP fax, ADD fax int; "
+            "UPDATE users SET fax = kept.fax::int FROM kept WHERE kept.id = users.id"),
+       }) {
+    EXPECT_THAT(said({sql}), Not(HasSubstr("replaced-column"))) << sql;
+  }
+  EXPECT_THAT(said({std::string(kByAnswer) + kPost + kDropAndAdd}), Not(HasSubstr("replaced-column")));
+}
+
+TEST(ReplacedColumn, NamesTheStatementThatKeepsTheValues) {
+  const auto text = [](const std::string& sql) { return describe(verdict_on({sql}).objections.at(0)); };
+  EXPECT_THAT(
+      text(R"(ALTER TABLE users DROP fax, ADD "faxNumber" text)"),
+      AllOf(HasSubstr("will be lost"), HasSubstr(R"(ALTER TABLE users RENAME COLUMN fax TO "faxNumber"; If so)"),
+            HasSubstr("-- syzygy:ignore replaced-column because"), Not(HasSubstr("syzygy:stage"))));
+  EXPECT_THAT(text("ALTER TABLE users DROP email, ADD email varchar(9)"), HasSubstr("email TYPE varchar(9); If so"));
+  EXPECT_THAT(text("ALTER TABLE users DROP fax, ADD fax mood"), HasSubstr("TYPE mood USING fax::text::mood;"));
+  EXPECT_THAT(text("ALTER TABLE users DROP fax, ADD a text, ADD b text"),
+              AllOf(HasSubstr("TO a;"), HasSubstr("TO b;")));
+}
+
+TEST(ReplacedColumn, IsAnsweredOnlyByAnIgnoreComment) {
+  VerdictOptions options;
+  options.stages.overrides["102"] = Stage::kPostDeploy;
+  EXPECT_TRUE(verdict_on({kDropAndAdd}, options).objections.at(0).stops_migrate);
+  EXPECT_FALSE(verdict_on({"ALTER TABLE created_elsewhere DROP a, ADD b int"}, options).objections.at(0).stops_migrate);
+  options.stages = {};
+  options.stages.after = "102";
+  EXPECT_FALSE(verdict_on({kDropAndAdd}, options).objections.at(0).stops_migrate);
+  EXPECT_EQ(said({std::string("-- syzygy:ignore replaced-column because it is empty\n") + kDropAndAdd}),
+            "breaks add-not-null-column");
+}
+
+TEST(ReplacedColumn, IsFoundInSqlite) {
+  const auto asks = [](const std::string& sql) {
+    std::vector<Migration> directory;
+    append_file(directory, R"(CREATE TABLE "User" (id INTEGER PRIMARY KEY, "Name" TEXT))");
+    append_file(directory, sql);
+    return judge_release(directory, {false, true}, {.dialect = Dialect::kSqlite}).objections.at(0).loses_data;
+  };
+  const auto rebuild = [](const std::string& column, const std::string& copy) {
+    return "CREATE TABLE fresh (id INTEGER PRIMARY KEY, " + column + "); INSERT INTO fresh " + copy +
+           R"( FROM "User"; DROP TABLE "User"; ALTER TABLE fresh RENAME TO "User")";
+  };
+  EXPECT_TRUE(asks("ALTER TABLE user DROP name; ALTER TABLE user ADD title text"));
+  EXPECT_TRUE(asks("ALTER TABLE user DROP name; ALTER TABLE user ADD NAME int"));
+  EXPECT_TRUE(asks(rebuild("title TEXT NOT NULL", "(id) SELECT id")));
+  EXPECT_FALSE(asks("ALTER TABLE user DROP name; ALTER TABLE user ADD age int"));
+  EXPECT_FALSE(asks("ALTER TABLE user ADD title text; UPDATE user SET title = name; ALTER TABLE user DROP name"));
+  EXPECT_FALSE(asks(rebuild("title TEXT", R"((id, title) SELECT id, "Name")")));
+  EXPECT_FALSE(asks(rebuild("title TEXT", "SELECT *")));
+  EXPECT_FALSE(asks(rebuild("title TEXT AS (id)", "(id) SELECT id")));
+}
+
+// The verdict on the last file, after the first one has been applied.
+std::string said_after(const std::string& applied, const std::string& sql) {
+  std::vector<Migration> directory;
+  for (const std::string& text : {applied, sql}) append_file(directory, text);
+  const ReleaseVerdict verdict = judge_release(directory, {false, true}, {});
+  return verdict.objections.empty() ? "ships" : std::string(verdict.objections.front().rule);
+}
+
+TEST(Verdict, AsksAboutADroppedColumnThatAConstraintRequires) {
+  const auto dropping = [](const std::string& column, const char* change = "ALTER TABLE t DROP c") {
+    return said_after(
+        "CREATE DOMAIN given AS int NOT NULL; CREATE DOMAIN nested AS given; CREATE DOMAIN filled AS given DEFAULT 1;"
+        "CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TABLE t (b int, c " +
+            column + ")",
+        change);
+  };
+  for (const char* column : {"int CHECK (c IS NOT NULL)", "int DEFAULT 1, CHECK (b < c)", "given", "nested"})
+    EXPECT_EQ(dropping(column), "drop-checked-column") << column;
+  for (const char* column :
+       {"int CHECK (c > 0)", "int DEFAULT 1 CHECK (c IS NOT NULL)", "positive", "filled", "given[]"})
+    EXPECT_EQ(dropping(column), "ships") << column;
+  EXPECT_EQ(dropping("int CHECK (c IS NOT NULL)", "ALTER TABLE t DROP CONSTRAINT t_c_check; ALTER TABLE t DROP c"),
+            "drop-checked-column");
+  EXPECT_EQ(dropping("int, CHECK (b < c)", "ALTER TABLE t DROP b, DROP c"), "ships");
+  EXPECT_EQ(dropping("given", "ALTER TABLE t DROP c; DROP TABLE t"), "ships");
+}
+
+TEST(Verdict, AsksAboutAForeignKeyThatIsDroppedLate) {
+  const std::string tables =
+      "CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE t (up int CONSTRAINT k REFERENCES p ON UPDATE CASCADE)";
+  const std::string drop = "ALTER TABLE t DROP CONSTRAINT k";
+  EXPECT_EQ(said_after(tables, drop), "late-foreign-key-drop");
+  EXPECT_EQ(said_after(tables, kPre + drop), "ships");
+  EXPECT_EQ(said_after(tables, drop + ", DROP up"), "ships");
+  EXPECT_EQ(said_after(tables, drop + "; DROP TABLE t"), "ships");
+}
+
+TEST(Verdict, AsksAboutAUniqueKeyThatComesLate) {
+  for (const char* sql : {"CREATE UNIQUE INDEX ON users (lower(fax))", "ALTER TABLE users ADD UNIQUE (fax, age)",
+                          "ALTER TABLE badges ADD PRIMARY KEY (team)"}) {
+    EXPECT_EQ(said({sql}), "asks late-unique") << sql;
+    EXPECT_EQ(said({std::string(kPost) + sql}), "ships") << sql;
+    for (const Stage stage : {Stage::kPreDeploy, Stage::kPostDeploy}) {
+      VerdictOptions options;
+      options.stages.new_constraint = stage;
+      options.stages.new_constraint_given = true;
+      EXPECT_EQ(said({sql}, options), "ships") << sql;
+    }
+  }
+  EXPECT_EQ(said({std::string(kBySplit) + kPost + "CREATE UNIQUE INDEX ON users (email)"}), "ships");
+}
+
+TEST(Verdict, AStageGivenToSplitAnswersOnlyForThatStage) {
+  const std::string drop = std::string(kPost) + "ALTER TABLE users DROP CONSTRAINT users_email_key";
+  EXPECT_EQ(said({kByAnswer + drop}), "ships");
+  EXPECT_EQ(said({"-- Generated by syzygy split --stage pre_deploy.\n" + drop}), "asks late-unique-drop");
+}
+
+TEST(Verdict, AsksForNoStageThatCannotHelp) {
+  EXPECT_EQ(said({"ALTER TABLE users ADD phone text NOT NULL"}), "breaks add-not-null-column");
 }
 
 TEST(Verdict, ReadsTheFilesOfAReleaseTogether) {

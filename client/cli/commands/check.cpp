@@ -98,24 +98,52 @@ bool is_pending(const Settings& settings, const BranchFiles& files, const migrat
 }
 
 std::string reason_of(const migration::Objection& objection) {
+  if (objection.rule == "stage-ambiguous") return "STAGE_AMBIGUOUS";
   if (objection.split_has_recipe) return "NEEDS_SPLIT";
   return objection.answer == migration::ReleaseAnswer::kBreaksRelease ? "BREAKS_RELEASE" : "NEEDS_DECISION";
+}
+
+CheckProblem problem_of(const migration::Objection& objection) {
+  return {reason_of(objection), objection.file, std::to_string(objection.place.line), migration::describe(objection)};
+}
+
+std::vector<bool> pending_of(const Settings& settings, const std::vector<migration::Migration>& migrations,
+                             const BranchFiles& files) {
+  std::vector<bool> pending;
+  pending.reserve(migrations.size());
+  for (const migration::Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
+  return pending;
+}
+
+// Replaces the plan's question about stages with the verdict, if that has an objection that no stage would remove.
+void put_verdict_first(const Settings& settings, const std::vector<migration::Migration>& migrations,
+                       const BranchFiles& files, std::vector<CheckProblem>& problems) {
+  if (problems.empty() || problems.back().reason != "STAGE_AMBIGUOUS") return;
+  const migration::ReleaseVerdict verdict =
+      migration::judge_release(migrations, pending_of(settings, migrations, files),
+                               {.dialect = dialect_of(settings), .stages = settings.stages});
+  const auto any_stage_leaves = [](const migration::Objection& one) {
+    return one.loses_data || one.answer == migration::ReleaseAnswer::kBreaksRelease;
+  };
+  if (std::ranges::none_of(verdict.objections, any_stage_leaves)) return;
+  problems.pop_back();
+  for (const migration::Objection& one : verdict.objections) problems.push_back(problem_of(one));
 }
 
 // Judges and lints the branch's migrations. A finding that is also an objection is reported once, as a problem.
 void judge(const Settings& settings, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
            const std::string& format, const migration::LintOptions& options, CheckReport& report) {
-  std::vector<bool> pending;
-  pending.reserve(migrations.size());
-  for (const migration::Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
+  const std::vector<bool> pending = pending_of(settings, migrations, files);
   const migration::ReleaseVerdict verdict =
       migration::judge_release(migrations, pending, {.dialect = options.dialect, .stages = settings.stages});
   report.lint = migration::lint(migrations, pending, options);
   report.presentation = adapt_to_format(format, migrations, pending, report.lint);
   for (const migration::Objection& one : verdict.objections) {
-    report.problems.push_back({reason_of(one), one.file, std::to_string(one.place.line), migration::describe(one)});
+    report.problems.push_back(problem_of(one));
     std::erase_if(report.lint.findings, [&](const migration::Finding& finding) {
-      return finding.rule->id == one.rule && finding.file == one.file && finding.place.line == one.place.line;
+      // The advice of any other finding would complete the loss.
+      return finding.file == one.file &&
+             (one.loses_data || (finding.rule->id == one.rule && finding.place.line == one.place.line));
     });
   }
   std::erase_if(report.lint.findings,
@@ -226,6 +254,8 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   } else if (make_plans(settings, *migrations, *files, report)) {
     const auto format = migration::choose_format(*listing, settings.format);
     judge(settings, *migrations, *files, format ? std::string((*format)->name) : "", *options, report);
+  } else {
+    put_verdict_first(settings, *migrations, *files, report.problems);
   }
   return kExitOk;
 }

@@ -255,6 +255,8 @@ class Splits {
     migration::SplitOptions options = options_;
     const auto schema = schema_before(context_, *migrations, *migration, options.effects);
     if (!schema) return fail(context_, plan_exit_code(schema.error()), schema.error().message);
+    if (const auto losses = migration::losses_of(*migration, *migrations, options); !losses.empty())
+      return fail(context_, kExitPlan, fmt::format("{}", fmt::join(losses, "\n")));
     if (schema->database) options.catalogue = &*schema->database;
     options.definitions = schema->definitions;
     options.earlier = {migrations->data(), migration};

@@ -118,6 +118,7 @@ std::string read_stage_key(const std::string& key, const toml::node& value, migr
     rules.data = stage;
   } else {
     rules.new_constraint = *stage;
+    rules.new_constraint_given = true;
   }
   return {};
 }

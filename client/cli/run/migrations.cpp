@@ -16,6 +16,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/accepted.h"
 #include "client/cli/run/local_database.h"
+#include "client/cli/run/release_verdict.h"
 #include "history/captured_table.h"
 #include "history/new_table.h"
 #include "migration/plan/stage_order.h"
@@ -243,6 +244,7 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
     request.definitions = std::move(*definitions);
   }
   auto plan = migration::make_plan(directory_, applied, request);
+  if (!plan) plan.error() = with_losses_first(std::move(plan.error()), directory_, applied, request);
   if (auto runs = plan ? default_schema_.check(*plan) : Result<void>{}; !runs) return std::unexpected(runs.error());
   if (plan) {
     for (const migration::PlannedStep& one : plan->steps) {

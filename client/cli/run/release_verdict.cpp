@@ -52,17 +52,34 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
   }
   std::vector<migration::Objection> refused;
   std::vector<migration::Objection> tolerated;
-  for (const migration::Objection& one : verdict.objections) {
-    (one.answer == migration::ReleaseAnswer::kBreaksRelease && !one.staged_by_author ? refused : tolerated)
-        .push_back(one);
-  }
+  for (const migration::Objection& one : verdict.objections) (one.stops_migrate ? refused : tolerated).push_back(one);
   for (const std::string& text : objection_texts(tolerated)) context.reporter.warn(text);
   if (refused.empty()) return {};
-  std::string message = "the pending migrations would break the old or the new release, so --pre-deploy applies none";
+  const bool loses_data = std::ranges::any_of(refused, &migration::Objection::loses_data);
+  std::string message = std::string("the pending migrations would ") +
+                        (loses_data ? "lose data" : "break the old or the new release") +
+                        ", so --pre-deploy applies none";
   for (const std::string& text : objection_texts(refused)) message += "\n" + text;
   const migration::Objection& first = refused.front();
   return failure(ErrorCode::kFailedPrecondition, "BREAKS_RELEASE", std::move(message),
                  {{"id", first.id.value}, {"file", first.file}, {"line", std::to_string(first.place.line)}});
+}
+
+Error with_losses_first(Error refusal, const std::vector<migration::Migration>& directory,
+                        const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request) {
+  if (refusal.reason != "STAGE_AMBIGUOUS") return refusal;
+  std::set<StepId> ids;
+  for (const migration::AppliedStep& step : applied) ids.insert(step.id);
+  std::vector<bool> pending;
+  pending.reserve(directory.size());
+  for (const migration::Migration& migration : directory) pending.push_back(!ids.contains(migration.id));
+  std::vector<migration::Objection> losses =
+      migration::judge_release(directory, pending, {.dialect = request.dialect, .stages = request.stages}).objections;
+  std::erase_if(losses, [](const migration::Objection& one) { return !one.loses_data; });
+  std::string text;
+  for (const std::string& loss : objection_texts(losses)) text += loss + "\n";
+  if (!text.empty()) refusal.message = text + "After that: " + refusal.message;
+  return refusal;
 }
 
 void preview_release(const Context& context, const std::vector<migration::Migration>& directory,

@@ -14,11 +14,15 @@
 namespace syzygy::cli {
 
 // Warns about questions, and about breaks in migrations whose stage the author chose. Errors: BREAKS_RELEASE
-// (kFailedPrecondition; metadata "id", "file", "line") for any other break, and STOPPED (kCancelled).
+// (kFailedPrecondition; metadata "id", "file", "line") for any other break or a loss of data, and STOPPED (kCancelled).
 Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
                            const migration::MigrationPlan& plan);
 
-// The same for a command that only shows the plan: the refusal is a warning too.
+// Begins a plan's question about stages with the data that the pending migrations would lose in either stage.
+Error with_losses_first(Error refusal, const std::vector<migration::Migration>& directory,
+                        const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request);
+
+// Like admit_release(), for a command that only shows the plan: the refusal is a warning too.
 void preview_release(const Context& context, const std::vector<migration::Migration>& directory,
                      const migration::MigrationPlan& plan);
 

@@ -102,16 +102,6 @@ std::string rename_caveat(std::string_view original, std::string_view copy) {
       original, copy);
 }
 
-std::string type_sql(std::string_view spelled) {
-  const ObjectName type = type_named(spelled);
-  if (type.name == "serial" || type.name == "serial4") return "int4";
-  if (type.name == "bigserial" || type.name == "serial8") return "int8";
-  if (type.name == "smallserial" || type.name == "serial2") return "int2";
-  if (type.name.starts_with("interval ")) return std::string(spelled);
-  const std::string_view modifiers = spelled.substr(std::min(spelled.find_first_of("[("), spelled.size()));
-  return (type.name == "char" ? "\"char\"" : sql_name(type)) + std::string(modifiers);
-}
-
 std::string over_new_row(std::string_view expression, std::string_view table) {
   return fmt::format("(SELECT {} FROM (SELECT NEW.*) AS {})", expression, table);
 }

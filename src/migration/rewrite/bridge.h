@@ -63,9 +63,6 @@ std::string abandon_advice(std::string_view table, std::string_view column, std:
 std::string rename_repair(std::string_view table, std::string_view original, std::string_view copy);
 std::string rename_caveat(std::string_view original, std::string_view copy);
 
-// A type as op::ColumnType spells it, as SQL for a column without a sequence.
-std::string type_sql(std::string_view spelled);
-
 // PL/pgSQL that evaluates `expression` over the trigger's row, in which the table is called `table`.
 std::string over_new_row(std::string_view expression, std::string_view table);
 

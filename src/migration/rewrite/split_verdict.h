@@ -17,6 +17,11 @@ struct SplitVerdict {
   bool only_asks = true;              // a stage from the author would settle every refusal
 };
 
+// The messages about the data that `original`, an element of `directory`, would lose. They must be answered before it
+// is split, because no single file shows the loss afterwards.
+std::vector<std::string> losses_of(const Migration& original, const std::vector<Migration>& directory,
+                                   const SplitOptions& options);
+
 // `directory` holds the migrations as they would be after the split, and `files` the paths of those that `original`
 // has become: its own path alone if it is unchanged.
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,

@@ -13,6 +13,7 @@
 #include "migration/rules/ignore.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/successors.h"
 #include "migration/schema/search_path.h"
 #include "migration/schema/types.h"
 #include "migration/source/formats.h"
@@ -127,6 +128,7 @@ class File {
     Done done;
     const bool as_written = runs_as_written();
     const Given given(analyses_, as_written);
+    const Successors successors(options_.dialect, statements_, analyses_);
     Subject subject{.dialect = options_.dialect,
                     .server = options_.server,
                     .script = script,
@@ -138,6 +140,7 @@ class File {
                     .schema = schema_,
                     .done = done,
                     .given = given,
+                    .successors = successors,
                     .held_on = {},
                     .has_down = migration_.down.has_value(),
                     .others_have_down = others_have_down,

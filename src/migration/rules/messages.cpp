@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration/schema/names.h"
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/lexer.h"
@@ -35,6 +36,16 @@ std::string sql_names(const std::vector<std::string>& names) {
   std::string all;
   for (const auto& name : names) all += (all.empty() ? "" : ", ") + (name.empty() ? "(...)" : sql_name(name));
   return all;
+}
+
+std::string type_sql(std::string_view spelled) {
+  const ObjectName type = type_named(spelled);
+  if (type.name == "serial" || type.name == "serial4") return "int4";
+  if (type.name == "bigserial" || type.name == "serial8") return "int8";
+  if (type.name == "smallserial" || type.name == "serial2") return "int2";
+  if (type.name.starts_with("interval ")) return std::string(spelled);
+  const std::string_view modifiers = spelled.substr(std::min(spelled.find_first_of("[("), spelled.size()));
+  return (type.name == "char" ? "\"char\"" : sql_name(type)) + std::string(modifiers);
 }
 
 std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset) {

@@ -17,6 +17,8 @@ std::string sql_name(const ObjectName& object);
 std::string sql_name(std::string_view name);
 // "a, b"
 std::string sql_names(const std::vector<std::string>& names);
+// A type as op::ColumnType spells it, as SQL for a column without a sequence.
+std::string type_sql(std::string_view spelled);
 
 // Whether the action is in a DO block, or in a routine that the statement calls or defines.
 bool in_body(const Subject& subject);

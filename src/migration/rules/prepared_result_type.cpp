@@ -1,5 +1,6 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
@@ -21,7 +22,10 @@ bool changes_function_result(const Action& action, const Subject& subject) {
 }
 
 void check_prepared_result_type(const Action& action, const Subject& subject, Report& report) {
-  if (changes_column_type(action, subject)) {
+  if (action.is<op::RenameColumn>() && is_split_helper(action.part)) {  // the converted copy takes the column's name
+    report.add("changes the type of column " + new_name_of(action) + " of " + describe(action.object) +
+               ", so prepared statements that return it fail");
+  } else if (changes_column_type(action, subject)) {
     report.add("changes the type of " + part_of(action) + ", so prepared statements that return it fail");
   } else if (changes_function_result(action, subject)) {
     report.add("changes the result type of " + describe(action.object) +
@@ -38,14 +42,16 @@ const Rule kPreparedResultType{
     .severity = Severity::kWarning,
     .despite_stage = true,
     .triggers =
-        "ALTER COLUMN ... TYPE on a table in use, including a longer varchar or another collation; or a function that "
-        "is recreated with another result type.",
+        "ALTER COLUMN ... TYPE on a table in use, including a longer varchar or another collation, and the swap that "
+        "split "
+        "writes for it; or a function that is recreated with another result type.",
     .why =
         "A statement that was prepared earlier and returns the value fails with \"cached plan must not change result "
         "type\" until it is prepared again. Many drivers and connection poolers prepare statements automatically. A "
         "prepared SELECT * also fails after a column is added or dropped, which this rule does not report.",
     .safe =
-        "Reconnect the application and its pooler after the migration, or make the driver prepare again after "
+        "Reconnect the application and its pooler (PgBouncer: RECONNECT) after the migration, or make the driver "
+        "prepare again after "
         "SQLSTATE 0A000. If it already does, or prepares nothing, turn this rule off in [lint.severity].",
     .fires = {{.sql = "ALTER TABLE orders ALTER COLUMN state TYPE varchar(70)",
                .breaks = "SELECT state FROM orders",

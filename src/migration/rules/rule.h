@@ -129,6 +129,8 @@ class Given {
   Privileges privileges_;
 };
 
+class Successors;
+
 // Everything that a check may inspect. It refers to data that the linter owns.
 struct Subject {
   Dialect dialect = Dialect::kPostgres;
@@ -143,6 +145,7 @@ struct Subject {
   const Schema& schema;     // before this statement
   const Done& done;         // including this statement
   const Given& given;
+  const Successors& successors;
   Effects effects = {};             // of the action, as far as they are known
   LockMode held = LockMode::kNone;  // the strongest lock that the transaction holds already, on a table in use
   std::size_t held_since = 0;       // the statement that took it

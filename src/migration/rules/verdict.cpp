@@ -20,7 +20,7 @@ namespace {
 struct Hazard {
   const Rule* rule = nullptr;
   std::string_view question = {};  // what only the author can know; empty if the statement breaks a release
-  std::string_view instead = {};   // the fix, where split has no recipe
+  std::string_view instead = {};   // the fix, where split has no recipe; if neither, the finding's safe form
   std::optional<std::string_view> split_flags = {};  // set if it has one
   bool only_before_deployment = false;               // lint reports it in both stages, for the rows that exist
 };
@@ -52,6 +52,7 @@ constexpr auto kHazards = std::to_array<Hazard>({
     {.rule = &kLateAddition, .instead = "move the statement to a pre_deploy migration"},
     {.rule = &kMissingBetweenCommits, .instead = "remove and create the object in one transaction"},
 
+    {.rule = &kReplacedColumn, .question = "May they be discarded?"},
     {.rule = &kNewCheck, .question = kOldCodeObeys, .instead = kMoveLater},
     {.rule = &kNewForeignKey, .question = kOldCodeObeys, .instead = kMoveLater},
     {.rule = &kNewUnique, .question = kOldCodeObeys, .instead = kMoveLater},
@@ -74,6 +75,14 @@ constexpr auto kHazards = std::to_array<Hazard>({
     {.rule = &kLateSwap,
      .question = "Does everything that new code writes to the old column reach the new one?",
      .instead = "let the new column keep its own name"},
+    {.rule = &kDropCheckedColumn, .question = "Does new code work while the constraint is still enforced?"},
+    {.rule = &kLateUnique,
+     .question = "Does new code work without the key?",
+     .instead = "make sure that old code writes no duplicates, and add the key in a migration with -- syzygy:stage "
+                "pre_deploy"},
+    {.rule = &kLateForeignKeyDrop,
+     .question = "Does new code work while it is still enforced?",
+     .instead = "drop it in a migration with -- syzygy:stage pre_deploy"},
     {.rule = &kLateUniqueDrop,
      .question = "Does new code work while it is still enforced?",
      .instead = "drop it in an earlier release than the code that writes duplicates"},
@@ -98,7 +107,7 @@ const Hazard* hazard_of(const Rule* rule) {
 // What the way in which a migration got its stage settles.
 enum class Waiver : std::uint8_t {
   kNone,
-  kQuestions,      // split --stage
+  kQuestions,      // split --stage, in the files of that stage: each question names the stage of its own file
   kDataQuestions,  // [stages] data
   kAuthorsStage,   // a marker or the configuration
 };
@@ -106,9 +115,8 @@ enum class Waiver : std::uint8_t {
 Waiver waiver_of(const Migration& migration, const StageDecision& decision, const VerdictOptions& options) {
   switch (decision.source) {
     case StageSource::kMarker: {
-      const FileOrigin origin = origin_of(options.dialect, migration.up.text);
-      if (origin == FileOrigin::kAuthor) return Waiver::kAuthorsStage;
-      return origin == FileOrigin::kSplitWithStage ? Waiver::kQuestions : Waiver::kNone;
+      if (origin_of(options.dialect, migration.up.text) == FileOrigin::kAuthor) return Waiver::kAuthorsStage;
+      return split_answer_of(options.dialect, migration.up.text) == decision.stage ? Waiver::kQuestions : Waiver::kNone;
     }
     case StageSource::kOverride:
     case StageSource::kFallback:
@@ -126,36 +134,40 @@ Waiver waiver_of(const Migration& migration, const StageDecision& decision, cons
   return Waiver::kNone;
 }
 
-bool answers_question(Waiver waiver, const Rule* rule) {
+bool is_answered(const Rule* rule, Waiver waiver, const StageRules& stages) {
+  if (rule == &kReplacedColumn) return false;
+  if (rule == &kLateUnique && stages.new_constraint_given && stages.new_constraint == Stage::kPostDeploy) return true;
   if (waiver == Waiver::kDataQuestions) return rule == &kStaleFill || rule == &kStaleCopy || rule == &kBroadCleanup;
   return waiver != Waiver::kNone;
 }
 
 std::string fix_for(const Objection& objection, const Hazard& hazard, const StageDecision& decision) {
-  const std::string ignore =
-      "add above the statement: -- syzygy:ignore " + std::string(objection.rule) + " because REASON";
   std::string change = objection.split_has_recipe ? "run syzygy split " + for_shell(objection.file) +
                                                         std::string(hazard.split_flags.value_or(""))
-                                                  : std::string(hazard.instead);
+                                                  : objection.alternative;
   if (objection.answer == ReleaseAnswer::kBreaksRelease) {
     change.front() = static_cast<char>(change.front() - 'a' + 'A');
-    return change + ", or, if no running code is affected, " + ignore;
+    return change + ", or, if no running code is affected, " + ignore_advice(objection);
   }
   // A file that split wrote has a marker already.
-  const std::string confirm = decision.source == StageSource::kMarker
-                                  ? ignore
+  const std::string confirm = decision.source == StageSource::kMarker || objection.loses_data
+                                  ? ignore_advice(objection)
                                   : "add to the file: -- syzygy:stage " + std::string(to_string(decision.stage));
-  return "If not, " + change + ". If so, " + confirm;
+  const char* for_all = hazard.rule == &kLateUnique
+                            ? " (or, for every key, set new_constraint = \"post_deploy\" under [stages] in syzygy.toml)"
+                            : "";
+  return if_not(change) + "If so, " + confirm + for_all;
 }
 
 std::optional<Objection> objection_to(const Finding& finding, const StageDecision& decision, Waiver waiver,
-                                      Dialect dialect) {
+                                      const VerdictOptions& options) {
   const Hazard& hazard = *hazard_of(finding.rule);
   const bool asks = !hazard.question.empty() || finding.assumed;
-  if (finding.ignored_because || (asks && answers_question(waiver, finding.rule))) return std::nullopt;
+  const bool loses_data = finding.rule == &kReplacedColumn;
+  if (finding.ignored_because || (asks && is_answered(finding.rule, waiver, options.stages))) return std::nullopt;
   if (hazard.only_before_deployment && decision.stage != Stage::kPreDeploy) return std::nullopt;
-  // Without a stage, only what breaks a release in either stage is certain.
-  if (decision.question && (asks || finding.rule->when != When::kAlways)) return std::nullopt;
+  // Without a stage, only what does harm in either stage is certain.
+  if (decision.question && !loses_data && (asks || finding.rule->when != When::kAlways)) return std::nullopt;
   Objection objection;
   objection.answer = asks ? ReleaseAnswer::kNeedsDecision : ReleaseAnswer::kBreaksRelease;
   objection.rule = finding.rule->id;
@@ -165,9 +177,13 @@ std::optional<Objection> objection_to(const Finding& finding, const StageDecisio
   objection.problem = finding.message;
   if (asks) objection.question = hazard.question.empty() ? kIsUnaffected : hazard.question;
   // The recipes that have an alternative need PostgreSQL.
-  objection.split_has_recipe = hazard.split_flags && (dialect == Dialect::kPostgres || hazard.instead.empty());
+  objection.split_has_recipe = hazard.split_flags && (options.dialect == Dialect::kPostgres || hazard.instead.empty());
   objection.staged_by_author = waiver == Waiver::kAuthorsStage;
-  objection.alternative = hazard.instead;
+  objection.loses_data = loses_data;
+  // Migrations that predate the use of stages have run elsewhere, so they can no longer be corrected.
+  objection.stops_migrate = loses_data ? !finding.assumed && decision.source != StageSource::kBeforeStages
+                                       : !asks && !objection.staged_by_author;
+  objection.alternative = hazard.instead.empty() && !hazard.split_flags ? finding.safe : std::string(hazard.instead);
   objection.stage = decision.stage;
   objection.fix = fix_for(objection, hazard, decision);
   return objection;
@@ -230,18 +246,27 @@ ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std
   auto finding = report.findings.begin();
   for (const auto& [index, decision] : report.decisions) {
     const Migration& migration = migrations[index];
-    if (decision.question) verdict.objections.push_back(stage_objection(migration, decision));
     const Waiver waiver = waiver_of(migration, decision, options);
-    const std::size_t first = verdict.objections.size();
+    std::vector<Objection> objections;
     for (; finding != report.findings.end() && finding->file == migration.up.path; ++finding) {
-      if (auto objection = objection_to(*finding, decision, waiver, options.dialect)) {
-        verdict.objections.push_back(std::move(*objection));
-      }
+      if (auto objection = objection_to(*finding, decision, waiver, options))
+        objections.push_back(std::move(*objection));
     }
-    quote_statements(options.dialect, migration, std::span(verdict.objections).subspan(first));
+    if (std::ranges::any_of(objections, &Objection::loses_data))
+      std::erase_if(objections, [](const Objection& one) { return !one.loses_data; });
+    quote_statements(options.dialect, migration, objections);
+    // Neither stage would remove another objection, so the stage is asked for last.
+    if (decision.question && objections.empty()) objections.push_back(stage_objection(migration, decision));
+    std::ranges::move(objections, std::back_inserter(verdict.objections));
   }
   return verdict;
 }
+
+std::string ignore_advice(const Objection& objection) {
+  return "add above the statement: -- syzygy:ignore " + std::string(objection.rule) + " because REASON";
+}
+
+std::string if_not(const std::string& change) { return "If not, " + change + (change.ends_with(';') ? " " : ". "); }
 
 std::string describe(const Objection& objection) {
   const std::string question = objection.question.empty() ? "" : objection.question + " ";

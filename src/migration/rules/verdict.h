@@ -28,15 +28,19 @@ struct Objection {
   StepId id;
   std::string file;
   Place place;
-  std::string statement;         // its beginning, on one line; empty if the objection is about the whole file
-  std::string problem;           // "renames column name of table users to title: old code uses only the old name, ..."
-  std::string question;          // of kNeedsDecision: "Does new code work with the old type?"
-  std::string fix;               // what to run or write, as sentences without the last full stop
-  std::string_view alternative;  // the part of `fix` that changes the migration by hand; may be empty
+  std::string statement;    // its beginning, on one line; empty if the objection is about the whole file
+  std::string problem;      // "renames column name of table users to title: old code uses only the old name, ..."
+  std::string question;     // of kNeedsDecision: "Does new code work with the old type?"
+  std::string fix;          // what to run or write, as sentences without the last full stop
+  std::string alternative;  // the part of `fix` that changes the migration by hand; may be empty
   Stage stage = Stage::kPreDeploy;  // of the migration, if it has one
   bool split_has_recipe = false;
-  // The author chose the migration's stage. That answers a question, so only a break can have it set.
+  // The author chose the migration's stage. That answers most questions, but neither a break nor a loss of data.
   bool staged_by_author = false;
+  // Only an ignore comment answers it. Until then, the migration has no other objection, whose fix could cause the
+  // loss.
+  bool loses_data = false;
+  bool stops_migrate = false;  // `migrate --pre-deploy` applies nothing; about any other objection, it warns
 };
 
 struct ReleaseVerdict {
@@ -56,6 +60,12 @@ struct VerdictOptions {
 // REQUIRES: equal sizes, read_directory()'s order, and pending migrations that can be split into statements.
 ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
                              const VerdictOptions& options);
+
+// The comment that waives the objection, as a clause of its fix: "add above the statement: -- syzygy:ignore ...".
+std::string ignore_advice(const Objection& objection);
+
+// "If not, CHANGE. ", without a full stop after an SQL statement.
+std::string if_not(const std::string& change);
 
 // The whole message: place, problem, question, fix and statement.
 std::string describe(const Objection& objection);

@@ -10,6 +10,7 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kLivedWithMax = 32;  // constraints compared with a new one
+constexpr int kDomainsMax = 16;            // levels of nested domains
 
 }  // namespace
 
@@ -204,7 +205,6 @@ const KnownConstraint* Schema::check_on(const ObjectName& name, std::string_view
 }
 
 std::string Schema::stored_as(std::string_view type) const {
-  constexpr int kDomainsMax = 16;  // levels of nested domains
   std::string stored(type);
   for (int i = 0; i < kDomainsMax && !stored.ends_with("[]"); ++i) {
     const Known* known = find(key_of(type_named(stored)));
@@ -227,6 +227,18 @@ bool Schema::is_proved_not_null(const ObjectName& name, std::string_view column)
 bool Schema::is_constrained_domain(std::string_view type) const {
   const auto dot = type.rfind('.');
   return domains_.contains(dot == std::string_view::npos ? type : type.substr(dot + 1));
+}
+
+bool Schema::may_reject_null(std::string_view type) const {
+  const auto rejects = [](const auto& named) { return !named.second.null_passes; };
+  for (int i = 0; i < kDomainsMax && !type.ends_with("[]") && is_constrained_domain(type); ++i) {
+    const KnownTable* domain = table(type_named(type));
+    const Known* known = find(key_of(type_named(type)));
+    if (domain == nullptr || known == nullptr) return true;  // its constraints are not known
+    if (!domain->columns.empty() || std::ranges::any_of(domain->constraints, rejects)) return true;
+    type = known->type;
+  }
+  return false;
 }
 
 bool Schema::is_small(const ObjectName& name) const {

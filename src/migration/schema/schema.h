@@ -96,6 +96,8 @@ class Schema {
   [[nodiscard]] std::string stored_as(std::string_view type) const;
   // Whether the type is a domain with constraints. False for unknown types.
   [[nodiscard]] bool is_constrained_domain(std::string_view type) const;
+  // Whether it is a domain that is NOT NULL or has a CHECK that NULL may fail, or is based on one.
+  [[nodiscard]] bool may_reject_null(std::string_view type) const;
   // A valid CHECK (column IS NOT NULL).
   [[nodiscard]] bool is_proved_not_null(const ObjectName& table, std::string_view column) const;
   // The column whose NOT NULL has the constraint name in Action::part, as it has from PostgreSQL 18; otherwise nullptr.

@@ -253,6 +253,7 @@ struct DropColumn {
   // Only for SQLite, whose tables the Schema does not know column by column.
   bool not_null = false;
   bool omittable = false;
+  std::optional<std::string> type = {};  // as declared
 
   bool operator==(const DropColumn&) const = default;
 };

@@ -1,14 +1,16 @@
 // split_output.h - recognises what any version of `split` wrote, by its conventions and not by its exact text.
 //
 // Nothing here may affect an inferred stage, because released clients read these statements like any others. Pure;
-// PostgreSQL only, except for origin_of().
+// PostgreSQL only, except for origin_of() and split_answer_of().
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/plan.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
 
@@ -23,6 +25,8 @@ enum class FileOrigin : std::uint8_t {
 
 // Reads the comments before the first statement of a migration's text.
 FileOrigin origin_of(Dialect dialect, std::string_view text);
+// The --stage of FileOrigin::kSplitWithStage; nullopt for the other origins.
+std::optional<Stage> split_answer_of(Dialect dialect, std::string_view text);
 
 // Whether the statement is a DO block whose dollar-quote tag begins with $syzygy.
 bool is_split_block(std::string_view statement);

@@ -69,7 +69,8 @@ void describe_dropped(Action& drop, const Shape& table) {
       std::ranges::find(table.columns, to_lower(drop.part), [](const Column& c) { return to_lower(c.name); });
   if (column == table.columns.end()) return;
   drop.operation = op::DropColumn{.not_null = column->not_null,
-                                  .omittable = !column->not_null || column->fallback || column->generated};
+                                  .omittable = !column->not_null || column->fallback || column->generated,
+                                  .type = column->type};
 }
 
 Action nothing() { return change(op::AlterOther{}, {}); }
@@ -90,6 +91,7 @@ void compare_columns(const ObjectName& table, const Shape& before, const Shape& 
       added.type = now.type;
       added.not_null = now.not_null;
       added.fills_itself = now.fallback.has_value() || now.generated;
+      added.generated = now.generated;
       actions.push_back(change(std::move(added), table, now.name));
       continue;
     }

@@ -46,6 +46,7 @@ struct StageRules {
   Stage new_constraint = Stage::kPostDeploy;    // of a new constraint on a table in use
   std::optional<Stage> data = {};               // of a change to rows that has no stage of its own
   std::map<std::string, Stage> functions = {};  // [stages.function]: of a call whose stage is unknown; "f", "schema.f"
+  bool new_constraint_given = false;            // the project has set it, so the verdict does not ask about late keys
 };
 
 // Where a migration's stage came from.

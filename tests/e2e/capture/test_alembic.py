@@ -99,7 +99,7 @@ class Capturing(AlembicTest):
         project = self.project(Alembic, "accounts")
         self.capture(project)
         self.merge(project)
-        project.write(2, "both", 'op.drop_column("accounts", "fax")\nop.add_column("accounts", sa.Column("email", sa.Text))')
+        project.write(2, "both", 'op.drop_column("accounts", "fax")\nop.add_column("accounts", sa.Column("born", sa.Date))')
         self.assertIn("migration r2 has no file", self.capture(project, "--check", code=1).out)
         self.capture(project)
         self.ends(0, project.syzygy("split", str(project.files("*both*")[0])))

@@ -12,6 +12,7 @@ from ..support.processes import BOUND, ScratchDirectory
 from ..support.site import Ended, syzygy
 
 SETUP_FILE, CHANGE_FILE, NEXT_FILE = "0001_setup.sql", "0002_change.sql", "0900_next_release.sql"
+_CONFIGURATION = '[stages]\nnew_constraint = "post_deploy"\n'  # the generated new code never upserts on a new key
 _REMEMBERED_RUNS = 32  # more than one case needs
 
 Files = Mapping[str, str]  # text by name
@@ -33,6 +34,8 @@ class Workspace:
             stack.callback(scratch.close)
             self._directory = Path(scratch.path, "migrations")
             self._directory.mkdir()
+            self._configuration = Path(scratch.path, "syzygy.toml")
+            self._configuration.write_text(_CONFIGURATION, encoding="utf-8")
             self._git("init", "--quiet", "--template=", scratch.path)
             self._write({SETUP_FILE: ""})
             self._git("add", SETUP_FILE)
@@ -57,7 +60,7 @@ class Workspace:
 
     def _run(self, files: tuple[tuple[str, str], ...], *arguments: str) -> tuple[Ended, Files]:
         self._write(dict(files))
-        ended = syzygy(*arguments)
+        ended = syzygy(*arguments, env={"SYZYGY_CONFIG": str(self._configuration)})
         prefix = f"{self._directory}/"
         left = {path.name: path.read_text(encoding="utf-8") for path in sorted(self._directory.iterdir())}
         return Ended(ended.code, ended.out.replace(prefix, ""), ended.err.replace(prefix, "")), left
