@@ -749,7 +749,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
             ("ALTER TABLE users ALTER COLUMN id TYPE text;", "the column owns a sequence"),
             ("ALTER TABLE customers DROP COLUMN id;", "which is part of the primary key"),
             ("UPDATE users SET age = 1;", "--stage pre_deploy or --stage post_deploy"),
-            ("ALTER TABLE users DROP COLUMN note;\nALTER TABLE users ADD COLUMN note int;", "both use table users"),
+            ("ALTER TABLE users DROP COLUMN note;\nALTER TABLE users ADD COLUMN note int;", "ALTER COLUMN note TYPE int4 USING note::int4"),
         ):  # fmt: skip
             with self.subTest(change):
                 site = self.site(m0001_base=BASE, m0002_change=change)

@@ -68,6 +68,89 @@ TEST(ForeignKeys, AreNeverDroppedAStageBeforeTheirReplacement) {
   }
 }
 
+TEST(ForeignKeys, GetANewActionWhenTheUnsplitMigrationWould) {
+  const std::string tables =
+      "CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE t (up int CONSTRAINT k REFERENCES p ON UPDATE CASCADE)";
+  const std::string change =
+      "ALTER TABLE t DROP CONSTRAINT k;"
+      "ALTER TABLE t ADD CONSTRAINT k FOREIGN KEY (up) REFERENCES p ON DELETE CASCADE ON UPDATE CASCADE";
+  EXPECT_THAT(
+      files_of(tables, change),
+      ElementsAre(AllOf(pre_deploy("DROP CONSTRAINT k"), HasSubstr("ON DELETE CASCADE")), post_deploy("VALIDATE")));
+  EXPECT_THAT(files_of(tables, change, answering(Stage::kPostDeploy)).front(), post_deploy("ON DELETE CASCADE"));
+}
+
+constexpr const char* kGuardedTable = R"(
+CREATE TABLE t (id int PRIMARY KEY, n int, name text);
+CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NEW; END $$;
+CREATE TRIGGER audit AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION f();
+CREATE POLICY own ON t USING (id = 1);
+)";
+
+std::string trigger_function(const std::string& body) {
+  return "CREATE OR REPLACE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN " + body +
+         "; RETURN NEW; END $$;";
+}
+
+TEST(RecreatedObjects, AreNeverMissingAtACommit) {
+  const std::string widen = "ALTER TABLE t ALTER n TYPE bigint;";
+  const std::string trigger =
+      "CREATE TRIGGER audit AFTER INSERT ON t FOR EACH ROW WHEN (NEW.n > 0) EXECUTE FUNCTION f()";
+  for (const std::string& change : {"DROP POLICY own ON t;" + widen + "CREATE POLICY own ON t USING (n = 1)",
+                                    "DROP TRIGGER audit ON t;" + widen + trigger}) {
+    EXPECT_THAT(files_of(kGuardedTable, change, answering(Stage::kPreDeploy)), refusal("would be missing in between"));
+  }
+}
+
+TEST(BridgedTables, KeepTheirTriggersAndPolicies) {
+  const std::string rename = "ALTER TABLE t RENAME name TO title;";
+  const std::string widen = "ALTER TABLE t ALTER n TYPE bigint;";
+  for (const std::string& change : {
+           rename + "CREATE TRIGGER other BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()",
+           rename + "DROP POLICY own ON t; CREATE POLICY own ON t USING (title = '')",
+           "CREATE POLICY other ON t USING (true);" + widen,
+           trigger_function("NEW.n := 5000000000") + widen,
+       }) {
+    EXPECT_THAT(files_of(kGuardedTable, change, answering(Stage::kPreDeploy)), refusal("")) << change;
+  }
+  EXPECT_THAT(files_of(kGuardedTable, trigger_function("NEW.id := 1") + widen).front(), pre_deploy("NEW.id := 1"));
+}
+
+TEST(BridgedTables, GetAFunctionThatUsesTheNewNameWhenTheRenameEnds) {
+  const std::string rename = "ALTER TABLE t RENAME name TO title;";
+  const std::string function = trigger_function("NEW.title := lower(NEW.title)");
+  for (const std::string& change : {rename + function, function + rename}) {
+    EXPECT_THAT(files_of(kGuardedTable, change).back(),
+                AllOf(post_deploy("RENAME name TO title"), HasSubstr(function)));
+  }
+}
+
+TEST(RestatedColumns, CauseNoRefusal) {
+  const std::string table = "CREATE TABLE t (id int PRIMARY KEY, a varchar(9), b varchar(9) NOT NULL)";
+  const auto knex = [](const std::string& column, const std::string& type) {
+    const std::string alter = "ALTER TABLE t ALTER " + column;
+    return alter + " DROP DEFAULT;" + alter + " DROP NOT NULL;" + alter + " TYPE " + type + " USING (" + column +
+           "::" + type + ");" + alter + " SET NOT NULL;";
+  };
+  const std::vector<std::string> required =
+      files_of(table, "UPDATE t SET a = '' WHERE a IS NULL;" + knex("a", "varchar(9)"));
+  EXPECT_THAT(required, testing::Each(AllOf(post_deploy(""), Not(HasSubstr("varchar")))));
+  EXPECT_THAT(required.back(), HasSubstr("SET NOT NULL"));
+  EXPECT_THAT(files_of(table, knex("b", "varchar(20)")),
+              ElementsAre(AllOf(pre_deploy("varchar(20)"), Not(HasSubstr("NULL")))));
+}
+
+TEST(RerunnableIndexes, GetAStageUnlessTheyReplaceAKnownOne) {
+  const std::string table = "CREATE TABLE IF NOT EXISTS t (a int);";
+  Migration migration;
+  migration.up.no_transaction = true;
+  migration.up.text = "DROP INDEX CONCURRENTLY IF EXISTS i; CREATE INDEX CONCURRENTLY i ON t (a);";
+  const std::vector<SplitPart> parts = split_migration(migration, schema_after(table), {}).value().parts;
+  ASSERT_EQ(parts.size(), 1U);
+  EXPECT_EQ(parts.front().stage, Stage::kPreDeploy);
+  EXPECT_FALSE(split_migration(migration, schema_after(table + "CREATE UNIQUE INDEX i ON t (a)"), {}));
+}
+
 TEST(UniqueConstraints, AreDeferredAsCheckInfersUnlessTheAuthorSaysOtherwise) {
   const std::string table = "CREATE TABLE t (a int)";
   const std::string change = "ALTER TABLE t ADD UNIQUE (a)";

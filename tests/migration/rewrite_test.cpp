@@ -133,7 +133,7 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
               HasSubstr("access would be wider"));
   const std::string view = "CREATE MATERIALIZED VIEW v AS SELECT a FROM t";
   EXPECT_THAT(split_of(view, "DROP MATERIALIZED VIEW v; ALTER TABLE t ALTER a TYPE bigint;" + view),
-              HasSubstr("the view would be missing"));
+              HasSubstr("the materialized view would be missing"));
   EXPECT_THAT(split_of("CREATE TYPE e AS ENUM ('a'); ALTER TABLE t ADD k e",
                        "ALTER TYPE e RENAME TO f; CREATE TYPE e AS ENUM ('a', 'b'); ALTER TABLE t ALTER k TYPE e USING "
                        "k::text::e; ALTER TABLE t ADD m e; DROP TYPE f"),

@@ -106,6 +106,8 @@ Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditio
   op::AddConstraint sources;
   sources.columns = preconditions.conversion.columns;
   sources.columns.push_back(preconditions.column);
+  pieces.back().bridged = sources.columns;
+  pieces.back().bridged.push_back(subject);
   op::AddColumn column;
   column.parts.push_back(action_on(std::move(sources), {}, bridge.constraint));
   const Action helper =

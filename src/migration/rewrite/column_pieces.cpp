@@ -15,6 +15,9 @@
 namespace syzygy::migration {
 namespace {
 
+constexpr const char* kQuoteStrings =
+    " is not an SQL expression; put a string in single quotes, and the whole argument in double quotes";
+
 // Since PostgreSQL 18, DROP NOT NULL on the table leaves one that a partition has also declared itself.
 std::string relax_partitions_sql(const std::string& table, const std::string& column) {
   return guarded_block("", fmt::format(R"(  FOR given IN
@@ -130,13 +133,12 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
                     "adds " + described(action) +
                         " as NOT NULL without a default, but old code inserts rows without it. Provide a value for "
                         "those rows until the deployment has finished, as an SQL expression: --default " +
-                        action.part + "=EXPRESSION (--default \"" + action.part + "=''\")",
+                        action.part + "=EXPRESSION. The rows that exist get that value too",
                     {{"table", action.object.name}, {"column", action.part}});
     }
     if (!is_expression(*given)) {
-      return refuse("SPLIT_REFUSED", "the default \"" + printable(*given) + "\" for " + described(action) +
-                                         " is not an SQL expression; quote string values: --default \"" + action.part +
-                                         "='text'\"");
+      return refuse("SPLIT_REFUSED",
+                    "the default \"" + printable(*given) + "\" for " + described(action) + kQuoteStrings);
     }
     expression = *given;
     const auto probe = analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + expression)
@@ -144,10 +146,8 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
                            .get<op::AddColumn>();
     kind = probe.default_kind;
     if (!probe.fills_itself) {
-      return refuse("SPLIT_REFUSED",
-                    "the default for " + described(action) +
-                        " cannot be NULL, because the column is NOT NULL; pass another value: --default \"" +
-                        action.part + "='text'\"");
+      return refuse("SPLIT_REFUSED", "the default for " + described(action) +
+                                         " cannot be NULL, because the column is NOT NULL; pass another value");
     }
   } else if (!column.fills_itself && !checked) {
     return add_empty_column(action);
@@ -163,10 +163,8 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
     return refuse(
         "SPLIT_REFUSED",
         "adds " + described(action) + " as unique with the same default (" + expression +
-            ") for all rows, which fails on the second row. Recipe: use a default that differs for each row "
-            "(--default " +
-            action.part +
-            "=gen_random_uuid()), or add a nullable column without a default and fill it from the application");
+            ") for all rows, which fails on the second row. Recipe: use a default that differs for each row, "
+            "such as a random UUID, or add a nullable column without a default and fill it from the application");
   }
   const bool constrained = constraint_kind(action) != ConstraintKind::kNone;
   if (!bridging && !constrained && !(options_.drop_defaults && column.not_null)) return std::nullopt;
@@ -275,9 +273,8 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
   Pieces pieces;
   if (const auto given = given_default(action)) {
     if (!is_expression(*given)) {
-      return refuse("SPLIT_REFUSED", "the default \"" + printable(*given) + "\" for " + described(action) +
-                                         " is not an SQL expression; quote string values: --default \"" + action.part +
-                                         "='text'\"");
+      return refuse("SPLIT_REFUSED",
+                    "the default \"" + printable(*given) + "\" for " + described(action) + kQuoteStrings);
     }
     pieces.push_back(drop_prelude(action, alter_column(action) + " SET DEFAULT " + *given));
     if (column != nullptr) pieces.back().down = alter_column(action) + " DROP DEFAULT";

@@ -52,6 +52,20 @@ bool Rewriter::append_check(Pieces& pieces, Stage stage, const Action& action, c
   return true;
 }
 
+// Another action must not arrive later than in the unsplit migration, unless the author says so. A key that is only
+// restated around a type change waits for the new type.
+bool Rewriter::may_replace_key_late(const Action& key, const std::string& name) const {
+  const auto& added = key.get<op::AddConstraint>();
+  if (!added.has_action) return false;
+  if (answer_ == Stage::kPostDeploy) return true;
+  const KnownConstraint* old = initial_.constraint(key.object, name);
+  const auto retypes = [](const Analysis& one) {
+    return std::ranges::any_of(one.actions, &Action::is<op::AlterColumnType>);
+  };
+  return old != nullptr && old->cascade && old->on_delete == added.on_delete &&
+         std::ranges::any_of(migration_, retypes);
+}
+
 Rewriter::Treated Rewriter::add_constraint(const Action& action, const ClassifiedAction& classified) {
   const auto& constraint = action.get<op::AddConstraint>();
   if (!constraint.using_index.empty()) return std::nullopt;
@@ -73,7 +87,8 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const Classifie
   const std::string name = name_for(action);
   const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
   // Old code may rely on the constraint that this one replaces, for example on its ON DELETE action.
-  const bool waits_for_drop = replaced != dropped_constraints_.end() && (replaced->second || constraint.has_action);
+  const bool waits_for_drop =
+      replaced != dropped_constraints_.end() && (replaced->second || (foreign && may_replace_key_late(action, name)));
   const bool on_new_column = is_pre(classified) && !by_default && !waits_for_drop;
   Stage stage = on_new_column ? Stage::kPreDeploy : options_.stages.new_constraint;
   if (classified.classification.verdict == Verdict::kAmbiguous) stage = options_.unclear.value_or(stage);

@@ -46,6 +46,7 @@ struct SplitDraft {
   std::vector<Piece> pieces = {};
   std::vector<DraftFile> files = {};
   bool rewritten = false;
+  bool omits_no_ops = false;  // restate() is to remove the statements that change nothing; afterwards, it has
 
   [[nodiscard]] bool has_post_stage() const;
   [[nodiscard]] std::optional<std::size_t> file_of(std::size_t piece) const;

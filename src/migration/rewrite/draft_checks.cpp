@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "migration/plan/privilege_changes.h"
+#include "migration/rewrite/bridged_tables.h"
 #include "migration/rewrite/schedule.h"
 #include "migration/rules/broad_cleanup.h"
 #include "migration/sql/generated/pattern.h"
@@ -19,7 +20,8 @@ namespace {
 
 constexpr const char* kLeftOpen = "access would be wider in between than before or afterwards";
 
-std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from, const char* harm) {
+std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from,
+                              const std::string& harm) {
   return draft.refuse(statement, "SPLIT_REFUSED",
                       "\"" + draft.excerpt_of(statement) + "\" would end up in a different migration than \"" +
                           draft.excerpt_of(from) + "\" (" + draft.place(from) + "), and " + harm +
@@ -129,26 +131,79 @@ Result<void> check_drops(const SplitDraft& draft) {
   return {};
 }
 
-// Checks what must stay within one transaction: savepoints, SET LOCAL, disabled triggers and recreated views.
+// Whether the action removes something that exists, or takes its name away. Types have check_renamed_types().
+bool removes_existing(const Action& action, const Schema& before) {
+  if (action.is<op::DropConstraint>()) {
+    return !action.if_exists || before.table(action.object) == nullptr ||
+           before.constraint(action.object, action.part) != nullptr;
+  }
+  if (action.is<op::RenameObject>()) return action.object.kind != ObjectKind::kType;
+  return action.is<op::Drop>() && (!action.if_exists || before.may_exist(action));
+}
+
+// Whether `made` brings back what `gone` removes, by itself or with CASCADE.
+bool restores(const Action& made, const Action& gone, const Schema& before) {
+  if (gone.is<op::DropConstraint>()) {
+    return made.is<op::AddConstraint>() && related(made.object, gone.object) &&
+           (made.part.empty() ? servers_name(made) : made.part) == gone.part;
+  }
+  if (!made.is<op::Create, op::CreateRestrictivePolicy, op::RenameObject>()) return false;
+  if (!related(name_after(made), gone.object)) {
+    return gone.cascade && !made.is<op::Rename, op::CreateIndex>() && !replaces(made) && !made.if_exists &&
+           before.exists(made.object);
+  }
+  if (belongs_to_table(gone.object.kind)) return same_object(made.on, gone.on);
+  const auto* const routine = made.as<op::CreateRoutine>();
+  if (routine == nullptr || signature_of(gone).empty() || signature_of(gone) == routine->signature) return true;
+  const Routine* old = before.routine(gone);
+  return old != nullptr && Routine(*routine).accepts_calls_of(*old);
+}
+
+// The first piece that restores what an action of pieces[dropping] removes.
+std::optional<std::size_t> restoring_piece(const SplitDraft& draft, std::size_t dropping, const Action& gone) {
+  std::optional<std::size_t> first;
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    const Piece& piece = draft.pieces[i];
+    if (!piece.principal || piece.command <= draft.pieces[dropping].command) continue;
+    if (first && draft.pieces[*first].command < piece.command) continue;
+    const auto is_it = [&](const Action& made) { return restores(made, gone, draft.directory); };
+    // After CASCADE, there may be several.
+    const bool counts = !gone.cascade || draft.file_of(i) != draft.file_of(dropping);
+    if (counts && std::ranges::any_of(piece.analysis.actions, is_it)) first = i;
+  }
+  return first;
+}
+
+// What the migration's transaction drops and creates again, of whatever kind, is never missing at a commit.
+Result<void> check_recreated(const SplitDraft& draft) {
+  for (std::size_t i = 0; i < draft.pieces.size() && !draft.migration.up.no_transaction; ++i) {
+    const Piece& piece = draft.pieces[i];
+    for (const Action& gone : piece.analysis.actions) {
+      if (!piece.principal || !removes_existing(gone, draft.directory)) continue;
+      const auto again = restoring_piece(draft, i, gone);
+      if (!again || draft.file_of(*again) == draft.file_of(i)) continue;
+      const std::string what(gone.is<op::DropConstraint>() ? "constraint"
+                             : gone.cascade                ? "dropped objects"
+                                                           : to_string(gone.object.kind));
+      return parted(draft, draft.pieces[*again].statement, piece.statement,
+                    "the " + what + " would be missing in between");
+    }
+  }
+  return {};
+}
+
+// Checks what else must stay within one transaction: savepoints, SET LOCAL, disabled triggers and temporary objects.
 Result<void> check_transaction(const SplitDraft& draft) {
   const Lookahead lookahead(draft.effects, draft.migration.up.no_transaction);
   std::map<const Action*, std::size_t> off;  // restoring action -> the piece that it restores
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
     const std::size_t statement = draft.pieces[i].statement;
     for (const Action& action : draft.effects[statement].actions) {
-      const bool view = action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
-      const bool routine = action.is<op::Drop>() &&
-                           draft.classified[statement]
-                               .actions[static_cast<std::size_t>(&action - draft.effects[statement].actions.data())]
-                               .given_back;
-      const Action* again = action.is<op::Opaque>() || view || routine ? lookahead.restored_by(action) : nullptr;
+      const Action* again = action.is<op::Opaque>() ? lookahead.restored_by(action) : nullptr;
       if (again != nullptr) off.try_emplace(again, i);
       if (const auto by = off.find(&action); by != off.end() && draft.file_of(by->second) != draft.file_of(i)) {
         return parted(draft, statement, draft.pieces[by->second].statement,
-                      view ? "the view would be missing in between"
-                      : action.object.kind == ObjectKind::kFunction
-                          ? "the function would be missing in between"
-                          : "the triggers would be disabled for all sessions in between");
+                      "the triggers would be disabled for all sessions in between");
       }
       for (std::size_t j = i + 1; is_temporary(action) && j < draft.pieces.size(); ++j) {
         const bool uses = std::ranges::count(draft.pieces[j].analysis.names, action.object.name, &ObjectName::name) > 0;
@@ -362,7 +417,8 @@ Result<void> check_stages(const SplitDraft& draft) {
 }
 
 Result<void> check_files(const SplitDraft& draft) {
-  return first_refusal(draft, {check_access, check_drops, check_renamed_types, check_transaction});
+  return first_refusal(draft, {check_access, check_drops, check_renamed_types, check_recreated, check_transaction,
+                               check_bridged_tables});
 }
 
 }  // namespace syzygy::migration

@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "migration/rules/ignore.h"
 #include "migration/source/formats.h"
 #include "migration/sql/readers.h"
 #include "migration/stage/transaction.h"
@@ -61,6 +62,22 @@ std::string_view rule_misled_by_split(const SplitDraft& draft, const Action& con
   return check ? "new-check" : "new-foreign-key";
 }
 
+// Whether the piece builds a late unique key on columns that the migration adds, in an earlier file.
+bool is_late_key_of_new_columns(const SplitDraft& draft, const Piece& piece) {
+  const Action& key = piece.analysis.actions.front();
+  const auto is_new = [&](const std::string& column) {
+    return std::ranges::any_of(draft.effects, [&](const Analysis& analysis) {
+      return std::ranges::any_of(analysis.actions, [&](const Action& one) {
+        return one.is<op::AddColumn>() && related(one.object, key.table()) && one.part == column;
+      });
+    });
+  };
+  const ConstraintKind kind = constraint_kind(key);
+  if (piece.stage != Stage::kPostDeploy || (kind != ConstraintKind::kUnique && kind != ConstraintKind::kPrimaryKey))
+    return false;
+  return !columns_of(key).empty() && std::ranges::all_of(columns_of(key), is_new);
+}
+
 // Adds the settings that precede the file's statements, and the later ones that reset them.
 void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<std::size_t>& to) {
   std::set<std::string> set;
@@ -72,6 +89,17 @@ void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<st
     if (i < file.pieces.back()) set.insert(name);
     if (set.contains(name) || (action.is<op::ResetAll>() && !set.empty())) to.push_back(i);
   }
+}
+
+// A statement's ignore comments also go with the pieces that lint reports in its place.
+std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
+  std::string text;
+  if (!piece.principal && !piece.analysis.actions.front().is<op::CreateIndex>()) return text;
+  for (const Comment& comment : draft.up.statements[piece.statement].comments) {
+    const auto ignore = read_ignore(comment);
+    if (ignore && !piece.text.contains(comment.text)) text += comment.text + "\n";
+  }
+  return text;
 }
 
 void write_up(SplitDraft& draft) {
@@ -92,6 +120,7 @@ void write_up(SplitDraft& draft) {
       const Chunk& chunk = draft.up.chunks.statements[piece.statement];
       const bool leads = !kept.contains(piece.statement) && led.insert(piece.statement).second;
       if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
+      if (is_late_key_of_new_columns(draft, piece)) text += "-- syzygy:ignore late-unique because the column is new\n";
       for (const Action& action : piece.analysis.actions) {
         const std::string_view rule = rule_misled_by_split(draft, action, file);
         if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
@@ -107,6 +136,7 @@ void write_up(SplitDraft& draft) {
           if (inside && !piece.text.contains(comment.text)) text += comment.text + "\n";
         }
       }
+      if (!leads) text += ignores_to_repeat(draft, piece);
       const std::string after = leads ? std::string(trimmed(without_line_end(chunk.after))) : "";
       text += piece.text + ";" + (after.empty() ? "" : "  " + after) + "\n";
     }

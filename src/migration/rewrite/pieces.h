@@ -59,6 +59,7 @@ struct Piece {
   // apart_key() of a column that the migration adds, if this piece completes it after the deployment, or drops it.
   std::string completes;
   std::string drops;
+  std::vector<std::string> bridged;  // with ends_bridge: the columns that the bridge's triggers read or write
   std::size_t command = 0;  // counts the migration's statements, and the subcommands of those that are taken apart
 
   // Set by the splitter.
@@ -168,6 +169,7 @@ class Rewriter {
   Treated drop_made_apart(const Action& action, const ClassifiedAction& classified);
   // constraint_pieces.cpp
   Treated add_constraint(const Action& action, const ClassifiedAction& classified);
+  [[nodiscard]] bool may_replace_key_late(const Action& key, const std::string& name) const;
   [[nodiscard]] bool append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const;
   [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
   [[nodiscard]] Stage stage_of_unique(const ClassifiedAction& classified) const;

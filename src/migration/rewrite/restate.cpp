@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "migration/rewrite/enum_replacement.h"
+#include "migration/rewrite/no_ops.h"
 #include "migration/rewrite/postponed_renames.h"
 #include "migration/schema/search_path.h"
 #include "migration/sql/generated/pattern.h"
@@ -159,10 +160,12 @@ Result<void> restate(SplitDraft& draft) {
   const auto changes_names = [](const Action& action) { return sets(action, "search_path") || is_temporary(action); };
   if (!actions_where(statements, changes_names).empty()) return {};
 
-  bool changed = unwrap_constraints(draft, statements);
-  if (draft.options.bridge_renames) changed = postpone_renames(draft, statements) || changed;
   // The statements of a down migration could not be matched with what is left.
-  if (!has_down_statements(draft.migration)) {
+  const bool may_remove = !has_down_statements(draft.migration);
+  draft.omits_no_ops = draft.omits_no_ops && may_remove && remove_no_ops(draft, statements);
+  bool changed = unwrap_constraints(draft, statements) || draft.omits_no_ops;
+  if (draft.options.bridge_renames) changed = postpone_renames(draft, statements) || changed;
+  if (may_remove) {
     changed = keep_keys(draft, statements) || changed;
     const auto replaced = restate_enum_replacements(draft, statements);
     if (!replaced) return std::unexpected(replaced.error());

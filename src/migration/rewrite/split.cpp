@@ -1,15 +1,18 @@
 #include "migration/rewrite/split.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
+#include "migration/rewrite/bridged_tables.h"
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/draft_checks.h"
 #include "migration/rewrite/draft_text.h"
 #include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/own_transactions.h"
 #include "migration/rewrite/pieces.h"
+#include "migration/rewrite/rerunnable_indexes.h"
 #include "migration/rewrite/restate.h"
 #include "migration/rewrite/schedule.h"
 #include "migration/schema/search_path.h"
@@ -45,6 +48,16 @@ class Splitter {
     if (!draft_.options.unclear) draft_.options.unclear = migration.up.stage;
   }
 
+  Result<SplitResult> split_without_no_ops() {
+    draft_.omits_no_ops = true;
+    auto result = split();
+    if (result && draft_.omits_no_ops) {
+      result->notes.push_back(draft_.migration.up.path +
+                              ": statements that only restate a column's type, default or nullability are left out");
+    }
+    return result;
+  }
+
   Result<SplitResult> split() {
     auto up = read_half(draft_.options.dialect, draft_.migration.up);
     if (!up) return std::unexpected(up.error());
@@ -68,6 +81,7 @@ class Splitter {
     draft_.classified =
         classify(draft_.effects, draft_.migration.up.no_transaction, draft_.options.stages.new_constraint, after);
     if (!draft_.options.unclear) use_context();
+    if (!draft_.options.unclear && only_builds_new_indexes(draft_)) return with_marker(Stage::kPreDeploy);
     if (draft_.options.dialect == Dialect::kSqlite && draft_.migration.up.no_transaction) return as_a_whole();
     if (auto cut = cut_into_pieces(draft_.has_post_stage()); !cut) return std::unexpected(cut.error());
     // Once the file is rewritten, the application writes between its parts, and some statements need protection from
@@ -83,6 +97,7 @@ class Splitter {
       const Statement written{.text = follows ? "" : piece.sql, .offset = 0, .place = {}, .comments = {}};
       piece.footprint = footprint_of(draft_.options.dialect, {written}, {piece.analysis}, draft_.directory);
     }
+    std::ranges::move(keep_trigger_functions_with_renames(draft_), std::back_inserter(notes_));
     assign_stages(draft_.pieces, draft_.schema);
     drop_impossible_repeats();
     if (auto apart = check_stages(draft_); !apart) return std::unexpected(apart.error());
@@ -380,8 +395,10 @@ Result<SplitResult> split_transactions(const Migration& migration, const Schema&
 }
 
 Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
-  return has_own_transactions(options.dialect, migration.up) ? split_transactions(migration, before, options)
-                                                             : Splitter(migration, before, options).split();
+  if (has_own_transactions(options.dialect, migration.up)) return split_transactions(migration, before, options);
+  // Statements that change nothing keep their place in the file, unless they may be what causes a refusal.
+  auto split = Splitter(migration, before, options).split();
+  return split ? split : Splitter(migration, before, options).split_without_no_ops();
 }
 
 // Some recipes replace the author's statements, with which those of a down migration could then not be matched.

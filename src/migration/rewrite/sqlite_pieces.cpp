@@ -78,7 +78,7 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
                     "adds " + described(action) +
                         " as NOT NULL without a default, which SQLite rejects, and old code inserts rows without it. "
                         "Provide a constant value for those rows: --default " +
-                        action.part + "=VALUE (--default \"" + action.part + "=''\")",
+                        action.part + "=VALUE. The rows that exist get that value too",
                     {{"table", action.object.name}, {"column", action.part}});
     }
     expression = *given;

@@ -120,10 +120,26 @@ std::string move_sequence(const Swap& swap, const Preconditions& preconditions) 
                      as_sql_text(swap.copy), as_sql_text(swap.type));
 }
 
+// An open session keeps the plans of a PL/pgSQL function, with the old type of NEW.column, until the function changes.
+// Restating its cost is such a change, and keeps all its settings.
+std::string refresh_trigger_plans(const Preconditions& preconditions) {
+  return fmt::format(R"(  FOR given IN
+    {}
+    SELECT DISTINCT pg_proc.oid::regprocedure AS id, procost FROM part JOIN pg_trigger ON tgrelid = part.id
+      JOIN pg_proc ON pg_proc.oid = tgfoid JOIN pg_language ON pg_language.oid = prolang
+      WHERE lanname = 'plpgsql' AND tgname !~ '^[!~]syzygy_' AND pg_has_role(proowner, 'USAGE')
+  LOOP
+    EXECUTE format('ALTER FUNCTION %s COST %s', given.id, given.procost);
+  END LOOP;
+)",
+                     with_column_sql(preconditions.table_sql, preconditions.column));
+}
+
 std::string replace_column(const Swap& swap, const Bridge& bridge, const Preconditions& preconditions) {
   const std::string alter = "ALTER TABLE " + bridge.table;
   const std::string column = sql_name(preconditions.column);
-  std::string sql = copy_attributes(bridge.table, preconditions.column, swap.copy);
+  std::string sql =
+      copy_attributes(bridge.table, preconditions.column, swap.copy) + refresh_trigger_plans(preconditions);
   if (swap.not_null && !preconditions.not_null) {
     // SET NOT NULL would name the constraint after the copy.
     const std::string name = sql_name(servers_name({preconditions.table.name, preconditions.column, "not_null"}));

@@ -230,7 +230,13 @@ void Rewriter::note_swap(const Action& action, Stage stage) {
              "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
   notes_.push_back(place_ + ": prepared statements that return " + described(action) +
                    " fail after the swap, and a prepared SELECT * also once the copy is added (\"cached plan must not "
-                   "change result type\"); reconnect the application then, unless its driver prepares them again");
+                   "change result type\"); reconnect the application then, unless its driver prepares them again. "
+                   "PgBouncer keeps such statements even when the application restarts: run RECONNECT on its console");
+  const KnownColumn* known = schema_.column(action.object, action.part);
+  if (action.get<op::AlterColumnType>().type == "int8" && (known == nullptr || is_integer(known->type))) {
+    notes_.push_back(place_ + ": node-postgres and postgres.js return a bigint as a string, so " + described(action) +
+                     " changes from a number to a string for code that uses them");
+  }
 }
 
 Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
