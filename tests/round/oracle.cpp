@@ -845,7 +845,7 @@ Reply Oracle::route(const Join& join) {
   for (auto game = games_.rbegin(); game != games_.rend(); ++game) {
     if (game->retired || game->state != State::kFailed || game->heard.contains(join.party)) continue;
     const bool applier_left = game->run && game->run->ended && game->outcome_token == game->run->token;
-    if (applier_left && !game->severed_until && !game->plan.opaque) continue;
+    if (!game->severed_until && (!game->run || (applier_left && !game->plan.opaque))) continue;
     if (fits(*game, join)) return say(Verdict::kFailed, game->id);
   }
   if (Game* held = holder()) {
@@ -859,6 +859,7 @@ Reply Oracle::route(const Join& join) {
       !exempt_.contains(join.party)) {
     return no("RELEASE_MISSING");
   }
+  if (takes_an_id(*join.plan)) return no("STEP_ID_IN_USE");
   std::size_t gathering = 0;
   for (Game& game : games_) {
     if (game.state != State::kGathering) continue;

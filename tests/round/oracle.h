@@ -195,6 +195,9 @@ class Oracle {
   bool has_applied(const Contents& contents, const std::string& id) const;
   Contents learn_contents(const ReleaseName& name, const std::optional<Manifest>& manifest, const Plan* plan);
   Contents learn_contents(const Join& join);
+  Contents retained_of(const LastVote& vote, const Contents& shipped) const;
+  void narrow(const Join& join, const Contents& shipped);
+  bool takes_an_id(const Plan& plan) const;
   void define(const ReleaseName& name, const Contents& contents, bool exact);
   void forget_unused(const Contents& newest);
   void mark(const Migration& one, bool applied);

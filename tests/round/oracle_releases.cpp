@@ -74,16 +74,51 @@ Oracle::Contents Oracle::learn_contents(const ReleaseName& name, const std::opti
 Oracle::Contents Oracle::learn_contents(const Join& join) {
   if (join.plan ? join.plan->opaque || reverts(*join.plan) : !join.manifest) return {};
   const bool counts = join.vote_for.count() > 0 && (join.manifest || gated(*join.plan));
-  if (!counts && join.release.empty()) return {};
+  const bool narrows = !counts && join.manifest && before_deploy(join);
+  if (!counts && !narrows && join.release.empty()) return {};
   const Contents contents = learn_contents(join.release, join.manifest, join.plan ? &*join.plan : nullptr);
+  if (narrows && votes_.contains(join.party)) narrow(join, contents);
   if (!counts || !before_deploy(join)) return counts ? contents : Contents{};
   // "A pre-deploy vote adds no step."
+  return votes_.contains(join.party) ? retained_of(votes_[join.party], contents) : Contents{};
+}
+
+Oracle::Contents Oracle::retained_of(const LastVote& vote, const Contents& shipped) const {
   Contents retained;
-  if (!votes_.contains(join.party)) return retained;
-  for (const Migration& one : votes_[join.party].contents.listed) {
-    if (!is_applied(one.first) && backs(votes_[join.party], one) && has(contents, one)) retained.listed.insert(one);
+  for (const Migration& one : vote.contents.listed) {
+    if (!is_applied(one.first) && backs(vote, one) && has(shipped, one)) retained.listed.insert(one);
   }
   return retained;
+}
+
+// "A pre-deploy join without a vote narrows the ballot."
+void Oracle::narrow(const Join& join, const Contents& shipped) {
+  LastVote& vote = votes_[join.party];
+  const auto lacked = [&](const Migration& one) { return pending(one) && backs(vote, one) && !has(shipped, one); };
+  if (std::ranges::none_of(vote.contents.listed, lacked)) return;
+  const Contents retained = retained_of(vote, shipped);
+  const Instant until = vote.voter.vote_until;
+  revoke(vote);
+  vote.contents = retained;
+  vote.voter.vote_until = until;
+  vote.voter.release = join.release;
+}
+
+// "A pre-deploy step is refused while a live instance's release has another step under its ID."
+bool Oracle::takes_an_id(const Plan& plan) const {
+  for (const auto& [id, instance] : instances_) {
+    const auto known = releases_.find(instance.release);
+    if (plan.opaque || instance.silent_since || known == releases_.end() || instance.started < known->second.redefined)
+      continue;
+    for (const Step& step : plan.steps) {
+      if (step.stage != Stage::kPreDeploy || step.direction != Direction::kUp) continue;
+      if (has(known->second.contents, migration(step))) continue;
+      for (const Migration& one : known->second.contents.listed) {
+        if (one.first == step.id.value && stages_.at(one) != Stage::kPreDeploy) return true;
+      }
+    }
+  }
+  return false;
 }
 
 void Oracle::define(const ReleaseName& name, const Contents& contents, bool exact) {

@@ -9,6 +9,7 @@ int exit_code(const Error& error) {
       error.reason == "TARGET_NAME_DIFFERS" || error.reason == "SCHEMA_DIFFERS")
     return kExitDisagree;
   if (error.reason == "QUORUM_MISSING") return kExitUsage;
+  if (error.reason == "STEP_ID_IN_USE") return kExitPlan;
   switch (error.code) {
     case ErrorCode::kInvalidArgument:
     case ErrorCode::kNotFound:

@@ -153,6 +153,31 @@ Manifest retained_steps(const Record& record, const PartyName& party, const Step
   return retained;
 }
 
+void narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& release, const StepSet& shipped) {
+  const auto found = draft.record.ballots.find(party);
+  if (found == draft.record.ballots.end()) return;
+  Ballot& ballot = found->second;
+  const auto is_lacked = [&](const auto& step) {
+    const Catalog& catalog = *draft.record.catalog;
+    return ballot.steps.lists(step.second.number) && is_pending_and_gated(catalog, step.first, step.second) &&
+           supports(catalog, ballot, step.first, draft.now) && !catalog.contains(shipped, step.first);
+  };
+  if (std::ranges::none_of(draft.record.catalog->steps, is_lacked)) return;
+  const Ballot before = ballot;
+  const Manifest retained = retained_steps(draft.record, party, shipped);
+  StepSet steps = retained.steps.empty() ? StepSet{} : learn_release(draft, {}, retained, false);
+  const std::string why = "its vote ended for the migrations that " +
+                          (release.empty() ? "its pipeline's release" : "release " + release.value) + " lacks";
+  revoke_ballot(draft, ballot, why);
+  ballot.steps = std::move(steps);
+  ballot.since = before.since;
+  ballot.voter.vote_until = before.voter.vote_until;
+  ballot.voter.release = release;
+  Event& event = draft.note(EventKind::kVoteStands);
+  event.party = party;
+  event.text = why;
+}
+
 void forget_old_ballots(Draft& draft) {
   std::erase_if(draft.record.ballots, [&](const auto& entry) { return forget_at(entry.second) <= draft.now; });
 }

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/step_order.h"
 #include "round/display_state.h"
 #include "round/election.h"
 #include "round/format.h"
@@ -51,10 +52,12 @@ bool answers(const Record& record, const Round& round, const Join& join) {
   return precedes(*join.snapshot, *round.outcome);
 }
 
-// Whether a FAILED round only lacked a process: its applier was stopped by a signal, and no migration failed.
+// Whether a FAILED round only lacked a process: no run began, or its applier was stopped by a signal. No migration
+// failed.
 bool was_interrupted(const Round& failed) {
-  return failed.last_run && failed.last_run->ended && failed.outcome->token == failed.last_run->token &&
-         !failed.sever && !failed.plan.opaque;
+  if (failed.sever) return false;
+  if (!failed.last_run) return true;
+  return failed.last_run->ended && failed.outcome->token == failed.last_run->token && !failed.plan.opaque;
 }
 
 // A newcomer must ask for the round's quorum, unless there is a pin.
@@ -89,6 +92,41 @@ std::optional<Reply> missing_release(const Record& record, const Join& join) {
                      " uses the release gate, which needs the name of the release that is being deployed; pass "
                      "--release NAME or set SYZYGY_RELEASE",
                  {{"field", "release"}});
+}
+
+// A live instance whose release ships a different migration, which is not pre-deploy, under the ID of `step`.
+const Presence* other_user_of_id(const Record& record, const Step& step) {
+  const Catalog& catalog = *record.catalog;
+  const StepKey key = key_of(step);
+  for (auto other = catalog.steps.lower_bound({step.id, ""});
+       other != catalog.steps.end() && same_id(other->first.id, step.id); ++other) {
+    if (other->first.checksum == key.checksum || other->second.stage == Stage::kPreDeploy) continue;
+    for (const auto& [instance, presence] : record.gate.presences.all()) {
+      const Release* known = presence.silent ? nullptr : catalog.find(release_of(record, presence));
+      if (known != nullptr && known->steps.lists(other->second.number) && !catalog.contains(known->steps, key)) {
+        return &presence;
+      }
+    }
+  }
+  return nullptr;
+}
+
+// No instance of a release can start once another migration is applied under one of its IDs. The gate holds the gated
+// steps for such a release.
+std::optional<Reply> id_in_use(const Record& record, const Plan& plan) {
+  if (plan.opaque) return std::nullopt;
+  for (const Step& step : plan.steps) {
+    const bool is_checked = step.stage == Stage::kPreDeploy && step.direction == Direction::kUp;
+    const Presence* user = is_checked ? other_user_of_id(record, step) : nullptr;
+    if (user == nullptr) continue;
+    return refused(ErrorCode::kFailedPrecondition, "STEP_ID_IN_USE",
+                   "release " + user->release.value + ", which is running in " + user->party.value +
+                       ", has a different migration " + step.id.value +
+                       ", and could not start again if this one were applied. Give this migration a number that " +
+                       user->release.value + " does not use, and rerun the command",
+                   {{"id", step.id.value}, {"release", user->release.value}});
+  }
+  return std::nullopt;
 }
 
 Instant deadline_of(const Draft& draft, const Join& join) {
@@ -433,6 +471,7 @@ Reply route(Draft& draft, const Join& join) {
     }
   }
   if (auto refusal = missing_release(record, join)) return *refusal;
+  if (auto refusal = id_in_use(record, *join.plan)) return *refusal;
   for (Round& round : record.rounds) {
     if (round.state != State::kGathering || round.hash != hash || votes_apart(record, round, join)) continue;
     if (auto refusal = disagrees(record, round, join)) return *refusal;
@@ -465,15 +504,18 @@ void note_caller(Draft& draft, const Join& join) {
   note(join.party, pinned_or(join.quorum.value_or(Quorum{})));
 }
 
-// Learns what the joiner's release ships. Returns the steps that its vote is for, if it votes.
+// Learns what the joiner's release ships, and narrows the ballot of a party that is about to deploy it. Returns the
+// steps that its vote is for, if it votes.
 StepSet learn_set(Draft& draft, const Join& join) {
   // A revert names the release to return to, but runs from the directory of a later one.
   if (join.plan && (join.plan->opaque || !is_forward(*join.plan))) return {};
   if (!join.manifest && !join.plan) return {};
   const bool votes = join.vote_for.count() > 0 && (join.manifest || is_gated(*join.plan));
-  if (!votes && join.release.empty()) return {};
+  const bool narrows = !votes && join.manifest && is_pre_deploy(join);
+  if (!votes && !narrows && join.release.empty()) return {};
   StepSet steps = learn_release(draft, join.release, join.manifest ? *join.manifest : manifest_of(*join.plan),
                                 join.manifest.has_value());
+  if (narrows) narrow_ballot(draft, join.party, join.release, steps);
   if (!votes) return {};
   if (!is_pre_deploy(join)) return steps;
   const Manifest retained = retained_steps(draft.record, join.party, steps);

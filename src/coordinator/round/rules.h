@@ -66,6 +66,8 @@ void revoke_ballots_for(Draft& draft, const Plan& plan);
 std::vector<PartyName> revoke_pending_ballots(Draft& draft);
 // What a pre-deploy vote for `shipped` keeps: the pending steps in it that the party's ballot supports.
 Manifest retained_steps(const Record& record, const PartyName& party, const StepSet& shipped);
+// The party is about to deploy `release`, which ships `shipped`. Its ballot loses the pending steps that this lacks.
+void narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& release, const StepSet& shipped);
 void forget_old_ballots(Draft& draft);
 Instant forget_at(const Ballot& ballot);
 
