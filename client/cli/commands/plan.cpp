@@ -145,13 +145,17 @@ int plan_from_files(const Context& context, const Settings& settings, const Plan
 
 std::string why_all_stages(const Settings& settings, const migration::MigrationPlan& plan) {
   if (!settings.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
+  if (!plan.held_back.empty()) {
+    return "--pre-deploy applies both stages before " + plan.held_back.front().id.value +
+           ", which old code may lack: " + plan.first_deployment_reason;
+  }
   return "--pre-deploy applies both stages: " + plan.first_deployment_reason + ", so no old code is running";
 }
 
 std::string deferred_text(const migration::MigrationPlan& plan) {
   if (plan.held_back.empty()) return "";
   return fmt::format(", {} deferred to {}", plan.held_back.size(),
-                     plan.plan.stage == PlanStage::kPreDeploy ? "post-deploy" : "pre-deploy");
+                     plan.plan.stage == PlanStage::kPostDeploy ? "pre-deploy" : "post-deploy");
 }
 
 int show_plan(const Context& context, const std::string& where, const migration::MigrationPlan& plan) {

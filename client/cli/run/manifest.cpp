@@ -26,7 +26,7 @@ std::string listed_checksum(const std::string& content) {
 StageHints stage_hints(const migration::MigrationPlan& plan) {
   StageHints hints;
   for (const Step& step : plan.plan.steps) hints[step.id] = step.stage;
-  const Stage other = plan.plan.stage == PlanStage::kPreDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
+  const Stage other = plan.plan.stage == PlanStage::kPostDeploy ? Stage::kPreDeploy : Stage::kPostDeploy;
   for (const migration::HeldBack& deferred : plan.held_back) hints[deferred.id] = other;
   for (const migration::WaitingStep& waiting : plan.waiting) hints[waiting.id] = waiting.stage;
   return hints;

@@ -1,15 +1,18 @@
 // first_deployment.h - detects an application's first deployment to a database.
 //
-// In that case no old code is running, so a pre-deploy plan can apply both stages. The database may contain objects of
-// extensions, other tools or other applications; what matters is whether the migrations change any of them. Pure.
+// In that case a pre-deploy plan can apply both stages, up to the first migration that old code may lack. The database
+// may contain objects of extensions, other tools or other applications; what matters is whether the migrations change
+// any of them. Pure.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/ids.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
@@ -22,11 +25,20 @@ struct ExistingObject {
   bool seen = true;  // visible to the migrating session without its schema
 };
 
+// A migration that another application of the database has applied.
+struct ForeignStep {
+  StepId id;
+  std::string checksum;  // its first digits, which do not depend on placeholders; empty if unknown
+};
+
 // The state of a target whose history is empty, or whose first deployment is still in progress.
 struct FirstDeployment {
   // A first deployment has started and none has succeeded since, so the objects that it created do not count.
   bool in_progress = false;
   std::vector<ExistingObject> existing_objects;  // not read if `in_progress`
+  // What the other applications have applied. Those that began with the same migration share one list.
+  std::vector<std::vector<ForeignStep>> other_histories = {};
+  std::optional<StepId> lacked_from = {};  // a running release lacks this migration
 };
 
 class ExistingObjects {

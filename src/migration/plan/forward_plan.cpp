@@ -83,6 +83,7 @@ class ForwardPlanner {
     const Migration* migration = nullptr;
     Read read;
     StageDecision decision;
+    PlanStage stage = PlanStage::kAll;  // whose rules decide whether it is deferred
   };
 
   Result<void> place_first(std::size_t count) {
@@ -96,20 +97,17 @@ class ForwardPlanner {
       if (auto sound = check_script(request_, migration.up, *read); !sound) return sound;
       if (auto its_own = history_.check_number(migration, *read); !its_own) return its_own;
       StageDecision decision = stages.decide(migration, *read);
-      all.emplace_back(Pending{&migration, std::move(*read), std::move(decision)});
+      all.emplace_back(Pending{&migration, std::move(*read), std::move(decision), stage_});
     }
     result_.first_deployment_reason = why_first(all);
-    if (stage_ == PlanStage::kPreDeploy && !result_.first_deployment_reason.empty()) {
-      const bool all_alike = std::ranges::all_of(all, [&](const Pending& one) { return wanted(stage_, one.decision); });
-      if (request_.first_deployment->in_progress || !all_alike) stage_ = PlanStage::kAll;
-    }
+    if (stage_ == PlanStage::kPreDeploy && !result_.first_deployment_reason.empty()) include_both_stages(all);
     Blocked blocked;
-    StageQuestion question{.asked = stage_};  // covers all files, so that they can be fixed together
-    std::optional<Error> refused;             // the first dependency on a deferred migration
+    StageQuestion question{.asked = request_.stage};  // covers all files, so that they can be fixed together
+    std::optional<Error> refused;                     // the first dependency on a deferred migration
     for (Pending& pending : all) {
       const Migration& migration = *pending.migration;
       if (auto ordered = history_.check_order(migration, pending.decision); !ordered) return ordered;
-      const bool open = stage_ != PlanStage::kAll && pending.decision.question;
+      const bool open = pending.stage != PlanStage::kAll && pending.decision.question;
       if (open) question.about.push_back({&migration, &pending.decision});
       if (!open) {
         auto placed =
@@ -125,8 +123,49 @@ class ForwardPlanner {
     if (!question.about.empty())
       return std::unexpected(request_.for_author ? question.ask_author() : question.ask(request_.command_flags));
     if (!refused) return {};
-    if (!request_.for_author) refused->message += question.or_old();
+    if (!request_.for_author) refused->message += question.or_old() + or_all_stages();
     return std::unexpected(std::move(*refused));
+  }
+
+  [[nodiscard]] std::string or_all_stages() const {
+    if (request_.stage != PlanStage::kPreDeploy || result_.first_deployment_reason.empty()) return "";
+    return "\nThis is a first deployment, which defers what the other schemas of this database have not applied. If "
+           "their code never uses this schema, apply both stages: " +
+           suggest(suggested::kMigrate, request_.command_flags);
+  }
+
+  // The migrations that the applications with this directory's first one have applied, such as the other tenants'
+  // schemas. nullopt if there is no such application.
+  [[nodiscard]] std::optional<std::set<StepId, IdOrder>> applied_by_siblings() const {
+    const auto first = std::ranges::find(migrations_, false, &Migration::baseline);
+    if (first == migrations_.end()) return std::nullopt;
+    const auto is_first = [&](const ForeignStep& step) {
+      return same_id(step.id, first->id) && first->up.content.starts_with(step.checksum);
+    };
+    std::optional<std::set<StepId, IdOrder>> ids;
+    for (const std::vector<ForeignStep>& history : request_.first_deployment->other_histories) {
+      if (std::ranges::none_of(history, is_first)) continue;
+      if (!ids) ids.emplace();
+      for (const ForeignStep& step : history) ids->insert(step.id);
+    }
+    return ids;
+  }
+
+  // A first deployment applies every migration before the first post-deploy one that old code may lack. From there on
+  // it is an ordinary pre-deploy plan.
+  void include_both_stages(std::vector<Pending>& all) {
+    const FirstDeployment& first = *request_.first_deployment;
+    const auto siblings = applied_by_siblings();
+    if (first.in_progress) stage_ = PlanStage::kAll;
+    for (Pending& one : all) {
+      const Migration& migration = *one.migration;
+      if (first.lacked_from && same_id(*first.lacked_from, migration.id)) return;
+      if (!wanted(PlanStage::kPreDeploy, one.decision)) {
+        if (siblings && !migration.baseline && !siblings->contains(migration.id)) return;
+        stage_ = PlanStage::kAll;
+      }
+      one.stage = PlanStage::kAll;
+    }
   }
 
   [[nodiscard]] std::string why_first(const std::vector<Pending>& all) const {
@@ -187,7 +226,7 @@ class ForwardPlanner {
     const Migration& tool_step = is_tool_step(migration) ? migration : *by.migration;
     return refuse("PLAN_AMBIGUOUS",
                   "migration " + named(migration.id, pending.decision) + " must follow " +
-                      named(by.migration->id, by.decision) + ", which " + flag_of(stage_) +
+                      named(by.migration->id, by.decision) + ", which " + flag_of(request_.stage) +
                       " does not apply, because " + tool_step.id.value + " is a tool step. Replace " +
                       tool_step.up.path + " with SQL; or correct either stage with -- syzygy:stage; or " +
                       first_the_other(by),
@@ -205,7 +244,7 @@ class ForwardPlanner {
 
   // Rejects a plan that opens access while deferring the migration that closes it.
   Result<void> check_access(const Pending& pending, bool waits) {
-    if (stage_ == PlanStage::kAll) return {};
+    if (pending.stage == PlanStage::kAll) return {};
     auto& mine = waits ? closed_ : opened_;
     const auto& others = waits ? opened_ : closed_;
     for (const Analysis& analysis : pending.read.analyses) {
@@ -317,13 +356,13 @@ class ForwardPlanner {
       hold_back(*barrier, "must follow " + barrier->migration->id.value + ", because one of them is a tool step");
       return {};
     }
-    if (barrier != nullptr && wanted(stage_, pending.decision)) return crosses_barrier(pending, *barrier);
+    if (barrier != nullptr && wanted(pending.stage, pending.decision)) return crosses_barrier(pending, *barrier);
     if (is_empty) {
       if (obstacle) {
         hold_back(*obstacle->pending, "has no statements, and depends on " + obstacle->pending->migration->id.value);
         return {};
       }
-    } else if (!wanted(stage_, pending.decision)) {
+    } else if (!wanted(pending.stage, pending.decision)) {
       if (auto closed = check_access(pending, true); !closed) return closed;
       hold_back(pending, std::string(to_string(pending.decision.stage)) + ", " + pending.decision.why);
       return {};
@@ -331,7 +370,8 @@ class ForwardPlanner {
       const Pending& by = *obstacle->pending;
       return refuse("PLAN_AMBIGUOUS",
                     "migration " + named(migration.id, pending.decision) + " depends on " +
-                        named(by.migration->id, by.decision) + " (" + obstacle->why + "), which " + flag_of(stage_) +
+                        named(by.migration->id, by.decision) + " (" + obstacle->why + "), which " +
+                        flag_of(request_.stage) +
                         " does not apply. If there is no such dependency, declare the real ones with -- syzygy:depends "
                         "ID ...|none in " +
                         migration.up.path + "; if either stage is wrong, correct it with -- syzygy:stage; otherwise " +

@@ -12,7 +12,7 @@ Result<void> check_tool_steps(const MigrationPlan& plan, const std::vector<Migra
                        "syzygy.toml, or replace the step with SQL",
                    {{"id", step.step.id.value}, {"file", step.file}});
   }
-  if (plan.plan.stage != PlanStage::kPreDeploy || !rules.may_migrate_at_startup) return {};
+  if (plan.plan.stage == PlanStage::kPostDeploy || !rules.may_migrate_at_startup) return {};
   for (const HeldBack& deferred : plan.held_back) {
     const Migration* migration = find_migration(directory, deferred.id);
     if (migration == nullptr || migration->up.path != deferred.file || !migration->up.captured.tool_reason) continue;

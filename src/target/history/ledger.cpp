@@ -584,6 +584,30 @@ db::Sql<std::vector<std::string>> Ledger::tables_of_others() {
   return tables;
 }
 
+db::Sql<std::vector<std::vector<migration::ForeignStep>>> Ledger::histories_of_others() {
+  std::vector<std::vector<migration::ForeignStep>> histories;
+  const auto found = find_tables();
+  if (!found) return std::unexpected(found.error());
+  if (!*found) return histories;
+  const std::string unfinished = "select application from " + t("audit") +
+                                 " where what = $2 and application not in (select application from " + t("outcome") +
+                                 " where outcome = 'succeeded')";
+  const std::string first_rows = "select min(seq) from " + t("history") +
+                                 " where application <> $1 and application not in (" + unfinished +
+                                 ") group by application";
+  const auto rows =
+      db_.query("select distinct f.key || ' ' || substr(f.content, 1, 16), h.step, substr(h.content, 1, 16) from " +
+                    t("history") + " f join " + t("history") + " h on h.application = f.application where f.seq in (" +
+                    first_rows + ") and h.direction = 'up' and h.reverted_by is null order by 1",
+                {application_, std::string(kFirstDeployment)});
+  if (!rows) return std::unexpected(rows.error());
+  for (std::string first; const db::Row& row : *rows) {
+    if (std::exchange(first, row[0]) != row[0]) histories.emplace_back();
+    histories.back().push_back({StepId{row[1]}, row[2]});
+  }
+  return histories;
+}
+
 db::Sql<void> Ledger::write_content(const StepId& id, const std::string& content) {
   return write("update " + t("history") +
                    " set content = $3 where application = $1 and key = $2 and direction = 'up' and reverted_by is null",

@@ -65,6 +65,8 @@ class Ledger {
   db::Sql<std::vector<AuditEntry>> audit();
   // The tables that Syzygy has created for the tools of other applications, as Fence::kept_table names them.
   db::Sql<std::vector<std::string>> tables_of_others();
+  // See FirstDeployment::other_histories. A first deployment that is in progress does not count. Needs no version().
+  db::Sql<std::vector<std::vector<migration::ForeignStep>>> histories_of_others();
   // The token of the last claim, unless its round has succeeded. Such a round is being applied, or has failed.
   db::Sql<std::optional<Token>> open_claim();
 

@@ -126,14 +126,21 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
 db::Sql<std::optional<migration::FirstDeployment>> HistoryReader::read_first_deployment(const history::Snapshot& seen) {
   const bool succeeded = seen.last_outcome && seen.last_outcome->outcome == history::Outcome::kSucceeded;
   if (seen.adopted || succeeded) return std::nullopt;
+  migration::FirstDeployment first;
   if (!seen.applied.empty() || !seen.recent.empty() || !seen.begun.empty()) {
     auto in_progress = ledger_.first_deployment_in_progress();
     if (!in_progress) return std::unexpected(in_progress.error());
-    return *in_progress ? std::optional(migration::FirstDeployment{true, {}}) : std::nullopt;
+    if (!*in_progress) return std::nullopt;
+    first.in_progress = true;
+  } else {
+    auto existing_objects = db_.existing_objects();
+    if (!existing_objects) return std::unexpected(existing_objects.error());
+    first.existing_objects = std::move(*existing_objects);
   }
-  auto existing_objects = db_.existing_objects();
-  if (!existing_objects) return std::unexpected(existing_objects.error());
-  return migration::FirstDeployment{false, std::move(*existing_objects)};
+  auto others = ledger_.histories_of_others();
+  if (!others) return std::unexpected(others.error());
+  first.other_histories = std::move(*others);
+  return first;
 }
 
 db::Sql<void> HistoryReader::ignore_tables_of_others(std::vector<history::ForeignHistory>& foreign) {
