@@ -97,6 +97,18 @@ class Admission(ShopTest):
             says(instance, "application ran")
             self.assertIn("the daemon has been unreachable", instance.output())
 
+    def test_the_database_spares_it_the_wait_for_an_unreachable_daemon(self):
+        self.ends(0, self.shop.run("eu", "v1", "run", "--daemon", nobody(), *STARTED), "application ran", "unreachable for 1.0 s")
+
+    def test_it_holds_no_connection_while_it_waits(self):
+        instance = self.shop.start("eu", "v2", "run", *STARTED)
+        says(instance, "migration 0002 is not applied")
+        sessions = "SELECT 1 FROM pg_stat_activity WHERE datname = %s AND backend_type = 'client backend'"
+        name = self.shop.site.database.rsplit("/", 1)[1]
+        with self.postgres.connect("postgres") as server:
+            wait_until("it has disconnected", lambda: not server.execute(sessions, [name]).fetchall())
+        self.assertTrue(instance.running(), instance.output())
+
     def test_it_needs_no_privileges(self):
         role = f"reader_{self.shop.site.target.replace('-', '_')}"
         with self.postgres.connect("postgres") as server:
@@ -161,11 +173,32 @@ class Supervision(ShopTest):
         self.assertEqual((instance.wait(BOUND), shown.count(b"read a line"), shown.count(b"SIGINT")), (7, 1, 1))
 
     def test_the_instance_ends_with_its_last_descendant(self):
-        instance = self.script("setsid sh -c 'while [ ! -e stop ]; do sleep 0.05; done' & echo serving; exit 3")
+        instance = self.script("setsid sh -c 'while [ ! -e stop ]; do sleep 0.05; done' & echo serving")
         says(instance, "waiting for the processes that it started")
         self.assertEqual(self.shop.running(), [("eu", "v1")])
         (self.shop.checkout("v1") / "stop").touch()
+        self.assertEqual((instance.wait(), self.shop.running()), (0, []))
+
+    def test_a_failure_stops_the_descendants_before_the_instance_ends(self):
+        helper = "setsid sh -c 'trap \"echo asked to stop\" TERM; echo $$ >pid; while :; do sleep 0.05; done' &"
+        instance = self.script(f"{helper} until [ -s pid ]; do sleep 0.05; done; echo serving; exit 3")
         self.assertEqual((instance.wait(), self.shop.running()), (3, []))
+        self.assertEqual(instance.output().count("asked to stop"), 1)
+        self.assertFalse(is_alive(int((self.shop.checkout("v1") / "pid").read_text())))
+
+    def test_a_signal_to_its_group_cannot_reach_the_command_directly(self):
+        instance = self.script("echo $$ >pid; echo serving; exec sleep 1000")
+        command = int((self.shop.checkout("v1") / "pid").read_text())
+        self.assertEqual(os.getpgid(command), command)
+        os.killpg(instance.popen.pid, signal.SIGTERM)
+        self.assertEqual((instance.wait(), self.shop.running()), (128 + signal.SIGTERM, []))
+
+    def test_arguments_arrive_unchanged(self):
+        words = ["[::]", "[]", '["mail","billing"]', "[%(asctime)s] [%(name)s]", "", "{}", "%%", "--", "++", "a,b"]
+        wrappers = (("run", "--"), ("run",), ("exec", "--plan-hash", "1", "--quorum", "1", "--pre-deploy", "--"))
+        for wrapper in wrappers:
+            printed = self.ends(0, self.shop.run("eu", "v1", *wrapper, "printf", "<%s>", *words)).out
+            self.assertEqual(printed, "".join(f"<{word}>" for word in words), wrapper)
 
     def test_a_stop_reaches_the_server_behind_a_script(self):
         instance = self.script("sh -c 'sleep 1000 & echo serving; wait' & wait")

@@ -17,24 +17,23 @@ HistoryReader::HistoryReader(const Context& context, std::vector<migration::Migr
 
 Result<Outstanding> HistoryReader::outstanding() {
   history_.reset();
-  if (target_ == nullptr) {
-    auto opened = applier::open_target(context_.settings.database, options_);
-    if (!opened) return std::unexpected(opened.error());
-    target_ = std::move(*opened);
-  }
-  const auto snapshot = target_->snapshot();
+  const auto opened = applier::open_target(context_.settings.database, options_);
+  if (!opened) return std::unexpected(opened.error());
+  applier::Target& target = **opened;
+  const auto snapshot = target.snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
-  if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot->target))
+  if (auto refusal = applier::refuses_other_name(target.describe(), options_, snapshot->target))
     return std::unexpected(*refusal);
   // An application may read the schema without having it first on its path.
   if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->surviving_history.empty())) {
-    if (auto refusal = applier::refuses_other_schema(target_->describe(), options_, *snapshot))
+    if (auto refusal = applier::refuses_other_schema(target.describe(), options_, *snapshot))
       return std::unexpected(*refusal);
   }
   migration::match_history(directory_, history::applied_steps(*snapshot));
   if (auto refusal = applier::refuses_unadopted(*snapshot, history::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
-  history_ = applied_steps_for(directory_, *snapshot, *target_);
+  history_ = applied_steps_for(directory_, *snapshot, target);
+  to_compare_ = with_backfills_as_pre_deploy(target);
   migration::PlanRequest request = request_;
   request.first_deployment = snapshot->first_deployment;
   request.server_version = snapshot->server_version;
@@ -43,15 +42,14 @@ Result<Outstanding> HistoryReader::outstanding() {
   return outstanding_in(*plan);
 }
 
-std::vector<migration::AppliedStep> HistoryReader::history_to_compare() {
+std::vector<migration::AppliedStep> HistoryReader::with_backfills_as_pre_deploy(applier::Target& target) const {
   std::vector<migration::AppliedStep> history = history_.value_or(std::vector<migration::AppliedStep>{});
   const auto is_missing = [&](const migration::AppliedStep& step) {
     return step.stage.value_or(Stage::kPreDeploy) != Stage::kPreDeploy &&
            migration::find_migration(directory_, step.id) == nullptr;
   };
   if (std::ranges::none_of(history, is_missing)) return history;
-  for (const history::BackfillRecord& backfill :
-       target_->backfills().value_or(std::vector<history::BackfillRecord>{})) {
+  for (const history::BackfillRecord& backfill : target.backfills().value_or(std::vector<history::BackfillRecord>{})) {
     for (migration::AppliedStep& step : history) {
       if (same_id(step.id, backfill.step.id) && !backfill.key.empty()) step.stage = Stage::kPreDeploy;
     }

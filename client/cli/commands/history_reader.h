@@ -2,7 +2,6 @@
 // no daemon. It only reads. Belongs to one thread.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <vector>
 
@@ -17,22 +16,25 @@ class HistoryReader {
   // `context` and `directory` must outlive it. outstanding() calls match_history() on the directory.
   HistoryReader(const Context& context, std::vector<migration::Migration>& directory, migration::PlanRequest request);
 
-  // Connects if necessary, and reads the history. Errors: those of the database and of make_plan().
+  // Connects, reads the history and disconnects, because thousands of instances may wait for a migration that needs a
+  // connection too. Errors: those of the database and of make_plan().
   Result<Outstanding> outstanding();
 
   // The history from the last outstanding(), even if planning then failed. nullopt if it could not be read.
   [[nodiscard]] const std::optional<std::vector<migration::AppliedStep>>& history() const { return history_; }
   // The same with each backfill as pre-deploy: it only changes rows, so a release can run without it.
   // REQUIRES: history().
-  std::vector<migration::AppliedStep> history_to_compare();
+  [[nodiscard]] const std::vector<migration::AppliedStep>& history_to_compare() const { return to_compare_; }
 
  private:
+  [[nodiscard]] std::vector<migration::AppliedStep> with_backfills_as_pre_deploy(applier::Target& target) const;
+
   const Context& context_;
   std::vector<migration::Migration>& directory_;
   migration::PlanRequest request_;
   const db::TargetOptions options_;
-  std::unique_ptr<applier::Target> target_;
   std::optional<std::vector<migration::AppliedStep>> history_;
+  std::vector<migration::AppliedStep> to_compare_;
 };
 
 }  // namespace syzygy::cli

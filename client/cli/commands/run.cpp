@@ -13,6 +13,8 @@
 namespace syzygy::cli {
 namespace {
 
+constexpr Duration kBriefFinalReportMax{1'500};
+
 // nullopt without --dir.
 Result<std::optional<std::vector<migration::Migration>>> read_release(const Context& context) {
   const Settings& s = context.settings;
@@ -25,14 +27,16 @@ Result<std::optional<std::vector<migration::Migration>>> read_release(const Cont
   return std::unexpected(directory.error());
 }
 
-// Returns 0 once the application may start. The database connection is closed by then.
-int admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {
+// Returns 0 once the application may start. Sets how long the report of its end may delay this process's exit.
+int admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance, Duration& end_within) {
   auto directory = read_release(context);
   if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error());
   StartCheck check(context, args, instance.client(), std::move(*directory));
   // This comes first, because even a brief report of an old release restarts the hold.
   if (const int code = check.await_migrations()) return code;
   instance.begin(check.unanswered_since());
+  instance.hurry(check.patience());
+  if (check.is_confirmed()) end_within = kBriefFinalReportMax;
   Waker waker;
   for (instance.step(); instance.permission().empty(); instance.step()) {
     waker.wait(instance.due(), context.stop.fd());
@@ -54,9 +58,12 @@ int run_instance(const Context& context, const RunArgs& args, InstanceReporter& 
   }
   for (bool reported = false; application.state() != Supervisor::State::kEnded; changed.wait(instance.due())) {
     if (application.state() == Supervisor::State::kOnlyDescendants && !std::exchange(reported, true)) {
-      context.reporter.info("the command has exited; waiting for the processes that it started");
+      context.reporter.info(application.code() == 0
+                                ? "the command has exited; waiting for the processes that it started"
+                                : "the command has exited with code " + std::to_string(application.code()) +
+                                      "; stopping the processes that it started");
     }
-    instance.step();
+    instance.step(&application.ended());
   }
   return application.code();
 }
@@ -67,9 +74,10 @@ int run_command(const Context& context, const RunArgs& args) {
   if (const int code = require_instance(context)) return code;
   InstanceReporter instance(context, args.instance_file, args.start_within);
   if (const auto kept = instance.prepare(); !kept) return fail_locally(context, kept.error());
-  int code = admit_instance(context, args, instance);
+  Duration end_within = InstanceReporter::kFinalReportMax;
+  int code = admit_instance(context, args, instance, end_within);
   if (code == kExitOk) code = run_instance(context, args, instance);
-  instance.end(InstanceReporter::kFinalReportMax);
+  instance.end(end_within);
   return code;
 }
 

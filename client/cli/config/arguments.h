@@ -16,6 +16,7 @@ namespace syzygy::cli {
 
 struct MigrateArgs {
   bool plan_only = false;
+  bool deployed = false;  // the pipeline states that the region has deployed the release
   Duration apply_timeout{0};
   std::string on_blocked = "wait";  // or "terminate"
   bool break_glass = false;
@@ -28,7 +29,7 @@ struct MigrateArgs {
   // Derived from the other settings; see deployment.h.
   bool checks_pending = false;        // fail if a pre-deploy migration is still pending afterwards
   bool checks_compatibility = false;  // fail if can-deploy would
-  bool checks_rollout = false;        // vote only for a release that the region is running
+  bool checks_rollout = false;        // vote only for a release that the region runs or has deployed
   bool unattended_given = false;      // --unattended is set to true or false, and so is not implied
 };
 
@@ -92,6 +93,7 @@ struct RunArgs {
   std::vector<std::string> command;
   std::string instance_file;
   Duration start_within{30'000};
+  bool start_within_given = false;  // then it also applies if the database has confirmed the schema
   bool allow_incompatible = false;
 };
 

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <map>
 #include <set>
+#include <span>
 #include <sstream>
 #include <string_view>
 
@@ -139,6 +140,14 @@ std::optional<Ends> read_arguments(CLI::App& app, int argc, const char* const* a
   return std::nullopt;
 }
 
+// The wrapped command of `run` and `exec` is the end of argv. CLI11's copy has lost every "[...]", read as a list.
+void take_wrapped_command(const CLI::App& command, std::span<const char* const> words, Arguments& arguments) {
+  const CLI::Option* const option = command.get_option_no_throw("command");
+  const auto wrapped = words.last(static_cast<std::size_t>(std::ranges::count(command.parse_order(), option)));
+  if (auto* args = std::get_if<RunArgs>(&arguments)) args->command.assign(wrapped.begin(), wrapped.end());
+  if (auto* args = std::get_if<ExecArgs>(&arguments)) args->child.assign(wrapped.begin(), wrapped.end());
+}
+
 // Checks the settings from all sources together, and fills in those that follow from others. Returns what is wrong.
 std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
                               const std::function<const char*(const std::string&)>& environment) {
@@ -195,6 +204,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
 
   Flags& flags = commands.flags.at(chosen);
   Arguments& arguments = commands.arguments.at(s.command);
+  take_wrapped_command(*picked, {argv, argv + argc}, arguments);
   if (const std::string wrong = flags.fill_from_environment(environment); !wrong.empty())
     return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
   if (const std::string wrong = read_file(config, commands, chosen, s); !wrong.empty())

@@ -86,10 +86,10 @@ void InstanceReporter::end(Duration within) {
   keep();
 }
 
-void InstanceReporter::step() {
-  if (!instance_.empty() && BootClock::now() >= attend_at_) attend();
-  if (permission_.empty() && BootClock::now() - last_response_at_ >= start_within_) {
-    permit("the daemon has been unreachable for " + duration_text(start_within_) +
+void InstanceReporter::step(const StopSource* stop) {
+  if (!instance_.empty() && BootClock::now() >= attend_at_) attend(stop != nullptr ? *stop : context_.stop);
+  if (permission_.empty() && BootClock::now() - last_response_at_ >= patience_) {
+    permit("the daemon has been unreachable for " + duration_text(patience_) +
            ": the application may start anyway, and will be reported when the daemon is reachable");
   }
 }
@@ -97,7 +97,7 @@ void InstanceReporter::step() {
 BootTime InstanceReporter::due() const {
   BootTime until = plus(BootClock::now(), kAttendDefault);
   if (!instance_.empty()) until = std::min(until, attend_at_);
-  return permission_.empty() ? std::min(until, plus(last_response_at_, start_within_)) : until;
+  return permission_.empty() ? std::min(until, plus(last_response_at_, patience_)) : until;
 }
 
 v1::AttendRequest InstanceReporter::request() const {
@@ -111,7 +111,7 @@ v1::AttendRequest InstanceReporter::request() const {
   return request;
 }
 
-void InstanceReporter::attend() {
+void InstanceReporter::attend(const StopSource& stop) {
   Client* const daemon = client();
   const BootTime now = BootClock::now();
   if (daemon == nullptr) {
@@ -120,9 +120,9 @@ void InstanceReporter::attend() {
   }
   BootTime until = plus(now, kAttempt);
   if (permission_.empty())
-    until = std::min(until, std::max(plus(last_response_at_, start_within_), plus(now, kAttemptMin)));
-  const bool stopping = context_.stop.signal() != 0;
-  const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &context_.stop});
+    until = std::min(until, std::max(plus(last_response_at_, patience_), plus(now, kAttemptMin)));
+  const bool stopping = context_.stop.signal() != 0 && &stop == &context_.stop;
+  const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &stop});
   if (answer) {
     accepted(*answer);
   } else if (answer.error().reason != reasons::kStopped) {
@@ -145,6 +145,7 @@ void InstanceReporter::accepted(const v1::AttendResponse& answer) {
   const BootTime now = BootClock::now();
   last_response_at_ = now;
   reported_ = true;
+  patience_ = start_within_;
   backoff_.reset();
   warned_.clear();
   if (!earlier_.empty()) {

@@ -35,10 +35,13 @@ class InstanceReporter {
 
   // Starts to report a new instance. The daemon has not answered since `unanswered_since`.
   void begin(BootTime unanswered_since = BootClock::now());
+  // Until the daemon has answered once, the application may start after `within` instead of `start_within`.
+  void hurry(Duration within) { patience_ = within; }
   // Reports the end of the instance, if there is one.
   void end(Duration within);
 
-  void step();
+  // `stop` interrupts a report; the default is the context's.
+  void step(const StopSource* stop = nullptr);
   [[nodiscard]] BootTime due() const;
 
   [[nodiscard]] bool has_instance() const { return !instance_.empty(); }
@@ -50,7 +53,7 @@ class InstanceReporter {
   static constexpr Duration kAttendDefault{20'000};  // report interval until the daemon sets one
 
   [[nodiscard]] v1::AttendRequest request() const;
-  void attend();
+  void attend(const StopSource& stop);
   void refused(const Error& error);
   void accepted(const v1::AttendResponse& answer);
   void permit(std::string why);
@@ -61,6 +64,7 @@ class InstanceReporter {
   const Settings& s_;
   const std::string instance_file_;
   const Duration start_within_;
+  Duration patience_ = start_within_;
   std::string host_;
   std::shared_ptr<Client> client_;
   std::string instance_;              // the current instance; empty after the application exits

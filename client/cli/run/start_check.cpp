@@ -20,6 +20,7 @@ constexpr Duration kStartPollMax{5'000};  // thousands of instances may wait at 
 constexpr Duration kStartCallMax{5'000};
 constexpr Duration kStartCallMin{200};  // even past --start-within
 constexpr Duration kStartRecordMax{2'000};
+constexpr Duration kStartConfirmedWithin{1'000};
 
 std::string missing_steps_text(const std::vector<std::string>& steps) {
   if (steps.size() == 1) return "migration " + legible(steps.front()) + " is not applied";
@@ -77,7 +78,10 @@ int StartCheck::confirm(bool daemon_answers) {
   return conclude(check());
 }
 
+Duration StartCheck::patience() const { return confirmed_ ? kStartConfirmedWithin : args_.start_within; }
+
 StartCheck::Verdict StartCheck::check() {
+  confirmed_ = false;
   if (!reads_database_) return by_daemon();
   const auto state = reader_->read_database();
   const int code = state ? kExitOk : plan_exit_code(state.error());
@@ -92,9 +96,11 @@ StartCheck::Verdict StartCheck::check() {
 StartCheck::Verdict StartCheck::by_database(const ReleaseState& state) {
   if (!state.pending.empty()) return {Verdict::Kind::kPending, missing_steps_text(state.pending)};
   if (!state.manifest || !state.applied) return {Verdict::Kind::kUnknown, "there are too many migrations to compare"};
+  const v1::Compatibility own = compatibility_of(*state.manifest, *state.applied, s_.release);
+  confirmed_ = own.kind() == v1::Compatibility::KIND_COMPATIBLE && !state.plan_error && !args_.start_within_given;
   record(*state.manifest);
   Verdict verdict =
-      verdict_of(client_ == nullptr ? compatibility_of(*state.manifest, *state.applied, s_.release)
+      verdict_of(client_ == nullptr ? own
                                     : compatibility_at_daemon(context_, *client_, *state.manifest, *state.applied,
                                                               s_.release, daemon_bound(kStartCallMax).until));
   if (!state.plan_error || verdict.kind != Verdict::Kind::kCompatible) return verdict;
@@ -145,7 +151,7 @@ void StartCheck::record(const v1::Manifest& manifest) {
 Bound StartCheck::daemon_bound(Duration most) {
   const BootTime now = BootClock::now();
   if (!unanswered_since_) unanswered_since_ = now;
-  const BootTime deadline = std::max(plus(*unanswered_since_, args_.start_within), plus(now, kStartCallMin));
+  const BootTime deadline = std::max(plus(*unanswered_since_, patience()), plus(now, kStartCallMin));
   return {std::min(deadline, plus(now, most)), &context_.stop};
 }
 

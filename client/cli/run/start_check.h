@@ -29,6 +29,10 @@ class StartCheck {
 
   // The start of the time in which the daemon was asked but has not answered. It counts towards --start-within.
   [[nodiscard]] BootTime unanswered_since() const { return unanswered_since_.value_or(BootClock::now()); }
+  // Whether the database itself has shown that the release can run, and --start-within is not set. A start or stop
+  // then waits only briefly for the daemon.
+  [[nodiscard]] bool is_confirmed() const { return confirmed_; }
+  [[nodiscard]] Duration patience() const;
 
  private:
   struct Verdict {
@@ -65,6 +69,7 @@ class StartCheck {
   bool reads_database_;
   bool database_failed_ = false;  // in the last check()
   bool recorded_ = false;
+  bool confirmed_ = false;
   std::optional<BootTime> unanswered_since_;
   Verdict last_;  // what await_migrations() has found
   std::string warned_;

@@ -20,6 +20,8 @@ namespace {
 
 // No signal announces an orphan whose parent was not a child of this process.
 constexpr int kOrphanPollMs = 200;
+// Nothing else kills the descendants of a command that has failed, and its restart waits for them.
+constexpr Duration kOrphanGrace{5'000};
 
 struct CaughtSignal {
   int number = 0;
@@ -48,6 +50,13 @@ void catch_signals() {
     ::sigaction(signal, nullptr, &before);
     if (signal != SIGHUP || before.sa_handler != SIG_IGN) ::sigaction(signal, &action, nullptr);  // nohup
   }
+}
+
+// Only this process's group may use its terminal.
+bool has_terminal() {
+  const int terminal = ::open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  if (terminal >= 0) ::close(terminal);
+  return terminal >= 0 || ::isatty(STDIN_FILENO) == 1;
 }
 
 bool is_own_child(pid_t pid) {
@@ -97,7 +106,8 @@ int Supervisor::start(const std::vector<std::string>& command) {
     for (const pid_t child : own_children()) inherited_.insert(child);
   }
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
-  const Spawned child = spawn(command, {}, Terminal::kShared);
+  // In a group of its own, the command gets a signal to this process's group only once.
+  const Spawned child = spawn(command, {}, has_terminal() ? Terminal::kShared : Terminal::kDetached);
   if (child.code != 0) return child.code;
   command_ = child.pid;
   thread_ = std::jthread([this] { supervise(); });
@@ -106,7 +116,7 @@ int Supervisor::start(const std::vector<std::string>& command) {
 
 void Supervisor::supervise() {
   while (reap()) {
-    const bool stops_orphans = command_ < 0 && stopping_;
+    const bool stops_orphans = command_ < 0 && (stopping_ || kill_at_);
     if (command_ < 0) move_to(State::kOnlyDescendants);
     if (stops_orphans) stop_orphans();
     pollfd ready{signals_, POLLIN, 0};
@@ -116,6 +126,7 @@ void Supervisor::supervise() {
     }
   }
   move_to(State::kEnded);
+  ended_.request(SIGCHLD);
 }
 
 void Supervisor::forward(int signal, bool from_terminal) {
@@ -143,6 +154,7 @@ bool Supervisor::reap() {
     if (pid != command_) continue;
     code_ = shell_code(status);
     command_ = -1;
+    if (code_ != 0 && !stopping_) kill_at_ = plus(BootClock::now(), kOrphanGrace);
   }
   if (pid < 0) return false;
   return command_ > 0 || inherited_.empty() || !orphans().empty();
@@ -151,8 +163,9 @@ bool Supervisor::reap() {
 // A wrapper script that is stopped does not pass the signal on to the server that it started. Always SIGTERM,
 // because a shell starts its background jobs with SIGINT and SIGQUIT ignored.
 void Supervisor::stop_orphans() {
+  const bool overdue = kill_at_ && BootClock::now() >= *kill_at_;
   for (const pid_t orphan : orphans()) {
-    if (stopped_.insert(orphan).second) ::kill(orphan, SIGTERM);
+    if (stopped_.insert(orphan).second || overdue) ::kill(orphan, overdue ? SIGKILL : SIGTERM);
   }
 }
 

@@ -1,5 +1,5 @@
 // supervisor.h - runs an application as an init process would: forwards signals, reaps orphans, and notices when the
-// command and all its descendants have exited.
+// command and all its descendants have exited. If the command fails or is stopped, so are its descendants.
 //
 // The constructor takes over the process's signal handlers, and start() makes it reap every child, so a process can
 // have only one. Construct, start and destroy it on the main thread. A thread of its own does the work, so that a slow
@@ -10,11 +10,14 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "client/cpp/boot_clock.h"
+#include "client/cpp/stop.h"
 #include "client/cpp/waker.h"
 
 namespace syzygy::cli {
@@ -36,6 +39,8 @@ class Supervisor {
   [[nodiscard]] State state() const { return state_; }
   // The command's exit code, or 128 + the signal. REQUIRES: state() is not kRunning.
   [[nodiscard]] int code() const { return code_; }
+  // Requested at kEnded, for calls that must not delay this process's exit.
+  [[nodiscard]] const StopSource& ended() const { return ended_; }
 
  private:
   void supervise();
@@ -51,6 +56,8 @@ class Supervisor {
   std::set<pid_t> inherited_;  // children from before exec(), such as a shell's `tee`; they may wait for this process
   bool stopping_ = false;      // a signal has asked the application to stop
   std::set<pid_t> stopped_;    // the orphans that have been told since
+  std::optional<BootTime> kill_at_;  // after a failure: when the remaining orphans are killed
+  StopSource ended_;
   std::atomic<int> code_{0};
   std::atomic<State> state_{State::kRunning};
   std::jthread thread_;  // must be last: it uses the members above
