@@ -95,8 +95,9 @@ class PostDeploy(ShopTest):
         self.shop.instance("eu", "v2")
         self.stop(old)
         self.post_deploy("eu", "v2", "pending", "Waiting for region us")
-        self.ends(0, self.shop.run("us", "v2", "presence", "exempt", "us", "--for", "1h", "--reason", "scaled to zero"))
-        self.post_deploy("us", "v2", "applied")
+        self.ends(0, self.shop.run("us", "v2", "presence", "exempt", "us", "--for", "1h", "--reason", "it has no sidecars"))
+        self.post_deploy("us", "v2", "pending", "not voting")
+        self.ends(0, self.shop.run("us", "v2", "migrate", "--post-deploy", "--deployed"), "1 applied")
 
     def test_it_does_not_vote_while_every_instance_is_down(self):
         self.shop.configure("v2", regions=["eu"])

@@ -151,7 +151,7 @@ class Help(unittest.TestCase):
         self.assertEqual(len(commands), 8)
         self.assertLess(commands, commands_of(help_of(program)))
         flags = flags_in(syzygy("migrate", "--help").out) - {"--help-all"}
-        self.assertEqual(len(flags), 11)
+        self.assertEqual(len(flags), 12)
         self.assertLess(flags, flags_in(help_of(program, "migrate")))
 
     def test_every_command_has_a_complete_page_with_exit_codes(self):

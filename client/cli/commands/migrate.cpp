@@ -12,6 +12,7 @@
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
+#include "client/cli/run/region_vote.h"
 #include "client/cli/run/regional.h"
 #include "client/cli/run/release_verdict.h"
 #include "client/cli/run/tool_history.h"
@@ -40,7 +41,12 @@ Ended take_part(const Context& context, const std::shared_ptr<Client>& client, N
   const Settings& s = context.settings;
   SessionOptions options = session_options(s);
   if (first && first->plan) options.timeout -= std::min(options.timeout, BootClock::now() - started);
-  options.accepts_prefix = runner.accepts_prefix();
+  // The first round that succeeds ends a first deployment, after which --pre-deploy no longer applies both stages.
+  options.accepts_prefix = !runner.is_first_deployment();
+  if (s.pre_deploy && runner.is_first_deployment()) {  // there is no earlier release to look for or return to
+    options.hold = {};
+    options.unattended = false;
+  }
   options.pre_deploy = s.pre_deploy;
   options.read_pending = [&](ReadCause cause) -> Result<Pending> {
     if (cause == ReadCause::kFirst) return first;
@@ -56,7 +62,7 @@ Ended take_part(const Context& context, const std::shared_ptr<Client>& client, N
   return ended;
 }
 
-// Takes part until a session ends for another reason than --unused-for.
+// Takes part until a session ends for another reason than --unused-for or a shorter first deployment.
 Ended take_part_when_allowed(const Context& context, const std::shared_ptr<Client>& client, NativeRunner& runner) {
   // Read ahead of the session, whose options depend on the plan.
   const BootTime started = BootClock::now();
@@ -65,7 +71,12 @@ Ended take_part_when_allowed(const Context& context, const std::shared_ptr<Clien
   for (;;) {
     if (auto held = runner.veto().await(started + context.settings.timeout, reread)) return std::move(*held);
     Ended ended = take_part(context, client, runner, first, started);
-    if (ended.outcome != "left" || !runner.veto().withdrew()) return ended;
+    if (ended.outcome != "left") return ended;
+    if (runner.take_shortened()) {
+      first = runner.read_pending(ReadCause::kFirst);
+    } else if (!runner.veto().withdrew()) {
+      return ended;
+    }
   }
 }
 
@@ -87,9 +98,7 @@ int require_settings(const Context& context, const MigrateArgs& args) {
   return args.plan_only ? 0 : require_party(context);
 }
 
-Ended coordinate(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
-                 Migrations migrations) {
-  NativeRunner runner(context, args, std::move(migrations));
+Ended apply_plan(const Context& context, const std::shared_ptr<Client>& client, NativeRunner& runner) {
   BackfillWait backfills(context, runner.migrations(), context.settings.timeout);
   Ended ended;
   do {
@@ -97,15 +106,53 @@ Ended coordinate(const Context& context, const MigrateArgs& args, const std::sha
   } while (backfills.runs_again(ended));
   update_tool_history(context, runner.migrations(), ended);
   runner.await_replicas(ended);
-  check_deployable(context, args, *client, runner.migrations().directory(), ended);
   return ended;
 }
 
-// Votes only if the region is running this release.
+Ended coordinate(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
+                 Migrations migrations) {
+  NativeRunner runner(context, args, std::move(migrations));
+  Ended ended = apply_plan(context, client, runner);
+  check_deployable(context, args, *client, runner.migrations().directory(), ended);
+  record_pipeline(context, *client, ended);
+  return ended;
+}
+
+// Applies the migrations that are ready without this run's vote. nullopt if it has applied none, and has not failed.
+std::optional<Ended> apply_ready(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
+                                 const v1::Target& target, Migrations& migrations) {
+  const auto ready = ready_migrations(context.settings, target, migrations.directory());
+  if (!ready) return std::nullopt;
+  std::optional<Ended> ended;
+  if (const auto last = last_applicable(*ready, migrations)) {
+    const Settings settings = settings_without_vote(context.settings, target, *ready, *last);
+    const Context unvoted{settings, context.reporter, context.stop, context.quit};
+    migrations.stop_after(*last);
+    NativeRunner runner(unvoted, args, std::move(migrations));
+    runner.rely_on(*ready->region);
+    ended = apply_plan(unvoted, client, runner);
+    migrations = std::move(runner.migrations());
+  }
+  migrations.stop_after(StepId{context.settings.to});
+  const bool failed = ended && ended->exit_code != kExitOk && ended->reason != kVoteChanged;
+  return failed || (ended && ended->steps_done > 0) ? ended : std::nullopt;
+}
+
+// Votes only if the region runs this release, or has deployed it.
 Ended coordinate_after_rollout(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
                                Migrations migrations) {
-  const auto rollout = await_rollout(context, *client, migrations);
-  if (!rollout) return rollout.error();
+  const auto target = read_target(context, *client);
+  if (!target) return target.error();
+  std::expected<Rollout, Ended> rollout = rollout_of(context.settings, args.deployed, *target);
+  if (!rollout->obstacle.empty()) {
+    if (auto failed = args.deployed ? end_vote_for_others(context, *client, *target, migrations) : std::nullopt) {
+      return std::move(*failed);
+    }
+    const auto applied = apply_ready(context, args, client, *target, migrations);
+    if (applied && applied->exit_code != kExitOk) return *applied;
+    rollout = await_rollout(context, args, *client, migrations);
+    if (!rollout) return applied ? after_applying(*applied, rollout.error()) : rollout.error();
+  }
   Settings settings = context.settings;
   if (!args.unattended_given) settings.unattended = rollout->has_reports;
   return coordinate({settings, context.reporter, context.stop, context.quit}, args, client, std::move(migrations));

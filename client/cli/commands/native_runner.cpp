@@ -5,6 +5,7 @@
 
 #include "applier/compare.h"
 #include "base/kill_point.h"
+#include "base/name.h"
 #include "client/cli/commands/plan.h"
 #include "client/cli/commands/vote.h"
 #include "client/cli/output/backfill_report.h"
@@ -17,6 +18,7 @@
 #include "client/cli/run/coded_messages.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/manifest.h"
+#include "client/cli/run/region_vote.h"
 #include "client/cli/run/release_verdict.h"
 #include "client/cli/run/run_end.h"
 #include "client/cli/run/step_gate.h"
@@ -83,7 +85,7 @@ Pending NativeRunner::to_pending(const CurrentPlan& current, const db::Identity&
           applied_list_of(applied_steps_for(migrations_.directory(), current.snapshot, migrations_.target()))) {
     *pending.snapshot->mutable_applied() = std::move(*applied);
   }
-  if (const Settings& s = context_.settings; s.revert_to.empty() && (s.vote || !s.release.empty())) {
+  if (const Settings& s = context_.settings; !relied_on_ && s.revert_to.empty() && (s.vote || !s.release.empty())) {
     pending.manifest = manifest_of(migrations_.directory(), stage_hints(current.plan));
   }
   add_summaries(dialect_of(context_.settings), migrations_.directory(), current.plan, pending);
@@ -108,11 +110,32 @@ Result<Arrival> NativeRunner::check_arrival(const v1::Plan& plan) {
   return Arrival{missing->value, identity && identity->standby};
 }
 
+// A rollout cannot begin before --pre-deploy ends, so a first deployment must not wait for an old release to stop.
+bool NativeRunner::defers_for_running_release() {
+  const auto view = session_->view();
+  if (!first_deployment_ || !context_.settings.pre_deploy || view == nullptr) return false;
+  const auto is_own = [&](const v1::Member& member) { return member.incarnation() == session_->incarnation().value; };
+  for (const v1::Round& round : view->rounds()) {
+    const v1::Gate& gate = round.gate();
+    if (!gate.shut() || gate.holds().empty() || std::ranges::none_of(round.members(), is_own)) continue;
+    if (std::exchange(lacked_, gate.step()) == gate.step() || !migrations_.defer_from(StepId{lacked_})) return false;
+    context_.reporter.info("deferring migration " + legible(lacked_) + ", which the running release " +
+                           legible(gate.holds(0).release()) + " lacks");
+    shortened_ = true;
+    return true;
+  }
+  return false;
+}
+
 std::optional<Error> NativeRunner::joined() { return named_ ? std::nullopt : bind(migrations_.target()); }
 
 // ---- the claim
 
 Claimed NativeRunner::claim(const happening::Elected& elected) {
+  if (relied_on_ && !has_same_vote(*elected.view, *relied_on_)) {
+    disqualification_ = Error{ErrorCode::kAborted, kVoteChanged, "the region's vote has changed", {}, std::nullopt};
+    return declined_claim(*disqualification_);
+  }
   // The tables may have an older layout, which is enough for reading.
   if (auto prepared = migrations_.target().prepare(); !prepared) {
     if (applier::prepare_error_disqualifies(prepared.error())) disqualification_ = prepared.error();

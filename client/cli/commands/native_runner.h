@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "applier/election.h"
@@ -32,15 +33,20 @@ class NativeRunner : public Runner {
   std::optional<Error> joined() override;
   Claimed claim(const happening::Elected& elected) override;
   [[nodiscard]] std::optional<Error> disqualification() const override { return disqualification_; }
-  bool withdraws() override { return veto_.withdraws(); }
+  bool withdraws() override { return veto_.withdraws() || defers_for_running_release(); }
   RunEnd run(const v1::Round& round, Token token, std::size_t from_step) override;
 
   // Whether a plan that another party has applied is visible in this process's database.
   Result<Arrival> check_arrival(const v1::Plan& plan);
 
-  // The first round that succeeds ends a first deployment, after which --pre-deploy would no longer apply both stages.
-  // REQUIRES: read_pending() was called.
-  [[nodiscard]] bool accepts_prefix() const { return !first_deployment_; }
+  // Whether the plan is a first deployment that has both stages. REQUIRES: read_pending() was called.
+  [[nodiscard]] bool is_first_deployment() const { return first_deployment_; }
+  // Whether the last session was left in order to join with a shorter first deployment. True only once for each.
+  bool take_shortened() { return std::exchange(shortened_, false); }
+
+  // For a process that applies without voting. It then sends no manifest, and applies only while `region` has the vote
+  // that is shown here.
+  void rely_on(v1::Region region) { relied_on_ = std::move(region); }
 
   // The deferred migration that the plan was refused for, and that the error advises applying first; empty if none.
   [[nodiscard]] const std::string& needed_first() const { return needed_first_; }
@@ -53,6 +59,7 @@ class NativeRunner : public Runner {
   void await_replicas(Ended& ended);
 
  private:
+  bool defers_for_running_release();
   Result<void> admit(const CurrentPlan& current);
   Pending to_pending(const CurrentPlan& current, const db::Identity& identity);
   applier::ClaimResult claim_fence(const happening::Elected& elected);
@@ -72,6 +79,9 @@ class NativeRunner : public Runner {
   UsageVeto veto_;
   ActivityReporter activity_;
   Session* session_ = nullptr;
+  std::optional<v1::Region> relied_on_;
+  std::string lacked_;  // the last step of a first deployment that the gate held for a running release
+  bool shortened_ = false;
 
   // From reading what is pending.
   bool admitted_ = false;  // by admit_release()

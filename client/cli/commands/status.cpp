@@ -15,6 +15,7 @@
 #include "client/cli/output/region_terms.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/output/target_report.h"
+#include "client/cli/run/region_vote.h"
 
 namespace syzygy::cli {
 namespace {
@@ -80,7 +81,8 @@ int one(const Context& context, Client& client, Detail detail) {
       target.mutable_cause()->set_text(in_region_terms(context.settings, target.cause().text()));
     }
     const auto complete = command_completer(context.settings);
-    fmt::print("{}{}", target_report(target, complete, detail), activity_report(to_show(reported, detail), complete));
+    fmt::print("{}{}{}", target_report(target, complete, detail), idle_regions_advice(context.settings, target),
+               activity_report(to_show(reported, detail), complete));
     return kExitOk;
   }
   boost::json::value out = boost::json::parse(to_json(target));

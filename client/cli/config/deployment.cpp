@@ -71,7 +71,17 @@ std::string resolve_pre_deploy(const Flags& flags, const Settings& s, MigrateArg
   return {};
 }
 
+std::string invalid_deployed(const Flags& flags, const Settings& s) {
+  if (flags.origin("--deployed") == Origin::kFile) {
+    return "deployed is set in syzygy.toml, so a scheduled run would vote for a release that no region may have. "
+           "Remove that key, and pass --deployed in the pipeline";
+  }
+  if (flags.origin("--deployed") == Origin::kCommandLine && !s.post_deploy) return "--deployed needs --post-deploy";
+  return {};
+}
+
 void resolve_post_deploy(const Flags& flags, Settings& s, MigrateArgs& args) {
+  if (args.deployed && !s.local && flags.origin("--vote") == Origin::kDefault) s.vote = true;
   if (s.regions.empty() || !s.revert_to.empty() || s.local || args.break_glass) return;
   if (flags.origin("--vote") == Origin::kDefault) s.vote = true;
   s.exits_when_pending = s.vote && flags.origin("--timeout") == Origin::kDefault;
@@ -84,11 +94,15 @@ void resolve_post_deploy(const Flags& flags, Settings& s, MigrateArgs& args) {
 std::string resolve_deployment(const Flags& flags, Settings& s, Arguments& arguments) {
   if (std::string wrong = invalid_regions(s.regions); !wrong.empty()) return wrong;
   resolve_conflicts(flags, s, arguments);
+  if (auto* run = std::get_if<RunArgs>(&arguments)) {
+    run->start_within_given = flags.origin("--start-within") != Origin::kDefault;
+  }
   auto* const args = std::get_if<MigrateArgs>(&arguments);
   if (args == nullptr && !std::holds_alternative<ExecArgs>(arguments)) return {};
   if (!s.regions.empty()) drop_quorum_of_file(flags, s);
   if (s.pre_deploy && flags.origin("--vote") == Origin::kFile) s.vote = false;  // a voter exits 0 without a quorum
   if (args == nullptr) return {};
+  if (std::string wrong = args->deployed ? invalid_deployed(flags, s) : ""; !wrong.empty()) return wrong;
   if (s.post_deploy) resolve_post_deploy(flags, s, *args);
   return s.pre_deploy ? resolve_pre_deploy(flags, s, *args) : "";
 }

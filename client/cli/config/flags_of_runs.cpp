@@ -20,6 +20,9 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   add_vote(*flags, s);
   {
     const Flags::Group gate(*flags, "Release gate");
+    flags->yes("--deployed", args.deployed,
+               "With --post-deploy: this pipeline has deployed the release, so vote even if no instance is running. "
+               "Never pass it to a scheduled run. Not allowed in syzygy.toml");
     flags->duration("--unused-for", args.unused_for,
                     "Hold a drop or rename until pg_stat_statements has shown no use of the object for this long, on "
                     "the primary and every --replica. The wait counts towards --timeout [0: no check]");
@@ -61,13 +64,14 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   sub->footer(std::string(R"(Examples:
   syzygy migrate --local                                                # a development database, from DATABASE_URL
   syzygy migrate --pre-deploy                                           # with regions in syzygy.toml: before a region deploys
-  syzygy migrate --post-deploy                                          # after it has deployed, and on a schedule
+  syzygy migrate --post-deploy --deployed                               # after it has deployed
+  syzygy migrate --post-deploy                                          # on a schedule, from any later commit
   syzygy migrate --target orders --party eu-west --quorum 1 --database postgresql://orders@db/orders --dir migrations --pre-deploy
   syzygy migrate ... --quorum 3 --post-deploy --vote --release v42      # after this region's rollout
 
 With --regions, --database defaults to DATABASE_URL. --pre-deploy applies at once, and fails if can-deploy would. --post-deploy votes,
 and exits 0 while its migrations are pending unless --timeout is set. Once instances report, it implies --unattended, and votes only
-for a release that the region is running.
+with --deployed or for a release that the region is running. Without a vote, it still applies the migrations that are ready.
 
 )") + kExitCodesHelp);
 }
@@ -254,7 +258,8 @@ void add_instance(Flags& flags, Settings& s, Args& args) {
   flags.text("--instance-file", args.instance_file,
              "Store the instance ID in this file, so that a restarted process can report that its predecessor stopped");
   flags.duration("--start-within", args.start_within,
-                 "Let the application start after this long if the daemon is unreachable [30s]");
+                 "Let the application start after this long if the daemon is unreachable [30s; for run, 1s if the "
+                 "database confirms the schema]");
 }
 
 void declare_run(CLI::App& app, Commands& commands, Settings& s) {

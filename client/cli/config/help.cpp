@@ -16,7 +16,7 @@ Example, with target, daemon and regions in syzygy.toml, and DATABASE_URL, SYZYG
   syzygy check                    # on each pull request
   syzygy migrate --pre-deploy     # before a region deploys
   syzygy run -- ./server          # each instance
-  syzygy migrate --post-deploy    # after a region has deployed, and on a schedule
+  syzygy migrate --post-deploy    # with --deployed after a region has deployed, and without it on a schedule
 
 )";
 
@@ -37,7 +37,7 @@ To ship a release:
   syzygy check                    # on each pull request
   syzygy migrate --pre-deploy     # before a region deploys
   syzygy run -- ./server          # each instance
-  syzygy migrate --post-deploy    # after a region has deployed, and on a schedule
+  syzygy migrate --post-deploy    # with --deployed after a region has deployed, and without it on a schedule
 
 In syzygy.toml:       target = "shop", daemon = "HOST:7411", regions = ["eu", "us", "ap"], hold = "2h"
 In the environment:   DATABASE_URL, SYZYGY_REGION, SYZYGY_RELEASE
@@ -51,6 +51,7 @@ Usage: syzygy migrate [OPTIONS]
 Options:
   --pre-deploy          Apply the migrations that are safe while the old release runs
   --post-deploy         Apply the others, once every region has deployed and the old release has stopped
+  --deployed            With --post-deploy, in the pipeline: the region has deployed this release, even if no instance runs
   --local               Migrate a development database, without a daemon
   --dry-run             Print the plan without applying it
   --region TEXT         This region's name, one of the regions in syzygy.toml [SYZYGY_REGION]
@@ -64,7 +65,7 @@ Options:
 Examples, with target, daemon and regions in syzygy.toml:
   syzygy migrate --local          # on a development machine
   syzygy migrate --pre-deploy     # before a region deploys
-  syzygy migrate --post-deploy    # after a region has deployed, and on a schedule
+  syzygy migrate --post-deploy    # with --deployed after a region has deployed, and without it on a schedule
 
 See syzygy migrate --help-all for all flags and the exit codes.
 )";

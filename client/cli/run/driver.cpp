@@ -491,7 +491,7 @@ Duration time_left(const Session& session) {
 Ended drive(Session& session, Runner& runner, const Context& context) {
   ProgressReporter& reporter = context.reporter;
   if (const Settings& s = context.settings;
-      s.hold.count() > 0 && s.hold >= s.timeout && !s.exits_when_pending && (s.regions.empty() || !s.pre_deploy)) {
+      s.hold.count() > 0 && s.hold >= s.timeout && !s.exits_when_pending && !s.pre_deploy) {
     reporter.info("--hold " + duration_text(s.hold) + " is longer than --timeout " + duration_text(s.timeout) +
                   ": this process may time out before the hold ends, and a later run must then apply the plan");
   }
@@ -508,7 +508,7 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
     }
     if (!loop.ended && loop.gathering && runner.withdraws()) {
       loop.gathering = false;
-      static_cast<void>(session.leave("a migration is held by --unused-for", false, std::nullopt));
+      static_cast<void>(session.leave("a migration of its plan must wait", false, std::nullopt));
     }
   }
   reporter.set_status("");

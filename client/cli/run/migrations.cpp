@@ -236,6 +236,7 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   migration::PlanRequest request = request_;
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;
+  if (request.first_deployment) request.first_deployment->lacked_from = lacked_from_;
   request.server_version = snapshot.server_version;
   request.backfills = history::incomplete_backfills(snapshot);
   if (migration::may_wait_for_backfill(directory_, applied, *request.backfills)) {
@@ -255,6 +256,18 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   seen_.waiting |= plan && !plan->waiting.empty();
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
+}
+
+void Migrations::stop_after(const StepId& last) { request_.to = last.empty() ? std::nullopt : std::optional(last); }
+
+bool Migrations::defer_from(const StepId& lacked) {
+  const std::optional<StepId> before = std::exchange(lacked_from_, lacked);
+  const auto current = read_plan();
+  const auto is_lacked = [&](const migration::HeldBack& one) { return same_id(one.id, lacked); };
+  if (current && check_applicable(current->plan) && std::ranges::any_of(current->plan.held_back, is_lacked))
+    return true;
+  lacked_from_ = before;
+  return false;
 }
 
 std::string Migrations::in_tool_syntax(const std::string& message) const {

@@ -52,6 +52,12 @@ class Migrations {
   [[nodiscard]] Result<migration::MigrationPlan> plan(const history::Snapshot& snapshot,
                                                       const migration::CommandFlags& flags);
 
+  // Replaces --to in the following plans. Empty: no limit.
+  void stop_after(const StepId& last);
+  // Makes a first deployment defer this migration and the later post-deploy ones. False, and nothing changes, if the
+  // remaining migrations cannot do without them.
+  bool defer_from(const StepId& lacked);
+
   // What the plans since the last call have shown of backfills.
   struct SeenBackfills {
     bool incomplete = false;     // one is incomplete, or was to be queued
@@ -86,6 +92,7 @@ class Migrations {
   std::string format_;
   DefaultSchemaCheck default_schema_;
   SeenBackfills seen_;
+  std::optional<StepId> lacked_from_;
   bool history_empty_ = false;  // when it was last read
 };
 

@@ -10,6 +10,7 @@
 #include "client/cli/output/region_terms.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/compatibility.h"
+#include "client/cli/run/manifest.h"
 #include "client/cli/run/release_reader.h"
 #include "db/pacing.h"
 
@@ -17,6 +18,7 @@ namespace syzygy::cli {
 namespace {
 
 constexpr Duration kRolloutPollEvery{1'000};
+constexpr Duration kRecordPipelineWithin{2'000};
 constexpr std::size_t kPendingNamedMax = 8;
 
 Ended regional_end(int code, std::string outcome, std::string message, std::string reason = {}) {
@@ -60,13 +62,24 @@ std::optional<Ended> deployment_obstacle(const Context& context, const MigrateAr
   return regional_end(exit_code(answer), "not_deployable", compatibility_text(s, answer));
 }
 
-Result<Rollout> ask_about_rollout(const Context& context, Client& client) {
-  const Settings& s = context.settings;
-  v1::GetTargetRequest request;
-  request.set_target(s.target);
-  const auto seen = client.get_target(request, Bound{plus(BootClock::now(), s.connect_timeout), &context.stop});
-  if (seen) return rollout_of(s, seen->target());
-  return seen.error().reason == "TARGET_UNKNOWN" ? Result<Rollout>{} : std::unexpected(seen.error());
+Ended daemon_failure(const Context& context, const Error& error) {
+  if (const int signal = context.stop.signal()) {
+    return regional_end(kExitSignalBase + signal, "left", "interrupted before voting");
+  }
+  return regional_end(exit_code(error), may_heal(error) ? "unreachable" : "refused",
+                      error_text(context.settings, error), error.reason);
+}
+
+// A join with no pre-deploy migration pending.
+v1::JoinRequest pre_deploy_visit(const Settings& settings) {
+  v1::JoinRequest request;
+  *request.mutable_request() = fresh_request();
+  request.set_target(settings.target);
+  request.set_party(settings.party);
+  request.set_host(session_options(settings).host);
+  request.set_voter_only(true);
+  request.set_pre_deploy(true);
+  return request;
 }
 
 // The result of a run that does not vote, if it does not wait.
@@ -74,6 +87,12 @@ Ended without_vote(Migrations& migrations, const std::string& obstacle) {
   const auto current = migrations.read_plan();
   if (!current) {
     const Error& error = current.error();
+    // Expected of a commit that is not deployed yet.
+    if (const auto needed = error.metadata.find("depends_on"); needed != error.metadata.end()) {
+      return regional_end(
+          kExitOk, "pending",
+          "migration " + needed->second + " and later ones are pending; not voting, because " + obstacle);
+    }
     return regional_end(plan_exit_code(error), "plan_failed", error.message, error.reason);
   }
   Ended ended = regional_end(kExitOk, "pending", "");
@@ -119,44 +138,75 @@ void check_deployable(const Context& context, const MigrateArgs& args, Client& c
   ended.reason = obstacle->reason;
 }
 
-Rollout rollout_of(const Settings& settings, const v1::Target& target) {
-  // An older daemon shows only the instances that are running now.
-  if (target.running().empty() && std::ranges::none_of(target.regions(), &v1::Region::has_reported)) return {};
-  std::vector<std::string> others;
-  for (const v1::Running& running : target.running()) {
-    if (running.party() != settings.party || running.live() == 0) continue;
-    if (running.release() == settings.release) return {true, ""};
-    others.push_back(running.release());
-  }
-  const std::string region = legible(settings.party);
-  const std::string release = legible(settings.release);
-  if (!others.empty()) {
-    return {true, region + " is running " + joined(others) + ", not " + release + ".\nA later run votes once " +
-                      region + " is running " + release + "."};
-  }
-  const auto is_own = [&](const v1::Excuse& exemption) { return exemption.party() == settings.party; };
-  const bool enforced = target.gate_mode() != v1::GATE_MODE_WARN && target.gate_mode() != v1::GATE_MODE_OFF;
-  if (!enforced || std::ranges::any_of(target.exempt(), is_own)) return {true, ""};
-  return {true, "no instance in " + region + " is reporting.\nA later run votes once " + region + " is running " +
-                    release + " under syzygy run or a sidecar. If it has no instances on purpose, first run: " +
-                    migration::suggest(migration::suggested::kPresence, command_flags(settings),
-                                       {"exempt", settings.party, "--for", "24h", "--reason", "..."})};
+void record_pipeline(const Context& context, Client& client, const Ended& ended) {
+  const Settings& s = context.settings;
+  const bool applied = ended.exit_code == kExitOk && (ended.outcome == "applied" || ended.outcome == "already_applied");
+  if (!applied || !s.pre_deploy || s.regions.empty() || s.release.empty() || !s.revert_to.empty()) return;
+  v1::JoinRequest request = pre_deploy_visit(s);
+  request.set_release(s.release);
+  const auto answer = client.join(request, Bound{plus(BootClock::now(), kRecordPipelineWithin), &context.stop});
+  if (answer) return;
+  context.reporter.warn(
+      "could not tell the daemon that " + legible(s.party) + " is deploying " + legible(s.release) +
+      ", so --post-deploy may vote only once an instance is running: " + error_text(s, answer.error()));
 }
 
-std::expected<Rollout, Ended> await_rollout(const Context& context, Client& client, Migrations& migrations) {
+std::expected<v1::Target, Ended> read_target(const Context& context, Client& client) {
+  const Settings& s = context.settings;
+  v1::GetTargetRequest request;
+  request.set_target(s.target);
+  const auto seen = client.get_target(request, Bound{plus(BootClock::now(), s.connect_timeout), &context.stop});
+  if (seen) return seen->target();
+  if (seen.error().reason == "TARGET_UNKNOWN") return v1::Target{};
+  return std::unexpected(daemon_failure(context, seen.error()));
+}
+
+std::optional<Ended> end_vote_for_others(const Context& context, Client& client, const v1::Target& target,
+                                         const Migrations& migrations) {
+  const Settings& s = context.settings;
+  auto manifest = manifest_of(migrations.directory(), {});
+  if (!manifest || s.release.empty() || runs_latest_release(target, s.party)) return std::nullopt;
+  // It names no release, or a second attempt would pass for the region's latest pipeline.
+  v1::JoinRequest request = pre_deploy_visit(s);
+  *request.mutable_manifest() = std::move(*manifest);
+  const auto answer = client.join(request, Bound{plus(BootClock::now(), s.connect_timeout), &context.stop});
+  return answer ? std::nullopt : std::optional(daemon_failure(context, answer.error()));
+}
+
+std::optional<StepId> last_applicable(const ReadyMigrations& ready, Migrations& migrations) {
+  migrations.stop_after(ready.last);
+  const auto current = migrations.read_plan();
+  if (!current) return std::nullopt;
+  std::optional<StepId> last;
+  for (const migration::PlannedStep& planned : current->plan.steps) {
+    const auto found = ready.contents.find(planned.step.id);
+    if (planned.overtakes || found == ready.contents.end() || found->second != planned.step.content) break;
+    last = planned.step.id;
+  }
+  return last;
+}
+
+Ended after_applying(Ended applied, const Ended& unvoted) {
+  applied.exit_code = unvoted.exit_code;
+  applied.outcome = unvoted.outcome == "nothing_pending" ? "applied" : unvoted.outcome;
+  applied.message = count_text(applied.steps_done, false) + "; " + unvoted.message;
+  applied.reason = unvoted.reason;
+  applied.pending = unvoted.pending;
+  return applied;
+}
+
+std::expected<Rollout, Ended> await_rollout(const Context& context, const MigrateArgs& args, Client& client,
+                                            Migrations& migrations) {
   const Settings& s = context.settings;
   const BootTime until = plus(BootClock::now(), s.timeout);
   for (std::optional<Ended> unvoted;;) {
-    const auto rollout = ask_about_rollout(context, client);
+    const auto target = read_target(context, client);
+    if (!target) return std::unexpected(target.error());
     if (const int signal = context.stop.signal()) {
       return std::unexpected(regional_end(kExitSignalBase + signal, "left", "interrupted before voting"));
     }
-    if (!rollout) {
-      const Error& error = rollout.error();
-      return std::unexpected(regional_end(exit_code(error), may_heal(error) ? "unreachable" : "refused",
-                                          error_text(s, error), error.reason));
-    }
-    if (rollout->obstacle.empty()) return *rollout;
+    const Rollout rollout = rollout_of(s, args.deployed, *target);
+    if (rollout.obstacle.empty()) return rollout;
     if (s.release.empty()) {
       return std::unexpected(regional_end(kExitUsage, "refused",
                                           "--release is required, because the instances of this target report theirs: "
@@ -164,7 +214,7 @@ std::expected<Rollout, Ended> await_rollout(const Context& context, Client& clie
                                           "RELEASE_MISSING"));
     }
     const bool timed_out = BootClock::now() >= until;
-    if (!unvoted || timed_out) unvoted = without_vote(migrations, rollout->obstacle);
+    if (!unvoted || timed_out) unvoted = without_vote(migrations, rollout.obstacle);
     if (s.exits_when_pending || unvoted->outcome != "pending") return std::unexpected(*unvoted);
     if (timed_out) {
       return std::unexpected(

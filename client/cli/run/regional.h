@@ -3,12 +3,14 @@
 #pragma once
 
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/region_vote.h"
 
 namespace syzygy::cli {
 
@@ -16,17 +18,29 @@ namespace syzygy::cli {
 void check_deployable(const Context& context, const MigrateArgs& args, Client& client,
                       const std::vector<migration::Migration>& directory, Ended& ended);
 
-struct Rollout {
-  bool has_reports = false;  // an instance of the target has reported at some time
-  std::string obstacle;      // why the region may not vote for its release; empty if it may
-};
+// After --pre-deploy has applied migrations, tells the daemon that this release's pipeline is the region's latest. A
+// run with nothing pending has already done so. Failure is only a warning.
+void record_pipeline(const Context& context, Client& client, const Ended& ended);
 
-// Pure.
-Rollout rollout_of(const Settings& settings, const v1::Target& target);
+// Empty if the daemon does not know the target. The error is the command's result.
+std::expected<v1::Target, Ended> read_target(const Context& context, Client& client);
+
+// For a --deployed run that may not vote: ends the region's vote for the migrations that this release lacks, in case it
+// is a rollback whose --pre-deploy did not reach the daemon. Returns the command's result if that fails.
+std::optional<Ended> end_vote_for_others(const Context& context, Client& client, const v1::Target& target,
+                                         const Migrations& migrations);
+
+// The last of the ready migrations up to which this directory's plan has nothing else, and overtakes nothing. Changes
+// Migrations::stop_after().
+std::optional<StepId> last_applicable(const ReadyMigrations& ready, Migrations& migrations);
 
 // Returns once the region may vote. Otherwise the error is the command's result: at once, or after --timeout if the
 // command waits.
-std::expected<Rollout, Ended> await_rollout(const Context& context, Client& client, Migrations& migrations);
+std::expected<Rollout, Ended> await_rollout(const Context& context, const MigrateArgs& args, Client& client,
+                                            Migrations& migrations);
+
+// The result of a run that has applied migrations, and then ends without a vote. Pure.
+Ended after_applying(Ended applied, const Ended& unvoted);
 
 // Whether the round waits for votes, the release gate or the hold. Pure.
 bool is_left_to_later_run(const v1::Target& target, const v1::Round& round);

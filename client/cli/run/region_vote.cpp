@@ -1,0 +1,180 @@
+#include "client/cli/run/region_vote.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/name.h"
+#include "base/step_order.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
+
+namespace syzygy::cli {
+namespace {
+
+const v1::Region* find_region(const v1::Target& target, const std::string& party) {
+  const auto found = std::ranges::find(target.regions(), party, &v1::Region::party);
+  return found == target.regions().end() ? nullptr : &*found;
+}
+
+// An older daemon shows only the instances that are running now.
+bool has_reports(const v1::Target& target) {
+  return !target.running().empty() || std::ranges::any_of(target.regions(), &v1::Region::has_reported);
+}
+
+std::vector<std::string> live_releases(const v1::Target& target, const std::string& party) {
+  std::vector<std::string> releases;
+  for (const v1::Running& running : target.running()) {
+    if (running.party() == party && running.live() > 0) releases.push_back(running.release());
+  }
+  return releases;
+}
+
+bool has_current_vote(const v1::Target& target, const v1::Region& region) {
+  return region.has_voted_at() && region.vote_until().seconds() > target.now().seconds();
+}
+
+// Every --pre-deploy and every vote names its release to the daemon, which shows the region's latest.
+bool is_latest_pipeline(const Settings& settings, const v1::Region* region) {
+  if (region == nullptr || (region->release().empty() && !region->has_voted_at())) return true;
+  return region->release() == settings.release;
+}
+
+std::string superseded_text(const Settings& settings, const v1::Region& region) {
+  const std::string name = legible(settings.party);
+  return "the latest pipeline in " + name + " was for " +
+         (region.release().empty() ? "another release" : legible(region.release())) + ", and no instance of " +
+         legible(settings.release) + " is running there.\nTo deploy " + legible(settings.release) + " in " + name +
+         ", run its whole pipeline, which begins with: " +
+         migration::suggest(migration::suggested::kMigrate, command_flags(settings), {"--pre-deploy"});
+}
+
+// Whether the region's current vote is known to contain the steps that the round has votes for.
+bool backs_round(const v1::Round& round, const v1::Region& region) {
+  const bool gathers = round.state() == v1::ROUND_STATE_GATHERING;
+  if (gathers && std::ranges::count(round.quorum().roster(), region.party()) > 0) return true;
+  return std::ranges::any_of(round.members(), [&](const v1::Member& member) {
+    return member.party() == region.party() && member.release() == region.vote_release() && member.has_vote_until() &&
+           member.standing() == v1::Member::STANDING_COUNTED;
+  });
+}
+
+ReadyMigrations ready_in(const Settings& settings, const v1::Round& round, const v1::Region& region,
+                         const std::vector<migration::Migration>& directory) {
+  ReadyMigrations ready{.round = &round, .region = &region};
+  const bool gathers = round.state() == v1::ROUND_STATE_GATHERING;
+  for (const v1::Step& step : round.plan().steps()) {
+    const bool is_held = round.gate().shut() && round.gate().step() == step.id();
+    if (gathers && (is_held || ready.contents.size() >= round.voted_steps())) break;
+    const migration::Migration* file = migration::find_migration(directory, StepId{step.id()});
+    if (file == nullptr || file->up.content != step.content() || step.direction() == v1::DIRECTION_DOWN) break;
+    if (!settings.to.empty() && compare_ids(step.id(), settings.to) > 0) break;
+    ready.contents.emplace(file->id, step.content());
+    ready.last = file->id;
+  }
+  return ready;
+}
+
+bool is_in_progress(const v1::Round& round) {
+  return round.state() == v1::ROUND_STATE_ELECTED || round.state() == v1::ROUND_STATE_APPLYING ||
+         round.state() == v1::ROUND_STATE_INDETERMINATE;
+}
+
+// The roster of a round that lacks the region's vote; nullptr if there is no such round.
+const v1::Quorum* quorum_awaiting(const v1::Target& target, const std::string& party) {
+  for (const v1::Round& round : target.rounds()) {
+    const bool awaits = round.state() == v1::ROUND_STATE_GATHERING && round.plan().stage() == v1::STAGE_POST_DEPLOY;
+    if (awaits && std::ranges::count(round.missing(), party) > 0) return &round.quorum();
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+Rollout rollout_of(const Settings& settings, bool deployed, const v1::Target& target) {
+  if (!has_reports(target)) return {};
+  const std::vector<std::string> live = live_releases(target, settings.party);
+  if (std::ranges::count(live, settings.release) > 0) return {true, ""};
+  if (deployed && !settings.release.empty()) {
+    const v1::Region* known = find_region(target, settings.party);
+    return {true, is_latest_pipeline(settings, known) ? "" : superseded_text(settings, *known)};
+  }
+  const std::string region = legible(settings.party);
+  const std::string release = legible(settings.release);
+  const std::string later = ".\nA later run votes once " + region + " is running " + release;
+  if (!live.empty()) return {true, region + " is running " + joined(live) + ", not " + release + later + "."};
+  return {true, "no instance in " + region + " is reporting" + later + " under syzygy run or a sidecar. If " + region +
+                    " can scale to zero, pass --deployed in the pipeline that deploys it, but not on a schedule."};
+}
+
+bool runs_latest_release(const v1::Target& target, const std::string& party) {
+  const v1::Region* region = find_region(target, party);
+  return region != nullptr && std::ranges::count(live_releases(target, party), region->release()) > 0;
+}
+
+std::optional<ReadyMigrations> ready_migrations(const Settings& settings, const v1::Target& target,
+                                                const std::vector<migration::Migration>& directory) {
+  const v1::Region* region = find_region(target, settings.party);
+  if (region == nullptr || region->excused() || region->vote_release().empty() || !has_current_vote(target, *region) ||
+      std::ranges::any_of(target.rounds(), is_in_progress)) {
+    return std::nullopt;
+  }
+  std::optional<ReadyMigrations> longest;
+  for (const v1::Round& round : target.rounds()) {
+    const bool waits = round.state() == v1::ROUND_STATE_GATHERING || round.state() == v1::ROUND_STATE_RECOVERING;
+    if (!waits || round.plan().stage() != v1::STAGE_POST_DEPLOY || !backs_round(round, *region)) continue;
+    ReadyMigrations ready = ready_in(settings, round, *region, directory);
+    if (ready.contents.size() > (longest ? longest->contents.size() : 0)) longest = std::move(ready);
+  }
+  return longest;
+}
+
+Settings settings_without_vote(Settings settings, const v1::Target& target, const ReadyMigrations& ready,
+                               const StepId& last) {
+  settings.vote = false;
+  settings.exits_when_pending = true;
+  settings.release = ready.region->vote_release();
+  settings.to = last.value;
+  // This commit may list other regions than the votes did. A round shows its quorum without the excused ones.
+  const v1::Quorum& quorum = ready.round->quorum();
+  if (quorum.roster().empty() && !target.excuses().empty()) return settings;
+  std::vector<std::string> roster(quorum.roster().begin(), quorum.roster().end());
+  const std::vector<std::string>& listed = settings.expect.empty() ? settings.regions : settings.expect;
+  for (const v1::Excuse& excuse : target.excuses()) {
+    if (std::ranges::count(listed, excuse.party()) > 0) roster.push_back(excuse.party());
+  }
+  settings.quorum = roster.empty() ? std::optional(quorum.parties()) : std::nullopt;
+  settings.expect = std::move(roster);
+  return settings;
+}
+
+bool has_same_vote(const v1::Target& target, const v1::Region& before) {
+  const v1::Region* region = find_region(target, before.party());
+  return region != nullptr && has_current_vote(target, *region) && region->vote_release() == before.vote_release() &&
+         region->voted_at().SerializeAsString() == before.voted_at().SerializeAsString();
+}
+
+std::string idle_regions_advice(const Settings& settings, const v1::Target& target) {
+  if (!has_reports(target)) return "";
+  std::string text;
+  for (const v1::Region& region : target.regions()) {
+    const v1::Quorum* awaited = quorum_awaiting(target, region.party());
+    const bool is_unvoted = !region.release().empty() && region.release() != region.vote_release();
+    if ((awaited == nullptr && !is_unvoted) || !live_releases(target, region.party()).empty()) continue;
+    Settings there = settings;
+    if (there.regions.empty() && awaited != nullptr) {
+      there.regions.assign(awaited->roster().begin(), awaited->roster().end());
+    }
+    if (std::ranges::count(there.regions, region.party()) == 0) continue;
+    const bool is_known = is_unvoted || (!region.release().empty() && !has_current_vote(target, region));
+    there.party = region.party();
+    there.release = is_known ? region.release() : "RELEASE";
+    text +=
+        "  " + legible(region.party()) + " has no running instance, so only its pipeline votes. Once it has deployed " +
+        (is_known ? legible(region.release()) : "the pending migrations") + ", run in that release's checkout:\n    " +
+        migration::suggest(migration::suggested::kMigrate, command_flags(there), {"--post-deploy", "--deployed"}) +
+        "\n";
+  }
+  return text;
+}
+
+}  // namespace syzygy::cli

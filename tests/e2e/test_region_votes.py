@@ -1,0 +1,200 @@
+"""A region's vote follows what it has deployed, a schedule applies without voting, and a new environment is built at once."""
+
+import json
+import re
+import shlex
+import unittest
+
+from .support.processes import wait_until
+from .support.regions import ADD_COLOUR, DROP_FAX, PARCELS, Shop, ShopTest
+from .support.site import CliTest, nobody
+
+BEFORE_THE_DROP = ["0001", "0002"]
+AFTER_THE_DROP = ["0001", "0002", "0003"]
+
+
+class TwoRegions(ShopTest):
+    """Both regions have deployed v1, and have an instance of it."""
+
+    def setUp(self):
+        super().setUp()
+        self.instances = {}
+        for release in ("v1", "v2"):
+            self.shop.configure(release, regions=["eu", "us"])
+        for region in ("eu", "us"):
+            self.deploy(region, "v1")
+
+    def deployed(self, region, release, *said):
+        return self.ends(0, self.shop.run(region, release, "migrate", "--post-deploy", "--deployed"), *said)
+
+    def scale_to_zero(self, region):
+        self.stop(self.instances.pop(region))
+
+    def deploy(self, region, release):
+        self.pre_deploy(region, release)
+        if region in self.instances:
+            self.scale_to_zero(region)
+        self.instances[region] = self.shop.instance(region, release)
+        self.deployed(region, release)
+
+
+class IdleRegions(TwoRegions):
+    def test_only_the_pipeline_votes_and_status_prints_its_command(self):
+        self.scale_to_zero("us")
+        self.deploy("eu", "v2")
+        self.ends(0, self.shop.run("us", "v2", "presence", "exempt", "us", "--for", "1h", "--reason", "scaled to zero"))
+        self.post_deploy("us", "v2", "pending", "not voting")
+        self.deployed("us", "v2", "the latest pipeline in us was for v1")
+        self.pre_deploy("us", "v2")
+        self.post_deploy("us", "v2", "pending", "not voting", "--deployed")
+        self.assertEqual(self.applied(), BEFORE_THE_DROP)
+        advised = re.search(r"syzygy (migrate --post-deploy --deployed .*)", self.shop.run("", "v2", "status").out)[1]
+        self.ends(0, self.shop.run("", "v2", *shlex.split(advised), SYZYGY_RELEASE=""), "1 applied")
+
+    def test_the_region_that_applies_the_pre_deploy_migrations_can_be_idle(self):
+        self.scale_to_zero("eu")
+        self.pre_deploy("eu", "v2")
+        self.deployed("eu", "v2", "voted for v2")
+        self.deploy("us", "v2")
+        self.assertEqual(self.applied(), AFTER_THE_DROP)
+
+    def test_a_rollback_ends_the_vote_until_the_release_is_deployed_again(self):
+        self.deploy("eu", "v2")
+        self.scale_to_zero("eu")
+        self.pre_deploy("eu", "v1")
+        self.deploy("us", "v2")
+        self.post_deploy("eu", "v2", "pending", "not voting")
+        for _ in range(2):
+            self.deployed("eu", "v2", "not voting")
+        self.assertEqual(self.applied(), BEFORE_THE_DROP)
+        self.pre_deploy("eu", "v2")
+        self.deployed("eu", "v2", "1 applied")
+
+    def test_a_rollback_that_began_while_the_daemon_was_down_ends_the_vote(self):
+        self.deploy("eu", "v2")
+        self.scale_to_zero("eu")
+        self.ends(0, self.shop.run("eu", "v1", "migrate", "--pre-deploy", "--daemon", nobody()))
+        self.deployed("eu", "v1")
+        self.deploy("us", "v2")
+        self.deployed("eu", "v2", "not voting")
+        self.assertEqual(self.applied(), BEFORE_THE_DROP)
+
+    def test_a_newer_release_ends_the_vote_only_if_it_withdraws_the_migration(self):
+        self.shop.release("later", "v2")
+        self.shop.release("reverted", "v1", m0002_colour=ADD_COLOUR)
+        self.deploy("eu", "v2")
+        self.pre_deploy("eu", "later")
+        self.assertEqual(self.votes()["eu"], "v2")
+        self.pre_deploy("eu", "reverted")
+        self.deploy("us", "v2")
+        self.assertEqual(self.applied(), BEFORE_THE_DROP)
+
+    def votes(self):
+        status = json.loads(self.shop.run("eu", "v2", "status", "--output", "json").out)
+        return {region["party"]: region["voteRelease"] for region in status["regions"]}
+
+    def test_the_flag_belongs_to_the_post_deploy_command(self):
+        self.ends(2, self.shop.run("eu", "v2", "migrate", "--pre-deploy", "--deployed"), "--deployed needs --post-deploy")
+        self.shop.configure("v2", deployed=True)
+        self.ends(2, self.shop.run("eu", "v2", "migrate", "--post-deploy"), "deployed is set in syzygy.toml")
+
+    def test_a_hotfix_cannot_take_a_number_of_a_running_release(self):
+        self.deploy("eu", "v2")
+        weight = "ALTER TABLE parcels ADD COLUMN weight int;"
+        self.shop.release("clash", "v1", m0002_colour=ADD_COLOUR, m0003_weight=weight)
+        self.ends(65, self.shop.run("us", "clash", "migrate", "--pre-deploy"), "release v2, which is running in eu")
+        self.shop.release("hotfix", "v1", m0002_colour=ADD_COLOUR, m0004_weight=weight)
+        self.pre_deploy("us", "hotfix")
+        self.shop.instance("eu", "v2")
+
+
+class Schedule(TwoRegions):
+    """Both regions run v2 and have voted, and only a pause has kept its drop pending."""
+
+    def setUp(self):
+        super().setUp()
+        self.gate("--pause")
+        for region in ("eu", "us"):
+            self.deploy(region, "v2")
+
+    def gate(self, action):
+        self.ends(0, self.shop.run("eu", "v2", "presence", "gate", action, "--reason", "test"))
+
+    def test_an_undeployed_commit_applies_what_is_ready_and_nothing_else(self):
+        weight, drop = "ALTER TABLE parcels ADD COLUMN weight int;", "ALTER TABLE parcels DROP COLUMN colour;"
+        self.shop.release("head", "v2", m0004_weight=weight, m0005_colour=drop)
+        self.shop.configure("head", regions=["eu", "us", "ap"])
+        self.post_deploy("eu", "head", "pending", "not voting")
+        self.assertEqual(self.applied(), BEFORE_THE_DROP)
+        self.gate("--resume")
+        self.assertEqual(self.post_deploy("eu", "head", "pending", "1 applied", "not voting")["steps_done"], 1)
+        self.assertEqual(self.post_deploy("us", "head", "pending")["steps_done"], 0)
+        self.assertEqual(self.applied(), AFTER_THE_DROP)
+
+    def test_it_applies_the_part_that_every_region_has(self):
+        self.shop.release("v3", "v2", m0004_colour="ALTER TABLE parcels DROP COLUMN colour;")
+        self.shop.release("head", "v3")
+        self.deploy("eu", "v3")
+        self.gate("--resume")
+        self.assertEqual(self.post_deploy("us", "head", "pending", "1 applied")["pending"], ["0004"])
+
+    def test_it_needs_the_same_file_and_overtakes_nothing(self):
+        self.gate("--resume")
+        self.shop.release("edited", "v2", m0003_fax="ALTER TABLE parcels DROP COLUMN colour;")
+        self.shop.release("earlier", "v2", m0000_notes="CREATE TABLE notes (id int);")
+        for release in ("edited", "earlier"):
+            run = self.shop.run("eu", release, "migrate", "--post-deploy", "--allow-out-of-order")
+            self.ends(0, run, "not voting")
+            self.assertEqual(self.applied(), BEFORE_THE_DROP)
+        self.shop.release("head", "v2")
+        self.post_deploy("eu", "head", "applied")
+
+
+class FirstDeployments(CliTest):
+    """v1 has dropped the column telex. v2 adds colour and drops fax."""
+
+    def setUp(self):
+        super().setUp()
+        self.shop = Shop(self.site(postgres=True))
+        self.sql = self.enterContext(self.postgres.connect(self.shop.site.database.rsplit("/", 1)[1])).execute
+        telex = {"m0002_telex": "ALTER TABLE parcels ADD COLUMN telex text;", "m0003_telex": "ALTER TABLE parcels DROP COLUMN telex;"}
+        self.shop.release("v1", m0001_parcels=PARCELS, **telex, m0004_size="ALTER TABLE parcels ADD COLUMN size int;")
+        self.shop.configure("v1", regions=["eu"], hold="2h")
+        self.shop.release("v2", "v1", m0005_colour=ADD_COLOUR, m0006_fax=DROP_FAX, m0007_notes="CREATE TABLE notes (id int);")
+
+    def migrate(self, tenant, release, *flags):
+        """Returns the tenant's columns afterwards."""
+        self.sql(f"CREATE SCHEMA IF NOT EXISTS {tenant}")
+        url = f"{self.shop.site.database}?search_path={tenant}"
+        run = self.shop.run("eu", release, "migrate", *flags, "--app", tenant, "--target", self.target(tenant), "--database", url)
+        self.assertEqual(run.code, 0, run.err)
+        return [column.name for column in self.sql(f"SELECT * FROM {tenant}.parcels").description]
+
+    def target(self, tenant):
+        return f"{self.shop.site.target}-{tenant}"
+
+    def test_it_has_no_hold(self):
+        for tenant in ("acme", "birch"):
+            self.assertEqual(self.migrate(tenant, "v2", "--pre-deploy"), ["id", "size", "colour"])
+
+    def test_a_new_tenant_defers_what_the_others_have_not_applied(self):
+        self.migrate("acme", "v1", "--pre-deploy")
+        self.assertEqual(self.migrate("birch", "v2", "--pre-deploy"), ["id", "fax", "size", "colour"])
+        self.sql("SELECT FROM birch.notes")
+        self.assertEqual(self.migrate("birch", "v2", "--post-deploy", "--hold", "0"), ["id", "size", "colour"])
+        self.assertEqual(self.migrate("cedar", "v2", "--pre-deploy"), ["id", "size", "colour"])
+
+    def test_another_application_does_not_count(self):
+        self.shop.release("other", m0001_parcels="CREATE TABLE parcels (id bigint);")
+        self.migrate("acme", "other", "--pre-deploy")
+        self.assertEqual(self.migrate("birch", "v2", "--pre-deploy"), ["id", "size", "colour"])
+
+    def test_it_defers_what_a_running_release_lacks(self):
+        self.shop.release("v3", m0001_parcels=PARCELS, m0002_colour=ADD_COLOUR, m0003_fax=DROP_FAX)
+        sidecar = self.shop.start("eu", "v1", "sidecar", "--target", self.target("acme"))
+        wait_until("it reports", lambda: "reported" in sidecar.output())
+        self.assertEqual(self.migrate("acme", "v3", "--pre-deploy"), ["id", "fax", "colour"])
+
+
+if __name__ == "__main__":
+    unittest.main()
