@@ -10,7 +10,7 @@
   environment: $SYZYGY_REGION
   resource_group: $SYZYGY_REGION
   variables:
-    SYZYGY_RELEASE: $CI_COMMIT_SHA # a scheduled run does not vote in a region that runs another release
+    SYZYGY_RELEASE: $CI_COMMIT_SHA # a scheduled run votes only in a region that runs this release
 
 .deploy:
   extends: .region
@@ -19,7 +19,9 @@
   script:
     - syzygy migrate --pre-deploy
     - ./deploy "$SYZYGY_REGION" "$SYZYGY_RELEASE" # must wait until the rollout has finished
-    - syzygy migrate --post-deploy # exits 0 while the migrations wait for other regions or the hold
+    - syzygy migrate --post-deploy --deployed || exit 99 # exits 0 while the migrations wait for other regions or the hold
+  allow_failure:
+    exit_codes: 99 # a failed post-deploy stage is shown as a warning, and does not keep the release from the other regions
 
 deploy-eu:
   extends: .deploy
@@ -39,7 +41,7 @@ post-deploy:
   extends: .region
   environment: {name: $SYZYGY_REGION, action: access}
   rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "schedule"
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "schedule" && $SCHEDULE != "drift"
   parallel:
     matrix:
       - SYZYGY_REGION: [eu, us, ap]

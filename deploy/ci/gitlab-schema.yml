@@ -1,6 +1,7 @@
 # GitLab CI: the checks that replay the migrations on a scratch server. Include this from .gitlab-ci.yml, and set your image and the
 # PostgreSQL image, which must have production's major version and extensions. With `schema_file` in syzygy.toml, the check in gitlab.yml
-# needs this service and --scratch too. Add a daily pipeline schedule whose DATABASE_URL names a role that can only read the schema syzygy.
+# needs this service and --scratch too. Add a daily pipeline schedule with the variables SCHEDULE=drift and DATABASE_URL, which names a role
+# that can only read the schema syzygy.
 .scratch:
   image: registry.example.com/syzygy:0.2.0 # docker build -t ... . in Syzygy's repository
   services:
@@ -28,6 +29,6 @@ schema:
 drift:
   extends: .scratch
   rules:
-    - if: $CI_PIPELINE_SOURCE == "schedule"
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $SCHEDULE == "drift"
   script:
     - syzygy drift --scratch "$SCRATCH"

@@ -92,7 +92,8 @@ spec:
                     found=1
                   done
                   [ -z "$found" ] && [ -n "$directory" ] || return 0
-                  directory=$next next=${next%/*}
+                  directory=$next
+                  case $next in /*/*) next=$(cd "$next/.." && pwd) ;; *) next= ;; esac
                 done
               }
               copy_nearest syzygy.toml
@@ -260,7 +261,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # Jobs are immutable, so each release needs a new name.
-  name: orders-migrate-6a93aa5e45
+  name: orders-migrate-e824f6471a
   labels:
     app.kubernetes.io/name: syzygy-migrate
     app.kubernetes.io/instance: "orders"
@@ -307,7 +308,8 @@ spec:
                     found=1
                   done
                   [ -z "$found" ] && [ -n "$directory" ] || return 0
-                  directory=$next next=${next%/*}
+                  directory=$next
+                  case $next in /*/*) next=$(cd "$next/.." && pwd) ;; *) next= ;; esac
                 done
               }
               copy_nearest syzygy.toml
@@ -418,6 +420,8 @@ metadata:
   labels:
     app.kubernetes.io/name: syzygy-migrate
     app.kubernetes.io/instance: "orders"
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled
 spec:
   schedule: "*/5 * * * *"
   concurrencyPolicy: Forbid
@@ -462,7 +466,8 @@ spec:
                         found=1
                       done
                       [ -z "$found" ] && [ -n "$directory" ] || return 0
-                      directory=$next next=${next%/*}
+                      directory=$next
+                      case $next in /*/*) next=$(cd "$next/.." && pwd) ;; *) next= ;; esac
                     done
                   }
                   copy_nearest syzygy.toml
@@ -573,6 +578,7 @@ spec:
                     exit 1
                   }
                   [ -n "${SYZYGY_REGIONS:-}" ] || grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
+                  [ -z "${ROLLOUT_IMAGE:-}" ] || export SYZYGY_DEPLOYED=true
                   while :; do
                     [ -z "${ROLLOUT_IMAGE:-}" ] || check_rollout
                     [ -z "$stopping" ] || exit 143

@@ -384,15 +384,12 @@ class PlayedTest(unittest.TestCase):
 
         ap.upgrade("v2", v2)
         last = ap.job("CronJob")
-        wait_until(
-            "the last one waits for the gate",
-            lambda: "v1 in us-east" in syzygy("presence", "--target", "orders-prod", "--daemon", self.daemon.grpc).out,
-        )
-        wait_until(f"it says so: {last.output()}", lambda: "gate" in last.output())
-        self.assertTrue(last.running())
+        self.assertEqual(last.wait(BOUND), 0, last.output())
+        self.assertIn("us-east is missing", last.output())  # the rollback's Job has ended its vote
         self.assertEqual(self.columns(), "id email phone")
 
         us.upgrade("v2", v2)
+        last = us.job("CronJob")
         self.assertEqual(last.wait(BOUND), 0, last.output())
         self.assertEqual(self.columns(), "id phone")
 

@@ -72,14 +72,25 @@ class CiTest(unittest.TestCase):
                 self.assertLessEqual(
                     {word for word in words if word.startswith("--")}, flags_in(help_of(os.environ["SYZYGY"], words[0])), script
                 )
-        self.assertEqual(sorted(used), ["check"] * 5 + ["drift"] * 2 + ["lint"] + ["migrate"] * 5 + ["verify"] * 2)
+        self.assertEqual(sorted(used), ["check"] * 5 + ["drift"] * 2 + ["lint"] + ["migrate"] * 6 + ["verify"] * 2)
 
     def test_a_scheduled_run_only_migrates_after_the_deployment(self) -> None:
         workflow = load(GITHUB_DEPLOY)
         self.assertIn("schedule", workflow[True])  # YAML reads `on` as true
-        scheduled = [step["run"] for step in workflow["jobs"]["region"]["steps"][2:] if "if" not in step]
+        steps = workflow["jobs"]["region"]["steps"][2:]
+        scheduled = [step["run"] for step in steps if step["if"] != "github.event_name == 'push'"]
         self.assertEqual(scheduled, ["syzygy migrate --post-deploy"])
         self.assertEqual(load(GITLAB_DEPLOY)["post-deploy"]["script"], scheduled)
+
+    def test_only_a_failure_before_the_post_deploy_stage_stops_a_release(self) -> None:
+        steps = load(GITHUB_DEPLOY)["jobs"]["region"]["steps"][2:]
+        github = [step["run"] for step in steps if step["if"] == "github.event_name == 'push'"]
+        gitlab = load(GITLAB_DEPLOY)[".deploy"]
+        for lines, tolerated in ((github, 0), (gitlab["script"], gitlab["allow_failure"]["exit_codes"])):
+            for failing, code in (("--pre-deploy", 80), ("--post-deploy --deployed", tolerated)):
+                stubs = f'syzygy() {{ [ "$*" != "migrate {failing}" ] || {{ echo failed; return 80; }}; }}; ./deploy() {{ :; }}'
+                done = subprocess.run(["bash", "-e", "-c", "\n".join([stubs, *lines])], capture_output=True, text=True)
+                self.assertEqual((done.returncode, done.stdout.split()[:1]), (code, ["failed"]), done.stderr)
 
     def test_the_release_calls_what_there_is(self) -> None:
         steps = [step["run"] for job in load(RELEASE)["jobs"].values() for step in job.get("steps", []) if "run" in step]

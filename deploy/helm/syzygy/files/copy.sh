@@ -16,7 +16,9 @@ copy_nearest() {
       found=1
     done
     [ -z "$found" ] && [ -n "$directory" ] || return 0
-    directory=$next next=${next%/*}
+    directory=$next
+    # No expansion with braces, which Flux would replace.
+    case $next in /*/*) next=$(cd "$next/.." && pwd) ;; *) next= ;; esac
   done
 }
 

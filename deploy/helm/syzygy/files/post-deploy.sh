@@ -94,6 +94,9 @@ check_rollout() {
 # The default quorum, which --quorum overrides. It must not override the project's own list of regions.
 [ -n "${SYZYGY_REGIONS:-}" ] || grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
 
+# check_rollout shows that the release is deployed, even with no replica. An earlier syzygy ignores the variable, but would refuse --deployed.
+[ -z "${ROLLOUT_IMAGE:-}" ] || export SYZYGY_DEPLOYED=true
+
 while :; do
   [ -z "${ROLLOUT_IMAGE:-}" ] || check_rollout
   [ -z "$stopping" ] || exit 143

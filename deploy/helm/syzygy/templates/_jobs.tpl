@@ -155,7 +155,9 @@ subjects:
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  {{- include "syzygy.metadata" (list . $name $s.postDeploy.annotations) | nindent 2 }}
+  {{- /* Flux's variable substitution cannot parse the script. */}}
+  {{- $annotations := merge (dict) ($s.postDeploy.annotations | default dict) (dict "kustomize.toolkit.fluxcd.io/substitute" "disabled") }}
+  {{- include "syzygy.metadata" (list . $name $annotations) | nindent 2 }}
 spec:
   schedule: {{ $s.postDeploy.schedule | quote }}
   concurrencyPolicy: Forbid
