@@ -845,7 +845,8 @@ Reply Oracle::route(const Join& join) {
   for (auto game = games_.rbegin(); game != games_.rend(); ++game) {
     if (game->retired || game->state != State::kFailed || game->heard.contains(join.party)) continue;
     const bool applier_left = game->run && game->run->ended && game->outcome_token == game->run->token;
-    if (!game->severed_until && (!game->run || (applier_left && !game->plan.opaque))) continue;
+    const bool never_ran = !game->run && game->outcome_token == Token{};
+    if (!game->severed_until && (never_ran || (applier_left && !game->plan.opaque))) continue;
     if (fits(*game, join)) return say(Verdict::kFailed, game->id);
   }
   if (Game* held = holder()) {

@@ -56,7 +56,7 @@ bool answers(const Record& record, const Round& round, const Join& join) {
 // failed.
 bool was_interrupted(const Round& failed) {
   if (failed.sever) return false;
-  if (!failed.last_run) return true;
+  if (!failed.last_run) return failed.outcome->token == Token{};  // an operator's verdict has a token
   return failed.last_run->ended && failed.outcome->token == failed.last_run->token && !failed.plan.opaque;
 }
 
