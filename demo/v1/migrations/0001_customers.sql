@@ -2,5 +2,5 @@ CREATE TABLE customers (
   id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   name text NOT NULL,
   email text NOT NULL,
-  fax text
+  fax varchar(30)
 );
