@@ -71,7 +71,7 @@ class ToolTransactionsTest(ProjectTest):
         self.ends(0, project.run("split", "migrations/0002_change.sql"))
         self.ends(0, project.run("migrate", "--pre-deploy", *project.coordination()))
         self.assertEqual(project.sql("SELECT count(note), to_regclass('by_n') IS NOT NULL FROM log"), [(0, True)])
-        self.ends(0, project.run(*LOCAL))
+        self.ends(0, project.run("migrate", "--post-deploy", *project.coordination()))
         self.assertEqual(project.sql("SELECT attname FROM pg_attribute WHERE attrelid = 'log'::regclass AND attname = 'note'"), [])
 
 

@@ -43,16 +43,15 @@ const Rule kPreparedResultType{
     .despite_stage = true,
     .triggers =
         "ALTER COLUMN ... TYPE on a table in use, including a longer varchar or another collation, and the swap that "
-        "split "
-        "writes for it; or a function that is recreated with another result type.",
+        "split writes for it; or a function that is recreated with another result type.",
     .why =
         "A statement that was prepared earlier and returns the value fails with \"cached plan must not change result "
         "type\" until it is prepared again. Many drivers and connection poolers prepare statements automatically. A "
         "prepared SELECT * also fails after a column is added or dropped, which this rule does not report.",
     .safe =
         "Reconnect the application and its pooler (PgBouncer: RECONNECT) after the migration, or make the driver "
-        "prepare again after "
-        "SQLSTATE 0A000. If it already does, or prepares nothing, turn this rule off in [lint.severity].",
+        "prepare again after SQLSTATE 0A000. If it already does, or prepares nothing, turn this rule off in "
+        "[lint.severity].",
     .fires = {{.sql = "ALTER TABLE orders ALTER COLUMN state TYPE varchar(70)",
                .breaks = "SELECT state FROM orders",
                .breaks_when = Breaks::kIfPrepared},
