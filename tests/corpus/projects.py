@@ -36,6 +36,7 @@ class Project:
     omit: list[str] = field(default_factory=list)
     replace: dict[str, str] = field(default_factory=dict)
     random: list[str] = field(default_factory=list)
+    drifts: bool = False
 
     @property
     def setup_sql(self) -> str:

@@ -80,7 +80,7 @@ class Trial:
         with temporary(releases.copy("whole")) as whole:
             self.syzygy.run("migrate", "--local", "--database", whole.url)
             self._compare(expected, whole, "migrate")
-            self._unless_refused("drift", "--database", whole.url, codes=(0,), refused=REFUSED)
+            self._unless_refused("drift", "--database", whole.url, codes=(1 if self.project.drifts else 0,), refused=REFUSED)
         self._ship(releases, ids)
         self._compare(expected, releases, "the last release")
 
