@@ -192,10 +192,10 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Reading& 
   Body body(depth);
   if (depth > kBodyDepthMax) {
     body.opaque = Reason::kTooDeep;
+  } else if (language == "plpgsql" && option_value(options, "as").empty()) {
+    body.opaque = Reason::kUnparsedBody;
   } else if (language == "plpgsql") {
-    if (option_value(options, "as").empty()) {
-      body.opaque = Reason::kUnparsedBody;
-    } else if (const auto parsed = parse_plpgsql(statement)) {
+    if (const auto parsed = parse_plpgsql(statement)) {
       body.plpgsql(parsed->root());
     } else {
       body.opaque = Reason::kUnparsedBody;
