@@ -45,12 +45,19 @@ function(write_pg_query_notice source notice)
   file(WRITE ${notice} "${text}")
 endfunction()
 
-# It writes invalid JSON for every trigger function, because it does not know that TG_OP and similar "promises" are variables.
-function(patch_pg_query source)
-  set(file ${source}/src/pg_query_json_plpgsql.c)
+function(replace_in file old new)
   file(READ ${file} code)
-  string(REPLACE "case PLPGSQL_DTYPE_VAR:" "case PLPGSQL_DTYPE_VAR: case PLPGSQL_DTYPE_PROMISE:" code "${code}")
+  string(REPLACE "${old}" "${new}" code "${code}")
   file(WRITE ${file} "${code}")
+endfunction()
+
+function(patch_pg_query source)
+  # It writes invalid JSON for every trigger function, because it does not know that TG_OP and similar "promises" are variables.
+  replace_in(${source}/src/pg_query_json_plpgsql.c "case PLPGSQL_DTYPE_VAR:" "case PLPGSQL_DTYPE_VAR: case PLPGSQL_DTYPE_PROMISE:")
+  # It frees this buffer too late, and so leaks it for a body that does not parse.
+  set(release "free(parse_result.stderr_buffer);")
+  replace_in(${source}/src/pg_query_parse_plpgsql.c "${release}" "")
+  replace_in(${source}/src/pg_query_parse_plpgsql.c "result.error = parse_result.error;" "result.error = parse_result.error; ${release}")
 endfunction()
 
 set(pg_query_source ${CMAKE_BINARY_DIR}/${pglast}/libpg_query)
