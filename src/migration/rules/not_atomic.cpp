@@ -13,7 +13,8 @@ void check_not_atomic(const Action& action, const Subject& subject, Report& repo
   if (!subject.statements.front().implied && !subject.statements.back().implied) return;
   // Only the first is reported. New enum values are harmless on their own, and must be committed before they are used.
   bool only_enum_values = subject.index > 1 && action.is<op::Commit>();
-  for (std::size_t i = subject.index; i-- > 0 && !subject.statements[i].implied;) {
+  for (std::size_t i = subject.index; i-- > 0;) {
+    if (subject.statements[i].implied) break;
     if (is_own_control(subject, i)) return;
     only_enum_values = only_enum_values && subject.analyses[i].actions.front().is<op::AddEnumValue>();
   }
