@@ -205,7 +205,7 @@ std::expected<Rollout, Ended> await_rollout(const Context& context, const Migrat
     if (const int signal = context.stop.signal()) {
       return std::unexpected(regional_end(kExitSignalBase + signal, "left", "interrupted before voting"));
     }
-    const Rollout rollout = rollout_of(s, args.deployed, *target);
+    Rollout rollout = rollout_of(s, args.deployed, *target);
     if (rollout.obstacle.empty()) return rollout;
     if (s.release.empty()) {
       return std::unexpected(regional_end(kExitUsage, "refused",
