@@ -2,6 +2,7 @@
 
 import os
 import pty
+import re
 import select
 import signal
 import subprocess
@@ -17,7 +18,7 @@ STARTED = ("--", "echo", "application ran")
 # Prints the name of each signal, and exits 7 after SIGTERM.
 LISTENER = """
 import signal, sys
-wanted = {signal.SIGHUP, signal.SIGINT, signal.SIGUSR1, signal.SIGWINCH, signal.SIGTERM}
+wanted = {signal.SIGHUP, signal.SIGINT, signal.SIGUSR1, signal.SIGWINCH, signal.SIGRTMIN, signal.SIGRTMAX, signal.SIGTERM}
 signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
 print("serving", flush=True)
 while (got := signal.sigwait(wanted)) != signal.SIGTERM:
@@ -31,9 +32,13 @@ def says(process, text):
     assert text in process.output(), process.output()
 
 
+def state_of(pid):
+    return Path(f"/proc/{pid}/stat").read_text().rsplit(") ", 1)[1][0]
+
+
 def is_alive(pid):
     try:
-        return Path(f"/proc/{pid}/stat").read_text().rsplit(") ", 1)[1][0] != "Z"
+        return state_of(pid) != "Z"
     except OSError:
         return False
 
@@ -123,6 +128,77 @@ class Admission(ShopTest):
         self.assertEqual(self.shop.running(), [("su", "v1"), ("ue", "v1")])
 
 
+class Terminal(ShopTest):
+    """The application is started from an interactive shell."""
+
+    def setUp(self):
+        super().setUp()
+        self.terminal, inside = pty.openpty()
+        self.addCleanup(os.close, self.terminal)
+        self.addCleanup(os.close, inside)
+        checkout, self.shown = self.shop.checkout("v1"), b""
+        (checkout / "reader.py").write_text(f"import os\nprint('parent', os.getppid(), flush=True)\nprint('read', input()){LISTENER}")
+        (checkout / "listener.py").write_text(LISTENER)
+        environment = self.shop.environment("eu", "v1", PYTHON=sys.executable, HISTFILE="")
+        command = ["setsid", "--ctty", "bash", "--norc", "--noediting", "-o", "pipefail", "-i"]
+        shell = subprocess.Popen(command, cwd=checkout, env=environment, stdin=inside, stdout=inside, stderr=inside)
+        self.addCleanup(shell.wait, BOUND)
+        self.addCleanup(shell.send_signal, signal.SIGHUP)
+
+    def type(self, keys, until):
+        """Returns the match of `until` in what the terminal shows next."""
+        start = len(self.shown)
+        os.write(self.terminal, keys)
+        while not (found := re.search(until, self.shown[start:])):
+            self.assertTrue(select.select([self.terminal], [], [], BOUND)[0], self.shown)
+            self.shown += os.read(self.terminal, 4096)
+        return found
+
+    def start_reader(self, suffix=b""):
+        """Returns the process ID of `syzygy run`."""
+        return int(self.type(b"$SYZYGY run -- $PYTHON -u reader.py " + suffix + b"\n", rb"parent (\d+)\s")[1])
+
+    def finish(self, run):
+        """The shell must get its terminal back."""
+        os.kill(run, signal.SIGTERM)
+        self.type(b"echo code $?\n", b"code 7")
+
+    def test_each_signal_arrives_once(self):
+        run = self.start_reader()
+        self.type(b"a line\n", b"read a line\\s+serving")
+        self.type(b"\x03", b"SIGINT")
+        os.killpg(run, signal.SIGRTMIN)  # unlike other signals, two of these are never merged into one
+        self.type(b"", b"SIGRTMIN")
+        os.kill(run, signal.SIGRTMAX)  # arrives after any repetition
+        self.type(b"", b"SIGRTMAX")
+        self.finish(run)
+        self.assertEqual((self.shown.count(b"SIGINT"), self.shown.count(b"SIGRTMIN")), (1, 1))
+
+    def test_it_is_suspended_and_continued_with_the_command(self):
+        for suffix in (b"", b"| cat"):
+            with self.subTest(suffix):
+                run = self.start_reader(suffix)
+                self.type(b"\x1a", b"Stopped")
+                self.type(b"fg\n", b"reader.py")
+                self.type(b"a line\n", b"read a line\\s+serving")
+                self.finish(run)
+
+    def test_a_command_that_reads_in_the_background_waits_for_the_foreground(self):
+        run = self.start_reader(b"& wait")
+        wait_until("it has stopped", lambda: state_of(run) == "T")
+        self.type(b"fg\n", b"fg\\s[^$]*\\$SYZYGY")
+        self.type(b"a line\n", b"read a line\\s+serving")
+        self.finish(run)
+
+    def test_ctrl_c_reaches_every_instance_of_a_script(self):
+        self.type(b"sh -c 'for i in 1 2; do $SYZYGY run -- $PYTHON listener.py & echo run $!; done; wait'\n", rb"(?s)serving.*serving")
+        self.type(b"\x03", rb"(?s)SIGINT.*SIGINT")
+        for run in re.findall(rb"run (\d+)", self.shown):
+            os.kill(int(run), signal.SIGTERM)
+        wait_until("both have ended", lambda: not self.shop.running())
+        self.assertEqual(self.shown.count(b"SIGINT"), 2)
+
+
 class Supervision(ShopTest):
     def script(self, text, **more):
         instance = self.shop.start("eu", "v1", "run", "--", "sh", "-c", text, **more)
@@ -146,31 +222,6 @@ class Supervision(ShopTest):
         self.assertEqual(self.shop.running(), [("eu", "v1")])
         self.stop(instance)
         self.assertEqual((instance.wait(), self.shop.running()), (7, []))
-
-    def test_the_command_shares_the_terminal(self):
-        terminal, inside = pty.openpty()
-        self.addCleanup(os.close, terminal)
-        command = ["setsid", "--ctty", os.environ["SYZYGY"], "run", "--", sys.executable, "-c", f"print('read', input()){LISTENER}"]
-        environment = self.shop.environment("eu", "v1")
-        instance = subprocess.Popen(command, cwd=self.shop.checkout("v1"), env=environment, stdin=inside, stdout=inside, stderr=inside)
-        self.addCleanup(instance.kill)
-        self.addCleanup(os.close, inside)
-        shown = b""
-
-        def read_until(text):
-            nonlocal shown
-            while text not in shown:
-                self.assertTrue(select.select([terminal], [], [], BOUND)[0], shown)
-                shown += os.read(terminal, 4096)
-
-        os.write(terminal, b"a line\n")
-        read_until(b"serving")
-        os.write(terminal, b"\x03")
-        read_until(b"SIGINT")
-        instance.send_signal(signal.SIGUSR1)
-        read_until(b"SIGUSR1")
-        instance.terminate()
-        self.assertEqual((instance.wait(BOUND), shown.count(b"read a line"), shown.count(b"SIGINT")), (7, 1, 1))
 
     def test_the_instance_ends_with_its_last_descendant(self):
         instance = self.script("setsid sh -c 'while [ ! -e stop ]; do sleep 0.05; done' & echo serving")

@@ -16,7 +16,7 @@ Spawned spawn(const std::vector<std::string>& command,
               const std::vector<std::pair<std::string, std::string>>& environment, Terminal terminal) {
   const bool detached = terminal == Terminal::kDetached;
   const auto pid = start_process(command, {.environment = environment,
-                                           .isolation = detached ? ProcessIsolation::kGroup : ProcessIsolation::kNone,
+                                           .isolation = ProcessIsolation::kGroup,
                                            .null_input = detached && ::isatty(STDIN_FILENO) == 1});
   if (pid) return {.pid = *pid};
   return {.code = pid.error() == std::errc::no_such_file_or_directory ? 127 : 126};

@@ -21,11 +21,11 @@ struct Spawned {
 };
 
 enum class Terminal : std::uint8_t {
-  kDetached,  // its own process group, and no input from a terminal
-  kShared,    // this process's group and standard input
+  kDetached,  // no input from a terminal
+  kShared,    // this process's standard input, whatever it is
 };
 
-// Starts a command that the kernel kills when the calling thread ends. The caller must reap it.
+// Starts a command in its own process group. The kernel kills it when the calling thread ends. The caller must reap it.
 Spawned spawn(const std::vector<std::string>& command,
               const std::vector<std::pair<std::string, std::string>>& environment, Terminal terminal);
 

@@ -38,9 +38,10 @@ extern "C" void on_supervised_signal(int number, siginfo_t* info, void*) {
   errno = saved;
 }
 
-void catch_signals() {
+void catch_signals(bool has_terminal) {
   std::vector<int> signals{SIGHUP,  SIGINT,   SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2,
                            SIGALRM, SIGWINCH, SIGTTIN, SIGTTOU, SIGPWR,  SIGCHLD};
+  if (has_terminal) signals.push_back(SIGTSTP);
   for (int signal = SIGRTMIN; signal <= SIGRTMAX; ++signal) signals.push_back(signal);
   struct sigaction action{};
   action.sa_sigaction = on_supervised_signal;
@@ -50,13 +51,6 @@ void catch_signals() {
     ::sigaction(signal, nullptr, &before);
     if (signal != SIGHUP || before.sa_handler != SIG_IGN) ::sigaction(signal, &action, nullptr);  // nohup
   }
-}
-
-// Only this process's group may use its terminal.
-bool has_terminal() {
-  const int terminal = ::open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-  if (terminal >= 0) ::close(terminal);
-  return terminal >= 0 || ::isatty(STDIN_FILENO) == 1;
 }
 
 bool is_own_child(pid_t pid) {
@@ -92,7 +86,7 @@ Supervisor::Supervisor(Waker& changed) : changed_(changed) {
   if (::pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) throw std::system_error(errno, std::generic_category(), "pipe2");
   signals_ = ends[0];
   signal_pipe = ends[1];
-  catch_signals();
+  catch_signals(job_.has_terminal());
 }
 
 Supervisor::~Supervisor() {
@@ -107,9 +101,10 @@ int Supervisor::start(const std::vector<std::string>& command) {
   }
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
   // In a group of its own, the command gets a signal to this process's group only once.
-  const Spawned child = spawn(command, {}, has_terminal() ? Terminal::kShared : Terminal::kDetached);
+  const Spawned child = spawn(command, {}, Terminal::kShared);
   if (child.code != 0) return child.code;
   command_ = child.pid;
+  job_.started(command_);
   thread_ = std::jthread([this] { supervise(); });
   return 0;
 }
@@ -135,10 +130,12 @@ void Supervisor::forward(int signal, bool from_terminal) {
     stopping_ = true;
     stopped_.clear();
   }
-  if (from_terminal) {
-    if (signal == SIGTTIN || signal == SIGTTOU) ::raise(SIGSTOP);  // a background job has used the terminal
+  if (from_terminal && (signal == SIGTTIN || signal == SIGTTOU)) {
+    job_.own_group_stopped();
   } else if (command_ > 0) {
-    ::kill(command_, signal);
+    ::kill(from_terminal ? -command_ : command_, signal);
+  } else if (signal == SIGTSTP) {
+    job_.command_stopped(signal);
   } else if (!stops) {
     for (const pid_t orphan : orphans()) ::kill(orphan, signal);
   }
@@ -148,12 +145,17 @@ void Supervisor::forward(int signal, bool from_terminal) {
 bool Supervisor::reap() {
   int status = 0;
   pid_t pid = 0;
-  while ((pid = ::waitpid(-1, &status, WNOHANG)) > 0) {
+  while ((pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+    if (WIFSTOPPED(status)) {
+      if (pid == command_) job_.command_stopped(WSTOPSIG(status));
+      continue;
+    }
     inherited_.erase(pid);
     stopped_.erase(pid);
     if (pid != command_) continue;
     code_ = shell_code(status);
     command_ = -1;
+    job_.reclaim();
     if (code_ != 0 && !stopping_) kill_at_ = plus(BootClock::now(), kOrphanGrace);
   }
   if (pid < 0) return false;

@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "client/cli/run/job_control.h"
 #include "client/cpp/boot_clock.h"
 #include "client/cpp/stop.h"
 #include "client/cpp/waker.h"
@@ -51,6 +52,7 @@ class Supervisor {
   void move_to(State state);
 
   Waker& changed_;
+  JobControl job_;
   int signals_ = -1;           // the pipe that the signal handler writes to
   pid_t command_ = -1;         // until it is reaped
   std::set<pid_t> inherited_;  // children from before exec(), such as a shell's `tee`; they may wait for this process
