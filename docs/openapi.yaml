@@ -1373,6 +1373,11 @@ components:
         hasReported:
           type: boolean
           description: "an instance has reported at some time, even if none is running now"
+        barredReleases:
+          type: array
+          items:
+            type: string
+          description: "releases not to vote for: a later pipeline has ended that vote, and the release last seen running there lacks one of their pending migrations"
     PendingMigration:
       type: object
       properties:

@@ -48,8 +48,7 @@ class IdleRegions(TwoRegions):
         self.pre_deploy("us", "v2")
         self.post_deploy("us", "v2", "pending", "not voting", "--deployed")
         self.assertEqual(self.applied(), BEFORE_THE_DROP)
-        advised = re.search(r"syzygy (migrate --post-deploy --deployed .*)", self.shop.run("", "v2", "status").out)[1]
-        self.ends(0, self.shop.run("", "v2", *shlex.split(advised), SYZYGY_RELEASE=""), "1 applied")
+        self.ends(0, self.shop.run("", "v2", *self.advised("us has no running instance"), SYZYGY_RELEASE=""), "1 applied")
 
     def test_the_region_that_applies_the_pre_deploy_migrations_can_be_idle(self):
         self.scale_to_zero("eu")
@@ -69,6 +68,37 @@ class IdleRegions(TwoRegions):
         self.assertEqual(self.applied(), BEFORE_THE_DROP)
         self.pre_deploy("eu", "v2")
         self.deployed("eu", "v2", "1 applied")
+
+    def test_retried_jobs_do_not_restore_the_vote_until_the_release_has_run_again(self):
+        self.deploy("eu", "v2")
+        self.deploy("eu", "v1")
+        self.scale_to_zero("eu")
+        self.deploy("us", "v2")
+        for _ in range(2):
+            self.pre_deploy("eu", "v2")
+            self.deployed("eu", "v2", "not voting", "once an instance of v2 has started there")
+        self.assertEqual(self.votes()["eu"], "v1")
+        advised = self.advised("eu was last seen running a release that lacks")
+        self.stop(self.shop.instance("eu", "v2"))
+        self.ends(0, self.shop.run("", "v2", *advised, SYZYGY_RELEASE=""), "1 applied")
+
+    def test_the_schedule_does_not_restore_the_vote_during_a_rollback(self):
+        self.deploy("eu", "v2")
+        self.pre_deploy("eu", "v1")
+        self.shop.instance("eu", "v1")
+        self.post_deploy("eu", "v2", "pending", "not voting")
+
+    def test_status_prints_the_command_of_a_job_that_was_cancelled_after_its_rollout(self):
+        self.deploy("eu", "v2")
+        self.assertNotIn("checkout", self.shop.run("", "v2", "status").out)
+        self.pre_deploy("us", "v2")
+        self.scale_to_zero("us")
+        self.shop.instance("us", "v2")
+        self.ends(0, self.shop.run("", "v2", *self.advised("us is running v2"), SYZYGY_RELEASE=""), "1 applied")
+
+    def advised(self, condition):
+        status = self.ends(0, self.shop.run("", "v2", "status"), condition).out
+        return shlex.split(re.search(rf"{condition}.*\n +syzygy (.*)", status)[1])
 
     def test_a_rollback_that_began_while_the_daemon_was_down_ends_the_vote(self):
         self.deploy("eu", "v2")
@@ -103,6 +133,10 @@ class IdleRegions(TwoRegions):
         weight = "ALTER TABLE parcels ADD COLUMN weight int;"
         self.shop.release("clash", "v1", m0002_colour=ADD_COLOUR, m0003_weight=weight)
         self.ends(65, self.shop.run("us", "clash", "migrate", "--pre-deploy"), "release v2, which is running in eu")
+        self.scale_to_zero("eu")
+        self.ends(65, self.shop.run("us", "clash", "migrate", "--pre-deploy"), "release v2, which eu has deployed")
+        self.shop.release("applied", "v1", m0002_weight=weight)
+        self.ends(65, self.shop.run("us", "applied", "migrate", "--pre-deploy"), "give it a higher number")
         self.shop.release("hotfix", "v1", m0002_colour=ADD_COLOUR, m0004_weight=weight)
         self.pre_deploy("us", "hotfix")
         self.shop.instance("eu", "v2")

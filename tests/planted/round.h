@@ -163,6 +163,10 @@ namespace syzygy::round {
   X(gate_asked_once, "17", "a gated step starts on the decision of its round") \
   X(recovery_skips_gate, "17", "a recovered round resumes without a look at the gate") \
   X(retry_trusts_predecessor, "voting", "a retried vote leaves the round to the killed process of its party") \
+  X(id_reused, "STEP_ID_IN_USE", "a hotfix takes the ID of a running release's migration") \
+  X(idle_release_forgotten, "STEP_ID_IN_USE", "a hotfix takes the ID of a migration that an idle party has voted for") \
+  X(retry_restores_vote, "voting", "a rollback does not bar the release that it undoes") \
+  X(bar_never_lifted, "voting", "an instance that has stopped is not remembered as the last one seen") \
   X(gate_forgets, "gate", "a new store assumes that no instance is running")
 
 // Guards without a row above, and where they are held instead.

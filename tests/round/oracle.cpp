@@ -860,7 +860,7 @@ Reply Oracle::route(const Join& join) {
       !exempt_.contains(join.party)) {
     return no("RELEASE_MISSING");
   }
-  if (takes_an_id(*join.plan)) return no("STEP_ID_IN_USE");
+  if (takes_an_id(join)) return no("STEP_ID_IN_USE");
   std::size_t gathering = 0;
   for (Game& game : games_) {
     if (game.state != State::kGathering) continue;

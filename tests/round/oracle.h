@@ -197,7 +197,7 @@ class Oracle {
   Contents learn_contents(const Join& join);
   Contents retained_of(const LastVote& vote, const Contents& shipped) const;
   void narrow(const Join& join, const Contents& shipped);
-  bool takes_an_id(const Plan& plan) const;
+  bool takes_an_id(const Join& join) const;
   void define(const ReleaseName& name, const Contents& contents, bool exact);
   void forget_unused(const Contents& newest);
   void mark(const Migration& one, bool applied);

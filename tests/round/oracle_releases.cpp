@@ -104,18 +104,26 @@ void Oracle::narrow(const Join& join, const Contents& shipped) {
   vote.voter.release = join.release;
 }
 
-// "A pre-deploy step is refused while a live instance's release has another step under its ID."
-bool Oracle::takes_an_id(const Plan& plan) const {
+// "A pre-deploy step is refused while another step under its ID is in a live instance's release, or in a ballot."
+bool Oracle::takes_an_id(const Join& join) const {
+  const auto clashes = [&](const Contents& contents, const Migration& one) {
+    return stages_.at(one) != Stage::kPreDeploy && std::ranges::any_of(join.plan->steps, [&](const Step& step) {
+             return step.stage == Stage::kPreDeploy && step.direction == Direction::kUp && step.id.value == one.first &&
+                    !has(contents, migration(step));
+           });
+  };
+  if (join.plan->opaque) return false;
   for (const auto& [id, instance] : instances_) {
     const auto known = releases_.find(instance.release);
-    if (plan.opaque || instance.silent_since || known == releases_.end() || instance.started < known->second.redefined)
-      continue;
-    for (const Step& step : plan.steps) {
-      if (step.stage != Stage::kPreDeploy || step.direction != Direction::kUp) continue;
-      if (has(known->second.contents, migration(step))) continue;
-      for (const Migration& one : known->second.contents.listed) {
-        if (one.first == step.id.value && stages_.at(one) != Stage::kPreDeploy) return true;
-      }
+    if (instance.silent_since || known == releases_.end() || instance.started < known->second.redefined) continue;
+    for (const Migration& one : known->second.contents.listed) {
+      if (clashes(known->second.contents, one)) return true;
+    }
+  }
+  for (const auto& [party, vote] : votes_) {
+    if (party == join.party || vote.voter.release.empty() || excused_.contains(party)) continue;
+    for (const Migration& one : vote.contents.listed) {
+      if (clashes(vote.contents, one) && backs(vote, one)) return true;
     }
   }
   return false;

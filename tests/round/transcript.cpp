@@ -9,6 +9,7 @@
 #include "base/sha256.h"
 #include "round/codec.h"
 #include "round/compatibility.h"
+#include "round/deployments.h"
 #include "round/step.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -622,7 +623,9 @@ class Story {
         const bool pending = !entry.applied && entry.stage != Stage::kPreDeploy;
         if (pending && supports(*record_.catalog, ballot, key, record_.now)) steps += " " + key.id.value;
       }
-      out += "  " + party.value + " supports" + (steps.empty() ? " nothing" : steps) + "\n";
+      out += "  " + party.value + " supports" + (steps.empty() ? " nothing" : steps);
+      for (const ReleaseName& release : barred_releases(record_, party)) out += "; " + release.value + " is barred";
+      out += "\n";
     }
     return out;
   }

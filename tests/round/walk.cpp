@@ -259,6 +259,7 @@ class Walk {
     r.visits.clear();
     r.annex.callers.clear();
     r.annex.rollouts.clear();
+    r.annex.deployments.clear();
     r.history = {};
     r.gate.gone.clear();
     for (auto& [instance, presence] : r.gate.presences.change()) {

@@ -81,7 +81,7 @@ int one(const Context& context, Client& client, Detail detail) {
       target.mutable_cause()->set_text(in_region_terms(context.settings, target.cause().text()));
     }
     const auto complete = command_completer(context.settings);
-    fmt::print("{}{}{}", target_report(target, complete, detail), idle_regions_advice(context.settings, target),
+    fmt::print("{}{}{}", target_report(target, complete, detail), missing_votes_advice(context.settings, target),
                activity_report(to_show(reported, detail), complete));
     return kExitOk;
   }

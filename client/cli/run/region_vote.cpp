@@ -48,6 +48,18 @@ std::string superseded_text(const Settings& settings, const v1::Region& region) 
          migration::suggest(migration::suggested::kMigrate, command_flags(settings), {"--pre-deploy"});
 }
 
+bool is_barred(const v1::Region& region, const std::string& release) {
+  return std::ranges::count(region.barred_releases(), release) > 0;
+}
+
+std::string barred_text(const Settings& settings) {
+  const std::string region = legible(settings.party);
+  const std::string release = legible(settings.release);
+  return "a later pipeline ended the vote of " + region + " for " + release +
+         ", and the release last seen running there lacks its migrations.\nIf " + region + " has deployed " + release +
+         " again, rerun this command once an instance of " + release + " has started there.";
+}
+
 // Whether the region's current vote is known to contain the steps that the round has votes for.
 bool backs_round(const v1::Round& round, const v1::Region& region) {
   const bool gathers = round.state() == v1::ROUND_STATE_GATHERING;
@@ -88,14 +100,53 @@ const v1::Quorum* quorum_awaiting(const v1::Target& target, const std::string& p
   return nullptr;
 }
 
+struct MissingVote {
+  std::string release;
+  std::string condition;  // follows the region's name, and ends with "run"
+};
+
+std::optional<MissingVote> vote_of_idle_region(const v1::Target& target, const v1::Region& region, bool is_awaited) {
+  const std::string& release = region.release();
+  const bool is_unvoted = !release.empty() && release != region.vote_release();
+  if (!is_awaited && !is_unvoted) return std::nullopt;
+  if (is_barred(region, release)) {
+    return MissingVote{release, "was last seen running a release that lacks the migrations of " + legible(release) +
+                                    ". Once an instance of " + legible(release) + " has started there, run"};
+  }
+  const bool is_known = is_unvoted || (!release.empty() && !has_current_vote(target, region));
+  return MissingVote{is_known ? release : "RELEASE",
+                     "has no running instance, so only its pipeline votes. Once it has deployed " +
+                         (is_known ? legible(release) : "the pending migrations") + ", run"};
+}
+
+// Whether an instance in `party` lacks the first migration that is pending.
+bool runs_old_code(const v1::Target& target, const std::string& party) {
+  return std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
+    return round.gate().step() == target.release_status().pending(0).id() &&
+           std::ranges::count(round.gate().holds(), party, &v1::Running::party) > 0;
+  });
+}
+
+// A schedule casts this vote only if it runs on the same commit.
+std::optional<MissingVote> vote_of_live_region(const v1::Target& target, const v1::Region& region) {
+  const std::vector<std::string> live = live_releases(target, region.party());
+  if (live.size() != 1 || target.release_status().pending().empty() || runs_old_code(target, region.party()) ||
+      (live.front() == region.vote_release() && has_current_vote(target, region))) {
+    return std::nullopt;
+  }
+  return MissingVote{
+      live.front(), "is running " + legible(live.front()) + ", but has no vote for it. If its pipeline has ended, run"};
+}
+
 }  // namespace
 
 Rollout rollout_of(const Settings& settings, bool deployed, const v1::Target& target) {
   if (!has_reports(target)) return {};
+  const v1::Region* known = find_region(target, settings.party);
+  if (known != nullptr && is_barred(*known, settings.release)) return {true, barred_text(settings)};
   const std::vector<std::string> live = live_releases(target, settings.party);
   if (std::ranges::count(live, settings.release) > 0) return {true, ""};
   if (deployed && !settings.release.empty()) {
-    const v1::Region* known = find_region(target, settings.party);
     return {true, is_latest_pipeline(settings, known) ? "" : superseded_text(settings, *known)};
   }
   const std::string region = legible(settings.party);
@@ -106,9 +157,10 @@ Rollout rollout_of(const Settings& settings, bool deployed, const v1::Target& ta
                     " can scale to zero, pass --deployed in the pipeline that deploys it, but not on a schedule."};
 }
 
-bool runs_latest_release(const v1::Target& target, const std::string& party) {
-  const v1::Region* region = find_region(target, party);
-  return region != nullptr && std::ranges::count(live_releases(target, party), region->release()) > 0;
+bool may_be_unseen_rollback(const Settings& settings, const v1::Target& target) {
+  const v1::Region* region = find_region(target, settings.party);
+  return !is_latest_pipeline(settings, region) &&
+         std::ranges::count(live_releases(target, settings.party), region->release()) == 0;
 }
 
 std::optional<ReadyMigrations> ready_migrations(const Settings& settings, const v1::Target& target,
@@ -153,26 +205,25 @@ bool has_same_vote(const v1::Target& target, const v1::Region& before) {
          region->voted_at().SerializeAsString() == before.voted_at().SerializeAsString();
 }
 
-std::string idle_regions_advice(const Settings& settings, const v1::Target& target) {
+std::string missing_votes_advice(const Settings& settings, const v1::Target& target) {
   if (!has_reports(target)) return "";
   std::string text;
   for (const v1::Region& region : target.regions()) {
     const v1::Quorum* awaited = quorum_awaiting(target, region.party());
-    const bool is_unvoted = !region.release().empty() && region.release() != region.vote_release();
-    if ((awaited == nullptr && !is_unvoted) || !live_releases(target, region.party()).empty()) continue;
+    const bool is_idle = live_releases(target, region.party()).empty();
+    const auto missing =
+        is_idle ? vote_of_idle_region(target, region, awaited != nullptr) : vote_of_live_region(target, region);
     Settings there = settings;
     if (there.regions.empty() && awaited != nullptr) {
       there.regions.assign(awaited->roster().begin(), awaited->roster().end());
     }
-    if (std::ranges::count(there.regions, region.party()) == 0) continue;
-    const bool is_known = is_unvoted || (!region.release().empty() && !has_current_vote(target, region));
+    if (!missing || std::ranges::count(there.regions, region.party()) == 0) continue;
     there.party = region.party();
-    there.release = is_known ? region.release() : "RELEASE";
-    text +=
-        "  " + legible(region.party()) + " has no running instance, so only its pipeline votes. Once it has deployed " +
-        (is_known ? legible(region.release()) : "the pending migrations") + ", run in that release's checkout:\n    " +
-        migration::suggest(migration::suggested::kMigrate, command_flags(there), {"--post-deploy", "--deployed"}) +
-        "\n";
+    there.release = missing->release;
+    std::vector<std::string> arguments{"--post-deploy"};
+    if (is_idle) arguments.emplace_back("--deployed");
+    text += "  " + legible(region.party()) + " " + missing->condition + " in that release's checkout:\n    " +
+            migration::suggest(migration::suggested::kMigrate, command_flags(there), arguments) + "\n";
   }
   return text;
 }

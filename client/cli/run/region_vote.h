@@ -25,8 +25,9 @@ struct Rollout {
 // `deployed` is --deployed.
 Rollout rollout_of(const Settings& settings, bool deployed, const v1::Target& target);
 
-// Whether an instance in `party` runs the release of the region's latest pipeline or vote.
-bool runs_latest_release(const v1::Target& target, const std::string& party);
+// Whether a --deployed run that may not vote could be a rollback whose --pre-deploy did not reach the daemon: the
+// region's latest pipeline or vote is for another release, which is not running there.
+bool may_be_unseen_rollback(const Settings& settings, const v1::Target& target);
 
 // Migrations of one round that have their votes, including this region's, and that the gate lets pass. It refers to the
 // target from which it was made.
@@ -49,8 +50,8 @@ Settings settings_without_vote(Settings settings, const v1::Target& target, cons
 // Whether the region of `before` still has the vote that it had then.
 bool has_same_vote(const v1::Target& target, const v1::Region& before);
 
-// For `status`: the command for each region whose vote is missing and that has no instance to show what it has
-// deployed. Empty, or whole lines.
-std::string idle_regions_advice(const Settings& settings, const v1::Target& target);
+// For `status`: the command for each region whose vote is missing, and that a schedule may not cast. Empty, or whole
+// lines.
+std::string missing_votes_advice(const Settings& settings, const v1::Target& target);
 
 }  // namespace syzygy::cli

@@ -165,7 +165,7 @@ std::optional<Ended> end_vote_for_others(const Context& context, Client& client,
                                          const Migrations& migrations) {
   const Settings& s = context.settings;
   auto manifest = manifest_of(migrations.directory(), {});
-  if (!manifest || s.release.empty() || runs_latest_release(target, s.party)) return std::nullopt;
+  if (!manifest || s.release.empty() || !may_be_unseen_rollback(s, target)) return std::nullopt;
   // It names no release, or a second attempt would pass for the region's latest pipeline.
   v1::JoinRequest request = pre_deploy_visit(s);
   *request.mutable_manifest() = std::move(*manifest);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "round/deployments.h"
 #include "round/support.h"
 
 namespace syzygy::api {
@@ -80,6 +81,7 @@ std::vector<Region> regions_of(const round::Record& record, Instant now) {
     region.excused = record.excuses.contains(party);
     region.has_reported = record.gate.reporters.contains(party);
     region.runs = runs_text(record, region);
+    region.barred = round::barred_releases(record, party);
   }
   for (const RegionRollback& rollback : rollbacks_of(record)) regions[rollback.party].rollback = rollback;
   // The shortest plan has the oldest pending step.

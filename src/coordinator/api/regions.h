@@ -23,6 +23,7 @@ struct Region {
   bool has_reported = false;
   std::string runs;  // the releases of its instances, for people
   std::optional<RegionRollback> rollback;
+  std::vector<ReleaseName> barred;  // see round/deployments.h
 };
 
 // Sorted by party. Empty if no party has voted or reported.

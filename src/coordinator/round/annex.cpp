@@ -11,15 +11,41 @@ constexpr Instant kAnnexKeptUntil{100'000'000'000'000'000};
 
 // A name cannot contain a line break. State that is added later needs an entry of its own.
 IncarnationId annex_key() { return IncarnationId{"\nannex 1"}; }
+IncarnationId deployments_key() { return IncarnationId{"\nannex 2"}; }
 
-Answered annex_entry(const Annex& annex, const std::optional<Override>& opened) {
+template <class... Values>
+Answered annex_entry(const Values&... values) {
   Writer out;
-  write_fields(out, annex);
-  write_fields(out, opened);
+  (write_fields(out, values), ...);
   Answered entry;
   entry.notice = std::move(out).bytes();
   entry.keep_until = kAnnexKeptUntil;
   return entry;
+}
+
+// False unless annex_entry() would write the same entry again.
+template <class... Values>
+bool read_annex_entry(const Answered& entry, Values&... values) {
+  Decoder decoder{.in = Reader(entry.notice)};
+  decoder(values...);
+  return decoder.in.ok() && entry == annex_entry(values...);
+}
+
+bool unpack_first_entry(Record& record) {
+  const auto entry = record.answered.extract(annex_key());
+  if (entry.empty()) return true;
+  std::optional<Override> opened;
+  if (!read_annex_entry(entry.mapped(), record.annex, opened)) return false;
+  if (!opened) return record.annex != Annex{};
+  opened->annexed = true;
+  if (!record.gate.opened) record.gate.opened = std::move(opened);
+  return true;
+}
+
+bool unpack_deployments(Record& record) {
+  const auto entry = record.answered.extract(deployments_key());
+  auto& deployments = record.annex.deployments;
+  return entry.empty() || (read_annex_entry(entry.mapped(), deployments) && !deployments.empty());
 }
 
 }  // namespace
@@ -27,22 +53,13 @@ Answered annex_entry(const Annex& annex, const std::optional<Override>& opened) 
 Record pack_annex(Record record) {
   std::optional<Override> opened;
   if (record.gate.opened && record.gate.opened->annexed) opened = std::exchange(record.gate.opened, std::nullopt);
+  const auto deployments = std::exchange(record.annex.deployments, {});
   const Annex annex = std::exchange(record.annex, {});
   if (opened || annex != Annex{}) record.answered[annex_key()] = annex_entry(annex, opened);
+  if (!deployments.empty()) record.answered[deployments_key()] = annex_entry(deployments);
   return record;
 }
 
-bool unpack_annex(Record& record) {
-  const auto entry = record.answered.extract(annex_key());
-  if (entry.empty()) return true;
-  std::optional<Override> opened;
-  Decoder decoder{.in = Reader(entry.mapped().notice)};
-  decoder(record.annex, opened);
-  if (!decoder.in.ok() || entry.mapped() != annex_entry(record.annex, opened)) return false;
-  if (!opened) return record.annex != Annex{};
-  opened->annexed = true;
-  if (!record.gate.opened) record.gate.opened = std::move(opened);
-  return true;
-}
+bool unpack_annex(Record& record) { return unpack_first_entry(record) && unpack_deployments(record); }
 
 }  // namespace syzygy::round

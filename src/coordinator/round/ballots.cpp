@@ -33,11 +33,6 @@ void dismiss(Draft& draft, const Ballot& ballot, const std::string& why) {
   }
 }
 
-// By ID, because a client may list the history without checksums.
-bool is_pending_and_gated(const Catalog& catalog, const StepKey& key, const CatalogEntry& entry) {
-  return !entry.applied && entry.stage != Stage::kPreDeploy && !catalog.is_applied(key.id);
-}
-
 // Also clears an expired ballot, whose steps would otherwise be reported as waiting for a new vote.
 void end_ballot(Ballot& ballot, Instant now) {
   ballot.voter.vote_until = std::min(ballot.voter.vote_until, now);

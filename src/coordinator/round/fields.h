@@ -196,6 +196,10 @@ void fields(Io& io, Rollout& v) {
   io(v.releases, v.went_back_at);
 }
 template <class Io>
+void fields(Io& io, Deployments& v) {
+  io(v.last_seen, v.voted, v.undone);
+}
+template <class Io>
 void fields(Io& io, Annex& v) {
   io(v.asking, v.begun_step, v.outage_ended, v.backfills, v.rejected_from, v.callers, v.rollouts, v.summaries);
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/step_order.h"
+#include "round/deployments.h"
 #include "round/display_state.h"
 #include "round/election.h"
 #include "round/format.h"
@@ -94,34 +95,55 @@ std::optional<Reply> missing_release(const Record& record, const Join& join) {
                  {{"field", "release"}});
 }
 
-// A live instance whose release ships a different migration, which is not pre-deploy, under the ID of `step`.
-const Presence* other_user_of_id(const Record& record, const Step& step) {
+struct UserOfId {
+  ReleaseName release;
+  std::string where;  // "is running in eu"
+};
+
+// A release that ships `other` instead of `key`, and is live or has the vote of another party than `joiner`.
+std::optional<UserOfId> user_of(const Record& record, const PartyName& joiner, const StepKey& key,
+                                const StepKey& other) {
+  const Catalog& catalog = *record.catalog;
+  const std::uint64_t number = catalog.steps.at(other).number;
+  const auto ships = [&](const StepSet& set) { return set.lists(number) && !catalog.contains(set, key); };
+  for (const auto& [instance, presence] : record.gate.presences.all()) {
+    const Release* known = presence.silent ? nullptr : catalog.find(release_of(record, presence));
+    if (known != nullptr && ships(known->steps)) {
+      return UserOfId{presence.release, "is running in " + presence.party.value};
+    }
+  }
+  for (const auto& [party, ballot] : record.ballots) {
+    if (party == joiner || ballot.voter.release.empty() || record.excuses.contains(party)) continue;
+    if (ships(ballot.steps) && supports(catalog, ballot, other, record.now)) {
+      return UserOfId{ballot.voter.release, party.value + " has deployed"};
+    }
+  }
+  return std::nullopt;
+}
+
+// Considers the other migrations under the ID of `step` that are not pre-deploy.
+std::optional<UserOfId> other_user_of_id(const Record& record, const PartyName& joiner, const Step& step) {
   const Catalog& catalog = *record.catalog;
   const StepKey key = key_of(step);
   for (auto other = catalog.steps.lower_bound({step.id, ""});
        other != catalog.steps.end() && same_id(other->first.id, step.id); ++other) {
     if (other->first.checksum == key.checksum || other->second.stage == Stage::kPreDeploy) continue;
-    for (const auto& [instance, presence] : record.gate.presences.all()) {
-      const Release* known = presence.silent ? nullptr : catalog.find(release_of(record, presence));
-      if (known != nullptr && known->steps.lists(other->second.number) && !catalog.contains(known->steps, key)) {
-        return &presence;
-      }
-    }
+    if (auto user = user_of(record, joiner, key, other->first)) return user;
   }
-  return nullptr;
+  return std::nullopt;
 }
 
-// No instance of a release can start once another migration is applied under one of its IDs. The gate holds the gated
-// steps for such a release.
-std::optional<Reply> id_in_use(const Record& record, const Plan& plan) {
-  if (plan.opaque) return std::nullopt;
-  for (const Step& step : plan.steps) {
-    const bool is_checked = step.stage == Stage::kPreDeploy && step.direction == Direction::kUp;
-    const Presence* user = is_checked ? other_user_of_id(record, step) : nullptr;
-    if (user == nullptr) continue;
+// No instance of a release can start once another migration is applied under one of its IDs. The gate and the votes
+// hold the gated steps for such a release.
+std::optional<Reply> id_in_use(const Record& record, const Join& join) {
+  if (join.plan->opaque) return std::nullopt;
+  for (const Step& step : join.plan->steps) {
+    if (step.stage != Stage::kPreDeploy || step.direction != Direction::kUp) continue;
+    const auto user = other_user_of_id(record, join.party, step);
+    if (!user) continue;
     return refused(ErrorCode::kFailedPrecondition, "STEP_ID_IN_USE",
-                   "release " + user->release.value + ", which is running in " + user->party.value +
-                       ", has a different migration " + step.id.value +
+                   "release " + user->release.value + ", which " + user->where + ", has a different migration " +
+                       step.id.value +
                        ", and could not start again if this one were applied. Give this migration a number that " +
                        user->release.value + " does not use, and rerun the command",
                    {{"id", step.id.value}, {"release", user->release.value}});
@@ -471,7 +493,7 @@ Reply route(Draft& draft, const Join& join) {
     }
   }
   if (auto refusal = missing_release(record, join)) return *refusal;
-  if (auto refusal = id_in_use(record, *join.plan)) return *refusal;
+  if (auto refusal = id_in_use(record, join)) return *refusal;
   for (Round& round : record.rounds) {
     if (round.state != State::kGathering || round.hash != hash || votes_apart(record, round, join)) continue;
     if (auto refusal = disagrees(record, round, join)) return *refusal;
@@ -516,8 +538,12 @@ StepSet learn_set(Draft& draft, const Join& join) {
   StepSet steps = learn_release(draft, join.release, join.manifest ? *join.manifest : manifest_of(*join.plan),
                                 join.manifest.has_value());
   if (narrows) narrow_ballot(draft, join.party, join.release, steps);
+  if (join.manifest && (votes || narrows)) undo_votes(draft.record, join.party, steps);
   if (!votes) return {};
-  if (!is_pre_deploy(join)) return steps;
+  if (!is_pre_deploy(join)) {
+    note_voted_release(draft.record, join.party, join.release);
+    return steps;
+  }
   const Manifest retained = retained_steps(draft.record, join.party, steps);
   return retained.steps.empty() ? StepSet{} : learn_release(draft, {}, retained, false);
 }

@@ -4,6 +4,7 @@
 
 #include "base/reasons.h"
 #include "round/compatibility.h"
+#include "round/deployments.h"
 #include "round/display_state.h"
 #include "round/format.h"
 #include "round/gate.h"
@@ -177,6 +178,7 @@ void remove_instances(Draft& draft, std::span<const std::string> instances) {
   for (const std::string& instance : instances) {
     const auto node = gate.presences.change().extract(instance);
     if (node.empty()) continue;
+    note_seen_running(record, node.mapped());
     ended.emplace(node.mapped().party, node.mapped().release);
     gate.gone[release_of(record, node.mapped())] = draft.now;
     if (gate.opened) gate.opened->instances.erase(instance);
@@ -244,6 +246,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
     fresh.party = attend.party;
     fresh.release = attend.release;
     fresh.since = draft.now;
+    note_seen_running(record, fresh);
   }
   Presence& presence = gate.presences.change()[attend.instance];
   const Round* running = gate.mode == GateMode::kEnforce ? holder(record) : nullptr;

@@ -395,6 +395,15 @@ struct Rollout {
   friend bool operator==(const Rollout&, const Rollout&) = default;
 };
 
+// What tells a party's repeated deployment of a release from a retried job (deployments.h).
+struct Deployments {
+  ReleaseName last_seen;           // of the instance that last started or stopped there
+  std::vector<ReleaseName> voted;  // newest last
+  std::set<ReleaseName> undone;    // those of `voted` with a pending step that a later pipeline's release lacked
+
+  friend bool operator==(const Deployments&, const Deployments&) = default;
+};
+
 // What pending migrations do, in the clients' words: "drop users.fax".
 using StepSummaries = std::map<StepKey, std::string>;
 
@@ -409,6 +418,7 @@ struct Annex {
   std::map<PartyName, std::uint32_t> callers;        // parties that have joined, with their last quorum above 1
   std::map<PartyName, Rollout> rollouts;             // for each of ReleaseGate::reporters; for display
   StepSummaries summaries;                           // for display
+  std::map<PartyName, Deployments> deployments;      // stored in an entry of its own
 
   friend bool operator==(const Annex&, const Annex&) = default;
 };

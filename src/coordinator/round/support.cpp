@@ -21,6 +21,11 @@ bool meets(const Quorum& quorum, std::span<const Support::Backer> backers) {
 
 }  // namespace
 
+// By ID, because a client may list the history without checksums.
+bool is_pending_and_gated(const Catalog& catalog, const StepKey& key, const CatalogEntry& entry) {
+  return !entry.applied && entry.stage != Stage::kPreDeploy && !catalog.is_applied(key.id);
+}
+
 bool takes_ballots(const Plan& plan) { return !plan.opaque && is_gated(plan) && is_forward(plan); }
 
 bool supports(const Catalog& catalog, const Ballot& ballot, const StepKey& key, Instant now) {

@@ -190,6 +190,10 @@ std::size_t weight(const Record& record) {
   }
   bytes += (record.annex.callers.size() + 2 * record.annex.rejected_from.size()) * kPartyBytes;
   for (const auto& [party, rollout] : record.annex.rollouts) bytes += (1 + rollout.releases.size()) * kPartyBytes;
+  for (const auto& [party, deployments] : record.annex.deployments) {
+    bytes += 2 * kPartyBytes;
+    for (const ReleaseName& release : deployments.voted) bytes += 2 * (release.value.size() + 2);
+  }
   bytes += record.annex.summaries.size() * (kStepBytes + kPartyBytes);
   for (const auto& [tag, backfill] : record.annex.backfills) bytes += (1 + backfill.holds.size()) * kStepBytes;
   if (record.gate.unreported) add_waiver(*record.gate.unreported);

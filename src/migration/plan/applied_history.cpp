@@ -91,15 +91,16 @@ Result<void> AppliedHistory::check_unchanged() const {
     }
     others += (i == 1 ? "" : ", ") + changed[i]->id.value;
   }
-  return refuse("STEP_CHANGED",
-                first.up.path + ": migration " + first.id.value +
-                    " was changed after it was applied (its checksum is now " + first.up.content.substr(0, 12) +
-                    ", the history has " + applied_.at(first.id)->content.substr(0, 12) +
-                    "); restore the file and make the change in a new migration, or, if the database already matches "
-                    "the file, run: " +
-                    suggest(suggested::kHistoryAccept, request_.command_flags, {first.id.value, "--reason", "..."}) +
-                    (others.empty() ? "" : " (also changed: " + others + ")"),
-                {{"id", first.id.value}, {"file", first.up.path}});
+  return refuse(
+      "STEP_CHANGED",
+      first.up.path + ": migration " + first.id.value + " was changed after it was applied (its checksum is now " +
+          first.up.content.substr(0, 12) + ", the history has " + applied_.at(first.id)->content.substr(0, 12) +
+          "); restore the file and make the change in a new migration, or, if the database already matches "
+          "the file, run: " +
+          suggest(suggested::kHistoryAccept, request_.command_flags, {first.id.value, "--reason", "..."}) +
+          (others.empty() ? "" : " (also changed: " + others + ")") +
+          "\nIf it is a new migration, and another branch has used its number, give it a higher number instead.",
+      {{"id", first.id.value}, {"file", first.up.path}});
 }
 
 std::span<const AppliedStep* const> AppliedHistory::applied_after(const StepId& id) const {

@@ -127,6 +127,7 @@ void write_gate(const round::Record& record, Instant now, v1::Target* message) {
     row.set_rejected(region.rejected);
     row.set_has_reported(region.has_reported);
     row.set_runs(region.runs);
+    for (const ReleaseName& release : region.barred) row.add_barred_releases(release.value);
     if (region.rollback) {
       row.set_rolled_back_from(region.rollback->from.value);
       *row.mutable_rolled_back_at() = to_proto(region.rollback->at);
