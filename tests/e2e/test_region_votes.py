@@ -165,6 +165,15 @@ class Schedule(TwoRegions):
         self.assertEqual(self.post_deploy("us", "head", "pending")["steps_done"], 0)
         self.assertEqual(self.applied(), AFTER_THE_DROP)
 
+    def test_a_run_that_would_vote_applies_what_is_ready_although_its_plan_is_refused(self):
+        weight, drop = "ALTER TABLE parcels ADD COLUMN weight int;", "ALTER TABLE parcels DROP COLUMN weight;"
+        self.shop.release("head", "v2", m0004_weight=weight, m0005_weight=drop)
+        self.shop.configure("head", regions=None, expect=["eu", "us"])
+        self.gate("--resume")
+        flags = ("--vote", "--dir", "migrations", "--database", self.shop.site.database)
+        self.ends(65, self.shop.run("eu", "head", "migrate", "--post-deploy", *flags), "1 applied", "depends on 0004")
+        self.assertEqual(self.applied(), AFTER_THE_DROP)
+
     def test_it_applies_the_part_that_every_region_has(self):
         self.shop.release("v3", "v2", m0004_colour="ALTER TABLE parcels DROP COLUMN colour;")
         self.shop.release("head", "v3")

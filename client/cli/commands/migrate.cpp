@@ -109,15 +109,6 @@ Ended apply_plan(const Context& context, const std::shared_ptr<Client>& client, 
   return ended;
 }
 
-Ended coordinate(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
-                 Migrations migrations) {
-  NativeRunner runner(context, args, std::move(migrations));
-  Ended ended = apply_plan(context, client, runner);
-  check_deployable(context, args, *client, runner.migrations().directory(), ended);
-  record_pipeline(context, *client, ended);
-  return ended;
-}
-
 // Applies the migrations that are ready without this run's vote. nullopt if it has applied none, and has not failed.
 std::optional<Ended> apply_ready(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
                                  const v1::Target& target, Migrations& migrations) {
@@ -136,6 +127,25 @@ std::optional<Ended> apply_ready(const Context& context, const MigrateArgs& args
   migrations.stop_after(StepId{context.settings.to});
   const bool failed = ended && ended->exit_code != kExitOk && ended->reason != kVoteChanged;
   return failed || (ended && ended->steps_done > 0) ? ended : std::nullopt;
+}
+
+// A plan that needs a pending pre-deploy migration is refused, but the migrations before that one may be ready.
+void apply_before_refusal(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
+                          NativeRunner& runner, Ended& refusal) {
+  if (!context.settings.post_deploy || refusal.outcome != "plan_failed" || runner.needed_first().empty()) return;
+  const auto target = read_target(context, *client);
+  const auto applied = target ? apply_ready(context, args, client, *target, runner.migrations()) : std::nullopt;
+  if (applied) refusal = applied->exit_code == kExitOk ? after_applying(*applied, refusal) : *applied;
+}
+
+Ended coordinate(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
+                 Migrations migrations) {
+  NativeRunner runner(context, args, std::move(migrations));
+  Ended ended = apply_plan(context, client, runner);
+  apply_before_refusal(context, args, client, runner, ended);
+  check_deployable(context, args, *client, runner.migrations().directory(), ended);
+  record_pipeline(context, *client, ended);
+  return ended;
 }
 
 // Votes only if the region runs this release, or has deployed it.
