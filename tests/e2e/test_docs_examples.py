@@ -48,6 +48,14 @@ class Guide(ExampleTest):
     def test_rolling_back(self):
         self.assertEqual(self.columns_after(self.continued_by("Roll back")), ["id", "name", "full_name"])
 
+    def test_a_hotfix(self):
+        self.assertEqual(self.columns_after(self.continued_by("Ship a hotfix")), ["id", "name", "full_name", "locked"])
+
+    def test_a_staging_environment(self):
+        self.assertEqual(self.columns_after(self.continued_by("Add a staging or preview environment")), ["id", "name", "full_name"])
+        with self.server.connect("staging") as connection:
+            self.assertEqual([column.name for column in connection.execute("SELECT * FROM users").description], ["id", "full_name"])
+
     def test_adding_a_region(self):
         self.assertEqual(self.columns_after(self.continued_by("Add a region")), ["id", "name", "full_name"])
 
