@@ -19,6 +19,7 @@ syzygy_library(syzygy_cli
   commands/workload.cpp output/usage_report.cpp run/usage_veto.cpp
   commands/backfill.cpp output/backfill_report.cpp run/backfill_wait.cpp
   commands/capture.cpp run/captured_checks.cpp run/tool_history.cpp
+  commands/withdraw.cpp lint/merged_directory.cpp run/amended_steps.cpp run/merged_checks.cpp
   commands/verify.cpp lint/report.cpp
   commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp run/schema_stamp.cpp
   output/row_report.cpp run/row_checks.cpp run/inspected_target.cpp

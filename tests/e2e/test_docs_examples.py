@@ -26,6 +26,10 @@ class Examples(ExampleTest):
         with closing(sqlite3.connect(here / "app.db")) as database:
             self.assertEqual([row[1] for row in database.execute("PRAGMA table_info(users)")], ["id", "email"])
 
+    def test_undoing_or_correcting_a_merged_migration(self):
+        here = self.follow(code_blocks(sections(page("docs/history.md"))["Undo or correct a merged migration"]))
+        self.assertRegex((here / "migrations/0002_fax.sql").read_text(), "^-- corrects sha256:.* because wrong column\nALTER")
+
 
 class Guide(ExampleTest):
     def setUp(self):

@@ -10,6 +10,7 @@ from pathlib import Path
 from random import Random
 
 from .format_oracle.formats import HEAVY, LIGHT, Format
+from .support.repository import Repository
 from .support.site import CliTest, Site, syzygy
 
 MIGRATIONS = 6
@@ -81,3 +82,18 @@ class Oracle(CliTest):
             for seed in range(start, start + int(os.environ.get("SYZYGY_FORMAT_CASES", "1"))):
                 with self.subTest(f"SYZYGY_FORMATS={tool.name} SYZYGY_SEED={seed}"):
                     self.compare(tool, seed)
+
+    def test_the_tool_runs_a_directory_with_a_withdrawn_and_a_corrected_migration(self) -> None:
+        for tool in chosen():
+            with self.subTest(f"SYZYGY_FORMATS={tool.name}"):
+                names = [f"V{n}__step" if tool.name == "flyway" else f"{n}_step" for n in (1, 2, 3)]
+                site = self.place(tool)
+                self.ship(site, tool, names)
+                git = Repository(Path(site.scratch.path), SYZYGY_DIR=site.dir, SYZYGY_FORMAT=tool.name)
+                git.commit(tool.folder)
+                self.ship(site, tool, [names[0], names[2]])
+                last = Path(site.dir, tool.file.format(names[2]))
+                last.write_text(last.read_text().replace(names[2], "corrected"))
+                git.must("syzygy withdraw 2 --reason 'not needed'; syzygy withdraw 3 --corrected --reason typo")
+                tool.migrate(Path(site.dir), site.database)
+                self.assertEqual(self.trail(site), [names[0], "corrected"])

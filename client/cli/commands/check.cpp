@@ -17,12 +17,14 @@
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/migration_summary.h"
 #include "client/cli/run/captured_checks.h"
+#include "client/cli/run/merged_checks.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/replay_setup.h"
 #include "client/cli/run/row_checks.h"
 #include "client/cli/run/schema_file.h"
 #include "migration/rules/verdict.h"
+#include "migration/source/amendment.h"
 #include "migration/source/detect.h"
 #include "migration/source/formats.h"
 #include "migration/source/text.h"
@@ -43,25 +45,6 @@ CheckProblem problem_of(const Error& error) {
 }
 
 bool is_migration(std::string_view name) { return name.ends_with(".sql"); }
-
-// Flyway reruns a repeatable migration when it changes, so it may be edited or removed.
-bool is_repeatable(const std::string& name) { return fs::path(name).filename().string().starts_with("R__"); }
-
-// A merged migration may already be applied somewhere.
-void check_merged(const BranchFiles& files, const std::string& directory, const std::string& base,
-                  std::vector<CheckProblem>& problems) {
-  const auto add = [&](const std::string& name, std::string reason, const std::string& what) {
-    if (!is_migration(name) || is_repeatable(name)) return;
-    const std::string path = shown((fs::path(directory) / name).string());
-    problems.push_back(
-        {std::move(reason), path, "1",
-         shown(path + ": this migration is already on " + base + ", and " + what +
-               ". Databases that have applied it will never run the new text. Restore it (git checkout " + base +
-               " -- " + path + ") and make the change in a new migration")});
-  };
-  for (const std::string& name : files.changed) add(name, "MERGED_CHANGED", "this branch changes it");
-  for (const std::string& name : files.removed) add(name, "MERGED_REMOVED", "this branch removes or renames it");
-}
 
 // The directory after the merge: the work tree plus the files added to the base since the branch point.
 Result<migration::Listing> as_merged(const Settings& settings, const std::string& base, const BranchFiles& files,
@@ -94,7 +77,8 @@ Result<migration::Listing> as_merged(const Settings& settings, const std::string
 
 bool is_pending(const Settings& settings, const BranchFiles& files, const migration::Migration& migration) {
   const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
-  return files.added.contains(name) || (migration.repeatable && files.changed.contains(name));
+  return files.added.contains(name) ||
+         (files.changed.contains(name) && (migration.repeatable || migration::is_amended(migration.up)));
 }
 
 std::string reason_of(const migration::Objection& objection) {
@@ -150,6 +134,11 @@ void judge(const Settings& settings, const std::vector<migration::Migration>& mi
                 [](const migration::Finding& finding) { return finding.ignored_because.has_value(); });
 }
 
+std::string amendment_note(const migration::Script& up) {
+  if (!migration::is_amended(up)) return "";
+  return migration::is_withdrawn(up) ? " (withdrawn)" : " (corrected)";
+}
+
 // False if a plan cannot be made.
 bool make_plans(const Settings& settings, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
                 CheckReport& verdict) {
@@ -163,7 +152,8 @@ bool make_plans(const Settings& settings, const std::vector<migration::Migration
   }
   const auto described = [&](const migration::PlannedStep& step) {
     const migration::Migration* migration = migration::find_migration(migrations, step.step.id);
-    return CheckedFile{step.file, migration == nullptr ? "" : migration_summary(request.dialect, *migration)};
+    if (migration == nullptr) return CheckedFile{step.file, ""};
+    return CheckedFile{step.file, migration_summary(request.dialect, *migration), amendment_note(migration->up)};
   };
   auto before = migration::make_plan(migrations, applied, request);
   if (!before) {
@@ -233,9 +223,8 @@ Result<migration::LintOptions> lint_options(const Settings& settings, const Chec
 
 int check_branch(const Context& context, const Settings& settings, const CheckArgs& args, CheckReport& report) {
   const migration::SourceOptions source = source_options(settings);
-  if (auto there = migration::list_directory(settings.dir, source); !there) {
-    return fail(context, plan_exit_code(there.error()), there.error().message);
-  }
+  const auto there = migration::list_directory(settings.dir, source);
+  if (!there) return fail(context, plan_exit_code(there.error()), there.error().message);
   const auto base = args.base.empty() ? default_base(settings.dir) : args.base;
   const auto files = base ? branch_files(settings.dir, *base) : std::unexpected(base.error());
   if (!files) return fail(context, kExitUsage, files.error().message);
@@ -244,7 +233,9 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   if (!options) return fail(context, kExitUsage, options.error().message);
 
   report.base = *base;
-  check_merged(*files, settings.dir, *base, report.problems);
+  auto merged = check_merged(settings, *base, *files, *there);
+  if (!merged) return fail(context, kExitUsage, merged.error().message);
+  report.problems = std::move(*merged);
   const auto listing = as_merged(settings, *base, *files, report.problems);
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
   check_captured_files(settings, *files, *listing, report);

@@ -43,6 +43,7 @@ int run_command(const Context& context, const NewArgs& args);
 int run_command(const Context& context, const ListArgs& args);
 int run_command(const Context& context, const RedoArgs& args);
 int run_command(const Context& context, const CaptureArgs& args);
+int run_command(const Context& context, const WithdrawArgs& args);
 int run_command(const Context& context, const LintArgs& args);
 int run_command(const Context& context, const SplitArgs& args);
 int run_command(const Context& context, const PlanArgs& args);

@@ -397,7 +397,8 @@ class Doctor {
                  migration::suggest(migration::suggested::kHistoryAdopt, command_flags(s_)));
     }
     const bool disagrees =
-        !current && (current.error().reason == "STEP_CHANGED" || current.error().reason == "OUT_OF_ORDER");
+        !current && (current.error().reason == "STEP_CHANGED" || current.error().reason == "STEP_AMENDED" ||
+                     current.error().reason == "OUT_OF_ORDER");
     if (!current && !disagrees) return bad("plan", current.error().message, "syzygy plan --dir " + for_shell(s_.dir));
     if (!current) {
       return bad("history", "the directory disagrees with the history in the database: " + current.error().message,

@@ -15,6 +15,8 @@
 #include "client/cli/output/result.h"
 #include "client/cli/run/migrations.h"
 #include "history/foreign.h"
+#include "history/ledger.h"
+#include "migration/source/amendment.h"
 
 namespace syzygy::cli {
 namespace {
@@ -212,6 +214,24 @@ Result<void> check_unambiguous(Migrations& migrations, const migration::Migratio
   return {};
 }
 
+// A withdrawn or corrected migration has no checksum in a database in which its earlier text has only begun.
+bool is_amended_after_begun(Migrations& migrations, const migration::Migration& file) {
+  if (!migration::is_amended(file.up)) return false;
+  const auto snapshot = migrations.target().snapshot();
+  return snapshot && std::ranges::any_of(snapshot->begun, [&](const history::BegunStep& mark) {
+           return same_id(mark.id, file.id) && mark.direction == Direction::kUp && !history::is_of_keyed_backfill(mark);
+         });
+}
+
+int accept_begun(const Context& context, Migrations& migrations, const migration::Migration& file) {
+  const Settings& s = context.settings;
+  const auto forgotten = migrations.target().forget_begun(file.id, actor_of(s), s.reason);
+  if (!forgotten) return fail(context, plan_exit_code(forgotten.error()), forgotten.error());
+  print_result(s, {{"id", file.id.value}, {"content", file.up.content}, {"previous_content", ""}},
+               "accepted " + file.id.value + ": it is pending again, and will run from its first statement");
+  return kExitOk;
+}
+
 int accept(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
@@ -225,6 +245,7 @@ int accept(const Context& context, const HistoryArgs& args) {
     if (const auto clear = check_unambiguous(*opened, migration); !clear)
       return fail(context, plan_exit_code(clear.error()), clear.error());
     if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
+    if (is_amended_after_begun(*opened, migration)) return accept_begun(context, *opened, migration);
     const auto before = opened->target().accept(migration.id, migration.up.content, actor_of(s), s.reason);
     if (!before) return fail(context, plan_exit_code(before.error()), before.error());
     print_result(s, {{"id", migration.id.value}, {"content", migration.up.content}, {"previous_content", *before}},

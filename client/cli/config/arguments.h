@@ -232,6 +232,12 @@ struct CheckArgs {
   Duration rows_timeout{30'000};
 };
 
+struct WithdrawArgs {
+  std::vector<std::string> migrations;
+  std::string base;  // empty: the default branch
+  bool corrected = false;
+};
+
 struct CaptureArgs {
   bool check = false;
   std::string base;                 // of --check; empty: the default branch
@@ -245,6 +251,6 @@ using Arguments =
     std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs,
                  SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs, SeverArgs, LeaveArgs,
                  ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs,
-                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs, CaptureArgs>;
+                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs, CaptureArgs, WithdrawArgs>;
 
 }  // namespace syzygy::cli

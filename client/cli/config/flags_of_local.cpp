@@ -1,4 +1,4 @@
-// Commands for a development database, which need no daemon: init, new, list, redo. Also the rules of migrate --local.
+// Commands for development, which need no daemon: init, new, withdraw, list, redo. Also the rules of migrate --local.
 #include "base/text.h"
 #include "client/cli/config/flags.h"
 
@@ -29,6 +29,26 @@ std::string conflict_with_local(const Settings& s, const MigrateArgs& args) {
   if (!args.coordination_given && !args.break_glass && s.party.empty() && !s.quorum && s.expect.empty()) return {};
   return "local is set in syzygy.toml or SYZYGY_LOCAL, but this run also has settings for coordination. Pass "
          "--local=false to migrate through the daemon, or --local for a development database";
+}
+
+void declare_withdraw(CLI::App& app, Commands& commands, Settings& s) {
+  auto& args = commands.arguments_of<WithdrawArgs>("withdraw");
+  auto [sub, flags] =
+      add_command(commands, app, "withdraw", "Withdraw or correct a merged migration that is not applied");
+  sub->add_option("migration", args.migrations, "The migrations, e.g. 0003")->required();
+  flags->text("--reason", s.reason, "Reason, written in the file");
+  sub->add_flag("--corrected", args.corrected, "Keep the file as this branch has edited it. Only on the command line");
+  flags->text("--base", args.base, "The git revision on which it is merged [the default branch]");
+  add_stages(*flags, s);
+  add_directory(*flags, s);
+  add_dialect(*flags, s);
+  add_output(*flags, s);
+  sub->footer(R"(Examples:
+  syzygy withdraw 0003 --reason "the mobile app still reads fax"     # the file stays, and does nothing
+  syzygy withdraw 0004 --corrected --reason "failed on duplicates"   # after you have edited it
+
+Only files change. migrate then refuses a database in which the earlier text is applied, begun or queued.
+Exit codes: 0 written; 2 usage or git error; 65 no such merged migration, or it cannot be withdrawn.)");
 }
 
 }  // namespace
@@ -79,6 +99,8 @@ Exit codes: 0 written; 2 usage, syzygy.toml exists, or --dir is needed; 65 the d
   syzygy new add_email
 
 Exit codes: 0 created; 2 usage, or the files cannot be written; 65 invalid name, or the directory cannot be read.)");
+
+  declare_withdraw(app, commands, s);
 
   const auto add_project = [&](const std::string& name, const std::string& help) {
     const std::pair<CLI::App*, Flags*> command = add_command(commands, app, name, help);

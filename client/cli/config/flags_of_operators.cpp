@@ -86,8 +86,9 @@ void declare_history(CLI::App& app, Commands& commands, Settings& s) {
   add_directory(*adopt_flags, s);
   add_actor(*adopt_flags, s);
   add_output(*adopt_flags, s);
-  auto [accept, accept_flags] = add_command(commands, *history, "accept",
-                                            "Accept the new checksum of an applied migration whose file has changed");
+  auto [accept, accept_flags] =
+      add_command(commands, *history, "accept",
+                  "Accept the new text of a changed migration that is applied, or withdrawn after it began");
   accept->add_option("migration", args.step, "The migration, e.g. 0003")->required();
   add_target(*accept_flags, s);
   add_database(*accept_flags, s);

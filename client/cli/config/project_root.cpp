@@ -18,6 +18,7 @@ struct NeedsDirectory {
   bool operator()(const MigrateArgs&) const { return true; }
   bool operator()(const RunArgs&) const { return true; }
   bool operator()(const NewArgs&) const { return true; }
+  bool operator()(const WithdrawArgs&) const { return true; }
   bool operator()(const ListArgs&) const { return true; }
   bool operator()(const RedoArgs&) const { return true; }
   bool operator()(const VerifyArgs&) const { return true; }

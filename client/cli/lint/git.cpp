@@ -99,6 +99,22 @@ class Git {
     return files({"ls-files", "--others", "--exclude-standard", "-z", "--", "."});
   }
 
+  [[nodiscard]] Result<std::map<std::string, std::string>> contents(const std::string& commit,
+                                                                    const std::set<std::string>& names) const {
+    std::map<std::string, std::string> found;
+    for (const std::string& name : names) {
+      const std::string object = std::string(commit).append(":./").append(name);
+      Output shown = (*this)({"show", object});
+      if (shown.code != 0) {
+        return failure(
+            ErrorCode::kFailedPrecondition, "GIT_FAILED",
+            "git show " + legible(object) + " failed in " + directory_ + "; run it manually to see the error");
+      }
+      found.emplace(name, std::move(shown.text));
+    }
+    return found;
+  }
+
  private:
   const std::string& directory_;
   std::string flag_;
@@ -135,19 +151,23 @@ Result<BranchFiles> branch_files(const std::string& directory, const std::string
   }
   auto untracked = git.untracked();
   if (!untracked) return std::unexpected(untracked.error());
-  files.added.merge(*untracked);
+  // git calls a file removed if a commit has removed it, even when it is back in the work tree.
+  for (const std::string& name : *untracked) (files.removed.erase(name) > 0 ? files.changed : files.added).insert(name);
   const auto merged = git.differing("A", {base->left_at, base->commit});
   if (!merged) return std::unexpected(merged.error());
-  for (const std::string& name : *merged) {
-    Output shown = git({"show", base->commit + ":./" + name});
-    if (shown.code != 0) {
-      return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
-                     "git show " + printable(revision + ":./" + name) + " failed in " + directory +
-                         "; run it manually to see the error");
-    }
-    files.merged.emplace(name, std::move(shown.text));
-  }
+  auto contents = git.contents(base->commit, *merged);
+  if (!contents) return std::unexpected(contents.error());
+  files.merged = std::move(*contents);
   return files;
+}
+
+Result<std::map<std::string, std::string>> contents_at_merge_base(const std::string& directory,
+                                                                  const std::string& revision,
+                                                                  const std::set<std::string>& names) {
+  const Git git(directory, "--base");
+  const auto base = git.base(revision);
+  if (!base) return std::unexpected(base.error());
+  return git.contents(base->left_at, names);
 }
 
 Result<std::string> default_base(const std::string& directory) {

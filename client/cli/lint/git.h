@@ -22,6 +22,11 @@ struct BranchFiles {
 };
 Result<BranchFiles> branch_files(const std::string& directory, const std::string& base);
 
+// What these changed or removed files contained at the merge base, by name.
+Result<std::map<std::string, std::string>> contents_at_merge_base(const std::string& directory,
+                                                                  const std::string& revision,
+                                                                  const std::set<std::string>& names);
+
 // The revision that a pull request is merged into: as GitHub Actions or GitLab CI name it, or else the default branch.
 // Errors: as above; GIT_REVISION if there is none.
 Result<std::string> default_base(const std::string& directory);

@@ -39,7 +39,7 @@ std::string base_name(const std::filesystem::path& path) {
 
 std::string file_names(const std::vector<CheckedFile>& files) {
   std::string text;
-  for (const CheckedFile& file : files) text += (text.empty() ? "" : ", ") + base_name(file.path);
+  for (const CheckedFile& file : files) text += (text.empty() ? "" : ", ") + base_name(file.path) + file.note;
   return text.empty() ? "nothing" : text;
 }
 
@@ -188,7 +188,8 @@ std::string code_block(const std::string& raw) {
 std::string stage_section(std::string_view title, const std::vector<CheckedFile>& files) {
   std::string text = fmt::format("**{}**\n\n", title);
   for (const CheckedFile& file : std::span(files).first(std::min(files.size(), kCommentFilesMax))) {
-    text += "- " + code_span(file.path) + (file.summary.empty() ? "" : ": " + code_span(file.summary)) + "\n";
+    text +=
+        "- " + code_span(file.path) + file.note + (file.summary.empty() ? "" : ": " + code_span(file.summary)) + "\n";
   }
   if (files.size() > kCommentFilesMax) text += fmt::format("- and {} more\n", files.size() - kCommentFilesMax);
   return text + (files.empty() ? "Nothing.\n\n" : "\n");

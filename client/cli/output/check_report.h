@@ -23,7 +23,8 @@ struct CheckProblem {
 
 struct CheckedFile {
   std::string path;
-  std::string summary;  // may be empty
+  std::string summary;    // may be empty
+  std::string note = {};  // follows its name: " (withdrawn)"
 };
 
 struct CheckReport {

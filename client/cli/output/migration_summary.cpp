@@ -8,6 +8,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "migration/rewrite/purpose.h"
+#include "migration/source/amendment.h"
 #include "migration/source/formats.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/split_output.h"
@@ -80,6 +81,7 @@ std::string authored_sentence(migration::Dialect dialect, const migration::Scrip
 std::string migration_summary(migration::Dialect dialect, const migration::Migration& migration) {
   const migration::Script& up = migration.up;
   if (up.cannot_run || up.text.size() > kSummarisedBytesMax) return {};
+  if (migration::is_withdrawn(up)) return "does nothing";
   std::string text = generated_sentence(dialect, up.text);
   if (text.empty()) text = authored_sentence(dialect, up);
   if (text.ends_with('.')) text.pop_back();

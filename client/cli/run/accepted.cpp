@@ -46,6 +46,14 @@ std::set<std::string> earlier_checksums(const migration::AppliedStep& step,
   return equal;
 }
 
+// Whether an operator has let another text take the place of this queued backfill, which is then pending again.
+bool is_given_up(const history::BackfillRecord& backfill, const std::vector<migration::Migration>& directory) {
+  if (backfill.step.direction != Direction::kUp) return false;
+  if (backfill.control != history::BackfillControl::kCancel && !backfill.edit_accepted) return false;
+  const migration::Migration* file = migration::find_migration(directory, backfill.step.id);
+  return file != nullptr && !file->up.cannot_run && !migration::same_file(backfill.step.content, file->up.content);
+}
+
 }  // namespace
 
 void use_accepted_checksums(std::vector<migration::AppliedStep>& applied,
@@ -63,6 +71,10 @@ void use_accepted_checksums(std::vector<migration::AppliedStep>& applied,
 std::vector<migration::AppliedStep> applied_steps_for(const std::vector<migration::Migration>& directory,
                                                       const history::Snapshot& snapshot, applier::Target& target) {
   std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
+  for (const history::BackfillRecord& backfill : snapshot.backfills) {
+    if (!is_given_up(backfill, directory)) continue;
+    std::erase_if(applied, [&](const migration::AppliedStep& step) { return same_id(step.id, backfill.step.id); });
+  }
   if (edited_steps(applied, directory).empty()) return applied;
   if (const auto audit = target.audit()) use_accepted_checksums(applied, directory, *audit);
   return applied;

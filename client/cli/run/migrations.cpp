@@ -15,6 +15,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/accepted.h"
+#include "client/cli/run/amended_steps.h"
 #include "client/cli/run/local_database.h"
 #include "client/cli/run/release_verdict.h"
 #include "history/captured_table.h"
@@ -232,6 +233,10 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
 Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snapshot,
                                                   const migration::CommandFlags& flags) {
   migration::match_history(directory_, history::applied_steps(snapshot));
+  if (auto clear = request_.revert_to ? Result<void>{} : check_amended_not_begun(directory_, snapshot, *target_, flags);
+      !clear) {
+    return std::unexpected(clear.error());
+  }
   const std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
   migration::PlanRequest request = request_;
   request.command_flags = flags;

@@ -2,7 +2,22 @@
 
 #include <algorithm>
 
+#include "migration/source/amendment.h"
+
 namespace syzygy::migration::planning {
+namespace {
+
+Result<void> amended_but_applied(const Migration& file, const CommandFlags& flags) {
+  const char* repair = is_withdrawn(file.up) ? "Undo its changes here by hand; dropped data must come from a backup"
+                                             : "Change it by hand to what the corrected file would have produced";
+  return refuse("STEP_AMENDED",
+                file.up.path + ": migration " + file.id.value + " was " + amendment_text(file.up) +
+                    ".\nBut this database has applied the earlier text, which git log -p shows. " + repair +
+                    ". Then run: " + suggest(suggested::kHistoryAccept, flags, {file.id.value}),
+                {{"id", file.id.value}, {"file", file.up.path}});
+}
+
+}  // namespace
 
 AppliedHistory::AppliedHistory(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                const PlanRequest& request)
@@ -75,6 +90,8 @@ Result<void> AppliedHistory::check_unchanged() const {
   }
   if (changed.empty()) return {};
   const Migration& first = *changed.front();
+  const bool is_amendment = find_amendment(first.up, applied_.at(first.id)->content).has_value();
+  if (is_amendment && moved_from(first) == nullptr) return amended_but_applied(first, request_.command_flags);
   if (const Migration* moved = moved_from(first)) {
     return refuse("STEP_RENUMBERED",
                   first.up.path + ": the file that was applied as migration " + first.id.value +
@@ -125,6 +142,8 @@ Result<void> AppliedHistory::check_visible_to_gate(const Migration& migration, c
 
 Result<void> AppliedHistory::check_order(const Migration& migration, const StageDecision& decision) const {
   if (request_.allow_out_of_order || decision.source == StageSource::kNoStatements) return {};
+  // A branch cannot know which of the later merged migrations are applied.
+  if (request_.for_author ? is_amended(migration.up) : is_withdrawn(migration.up)) return {};
   if (auto visible = check_visible_to_gate(migration, decision); !visible) return visible;
   const StepId& id = migration.id;
   if (migration.any_order || incomplete_.contains(id)) return {};

@@ -10,6 +10,7 @@
 #include "migration/plan/privilege_changes.h"
 #include "migration/plan/stage_decider.h"
 #include "migration/plan/stage_question.h"
+#include "migration/source/amendment.h"
 
 namespace syzygy::migration::planning {
 namespace {
@@ -56,7 +57,8 @@ class ForwardPlanner {
     if (may_wait_) read_definitions(applied);
     for (const IncompleteBackfill& backfill : *request_.backfills) {
       const StepId& id = backfill.step.id;
-      if (!backfill.background || (backfill.cancelled && history_.order().find(id) == nullptr)) continue;
+      const Migration* file = history_.order().find(id);
+      if (!backfill.background || (backfill.cancelled && (file == nullptr || is_withdrawn(file->up)))) continue;
       dependents_.add(id, backfill.statement, backfill.key, definitions_);
       last_queued_ = id;
     }
@@ -123,8 +125,15 @@ class ForwardPlanner {
     if (!question.about.empty())
       return std::unexpected(request_.for_author ? question.ask_author() : question.ask(request_.command_flags));
     if (!refused) return {};
-    if (!request_.for_author) refused->message += question.or_old() + or_all_stages();
+    if (!request_.for_author) refused->message += question.or_old() + or_all_stages() + or_withdraw(*refused);
     return std::unexpected(std::move(*refused));
+  }
+
+  [[nodiscard]] std::string or_withdraw(const Error& refusal) const {
+    const auto deferred = refusal.metadata.find("depends_on");
+    if (request_.stage != PlanStage::kPreDeploy || !refusal.metadata.contains("depends_on_file")) return "";
+    return "\nIf " + deferred->second + " must not run after all, withdraw it: " +
+           suggest(suggested::kWithdraw, request_.command_flags, {deferred->second});
   }
 
   [[nodiscard]] std::string or_all_stages() const {

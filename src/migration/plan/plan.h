@@ -109,9 +109,9 @@ bool may_wait_for_backfill(const std::vector<Migration>& migrations, const std::
 
 // REQUIRES: `migrations` as read_directory() gives them, after match_history(); `applied` in the order of the history,
 // followed by the queued backfills. Errors: kFailedPrecondition or kInvalidArgument; reasons STEP_CHANGED,
-// OUT_OF_ORDER, STAGE_AMBIGUOUS (never of a plan of both stages), PLAN_AMBIGUOUS, STEP_UNKNOWN, BACKFILL_EDITED,
-// BACKFILL_INCOMPLETE, DOWN_MISSING, REVERT_LEAVES_CHILD, REVERT_NOT_IN_DIRECTORY, PLAN_INVALID (to and revert_to
-// together, too many steps), STOPPED (kCancelled), and those of splitting and transactions.
+// STEP_AMENDED, OUT_OF_ORDER, STAGE_AMBIGUOUS (never of a plan of both stages), PLAN_AMBIGUOUS, STEP_UNKNOWN,
+// BACKFILL_EDITED, BACKFILL_INCOMPLETE, DOWN_MISSING, REVERT_LEAVES_CHILD, REVERT_NOT_IN_DIRECTORY, PLAN_INVALID (to
+// and revert_to together, too many steps), STOPPED (kCancelled), and those of splitting and transactions.
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                 const PlanRequest& request);
 

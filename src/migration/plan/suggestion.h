@@ -46,6 +46,7 @@ inline constexpr Command kRedo{"redo", kDatabase | kDirectory};
 inline constexpr Command kResolve{"resolve", kTarget | kDatabase | kDaemon | kReason};
 inline constexpr Command kStatus{"status", kTarget | kDaemon};
 inline constexpr Command kTargetList{"target list", kDaemon};
+inline constexpr Command kWithdraw{"withdraw", kDirectory | kReason};
 
 }  // namespace suggested
 

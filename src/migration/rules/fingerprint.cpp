@@ -186,6 +186,7 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
      " moves its data beside the SQL, as psql does it; a migration cannot: write INSERT"},
     // Hints that the released messages did not have.
     {"; keep only one of them", ""},
+    {". Once restored, a pending migration will run", ""},
     {"; move it below that line", ""},
     {"; add it after the statement", ""},
     {"; end that one first with -- +goose StatementEnd", ""},

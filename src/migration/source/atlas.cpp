@@ -133,11 +133,12 @@ Result<Sums> verified(const Listing& listing) {
   const std::string way_out =
       "; restore it, or, if the change is intended and the migration is not applied anywhere yet, run `atlas migrate "
       "hash`";
+  const std::string will_run = ". Once restored, a pending migration will run";
   for (std::size_t i = 0; i < std::max(sums.of_files.size(), wanted.of_files.size()); ++i) {
     if (i == wanted.of_files.size()) return refuse(1, sums.of_files[i].first + " is not listed here" + way_out);
     const auto& [name, hash] = wanted.of_files[i];
     if (i == sums.of_files.size() || sums.of_files[i].first > name) {
-      return refuse(i + 2, printable(name) + " is listed here but missing from the directory" + way_out);
+      return refuse(i + 2, printable(name) + " is listed here but missing from the directory" + way_out + will_run);
     }
     if (sums.of_files[i].first != name) return refuse(i + 2, sums.of_files[i].first + " is not listed here" + way_out);
     if (sums.of_files[i].second != hash) {
@@ -148,7 +149,7 @@ Result<Sums> verified(const Listing& listing) {
                           "converted them. Add \"*.sql text eol=lf\" to .gitattributes, then delete the files and "
                           "restore them with git checkout; `atlas migrate hash` would break other checkouts");
       }
-      return refuse(i + 2, name + " was changed after its checksum was written" + way_out);
+      return refuse(i + 2, name + " was changed after its checksum was written" + way_out + will_run);
     }
   }
   if (sums.of_all != wanted.of_all) {

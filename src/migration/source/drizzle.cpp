@@ -71,7 +71,9 @@ Result<std::vector<Migration>> read_drizzle(const Listing& listing, const Source
     const auto found = by_file.find(name);
     if (found == by_file.end()) {
       if (options.leave_out.contains((listing.path / name).string())) continue;
-      return bad_journal(listing, legible(name) + " is listed here but missing; restore the file, or remove its entry");
+      return bad_journal(listing, legible(name) +
+                                      " is listed here but missing; restore the file, or remove its entry. Once "
+                                      "restored, a pending migration will run");
     }
     Migration& migration = migrations.emplace_back(std::move(*found->second));
     const SourceFile& file = *std::ranges::lower_bound(listing.files, name, {}, &SourceFile::name);

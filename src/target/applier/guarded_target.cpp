@@ -93,6 +93,9 @@ class GuardedTarget final : public Target {
   Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override {
     return editor_.repair(step, who, reason);
   }
+  Result<void> forget_begun(const StepId& step, std::string_view who, std::string_view reason) override {
+    return editor_.forget_begun(step, who, reason);
+  }
 
   Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const history::RunInfo& run,
                                                                             std::string_view pgoptions) override {

@@ -307,6 +307,9 @@ class Target : public StepTarget {
                                                                std::string_view reason) = 0;
   // The same without a claim, for when there is no daemon. Errors: STEP_NOT_BEGUN, STEP_RUNS.
   virtual Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) = 0;
+  // An operator has undone what a failed or interrupted step committed: removes its mark, audited. Errors:
+  // STEP_NOT_BEGUN, STEP_RUNS.
+  virtual Result<void> forget_begun(const StepId& step, std::string_view who, std::string_view reason) = 0;
   // An operator has verified that such a step is complete: replaces its mark with its history row, audited. `last` is
   // as in ApplyOptions. If run.incarnation is set, the claim must be this run's. Errors: CLAIM_LOST, STEP_NOT_BEGUN,
   // STEP_RUNS.

@@ -157,7 +157,10 @@ std::string message_of(const ChangedSource& change, Merged merged) {
   }
   if (merged != Merged::kNo) {
     text += merged == Merged::kYes ? "\nThis file is merged, so" : "\nIf it is merged,";
-    text += " a database may have applied it. Restore " + source + ", and make the change in a new migration.";
+    text += " a database may have applied it. Restore " + source +
+            ", and make the change in a new migration; the old SQL will still run where it is pending. To prevent "
+            "that, make the code do nothing, and run: syzygy withdraw " +
+            shown(change.number) + " --reason \"...\"";
   }
   text += change.removed ? "\nIf the code has moved, set sources under [capture]. If the SQL should stay without it"
                          : "\nIf the code does the same as before, as after reformatting";

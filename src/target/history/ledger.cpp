@@ -489,9 +489,16 @@ db::Sql<void> Ledger::forget_claims() {
 
 db::Sql<void> Ledger::write_begun(const RunInfo& run, const Step& step) {
   if (auto gone = forget_begun(step.id); !gone) return gone;
+  if (auto noted = note_if_amended(run, step); !noted) return noted;
   return write(ledger_sql(db_, "begin step"),
                {application_, step_key(step.id), step.id.value, std::string(to_string(step.direction)), run.round.value,
                 text_of(run.token), run.incarnation.value});
+}
+
+db::Sql<void> Ledger::note_if_amended(const RunInfo& run, const Step& step) {
+  const auto is_amended = [&](const KnownStep& one) { return one.amended && same_id(one.id, step.id); };
+  if (step.direction != Direction::kUp || std::ranges::none_of(run.directory, is_amended)) return {};
+  return write_audit({std::string(kBeganAmended), step.id, step.content, run.who, "", Instant{}, run.token});
 }
 
 db::Sql<void> Ledger::forget_begun(const StepId& id) {
@@ -506,6 +513,7 @@ db::Sql<void> Ledger::write_backfill_begun(const RunInfo& run, const Step& step)
   RunInfo without_round;
   without_round.token = run.token;
   auto done = write_begun(without_round, step);
+  if (done) done = note_if_amended(run, step);
   if (done) done = write_begun_ended(step.id, "the backfill is incomplete, and resumes where it stopped");
   return done && run.first_deployment ? mark_first_deployment(run) : done;
 }

@@ -132,6 +132,7 @@ class Ledger {
 
  private:
   db::Sql<bool> find_tables();
+  db::Sql<void> note_if_amended(const RunInfo& run, const Step& step);
   // For a database without a version: returns the layout from which to upgrade.
   db::Sql<int> begin_layout();
   db::Sql<std::optional<OtherSchema>> compare_schemas(const db::Rows& rows, bool step_begun);

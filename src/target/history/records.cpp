@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "migration/rewrite/lineage.h"
+#include "migration/source/amendment.h"
 
 namespace syzygy::history {
 
@@ -15,6 +16,7 @@ std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& dire
     if (migration.records_text && !migration.up.cannot_run) steps.back().text = migration.up.text;
     steps.back().captured = migration.up.captured;
     steps.back().backfill = migration.up.backfill.has_value();
+    steps.back().amended = migration::is_amended(migration.up);
     const auto lineage =
         migration.up.captured.records.empty() ? std::nullopt : migration::lineage_of(migration.up.text);
     if (!lineage) continue;

@@ -34,6 +34,7 @@ struct KnownStep {
   migration::Captured captured = {};
   bool backfill = false;
   std::vector<StepId> split_into = {};  // of a captured migration: the further files that `split` made of it
+  bool amended = false;                 // it replaces an earlier text (migration/source/amendment.h)
 };
 std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& directory);
 
@@ -196,6 +197,10 @@ struct HistoryEntry {
   bool reverted = false;  // an up that a later down reverted
   bool adopted = false;
 };
+
+// The AuditEntry::what that tells the mark of an amended migration from one of its earlier text. The entry has the
+// mark's token, and the checksum as its detail. It is stored, so never change it.
+inline constexpr std::string_view kBeganAmended = "begin-amended";
 
 // A manual action, such as break-glass, accept or adopt.
 struct AuditEntry {

@@ -8,7 +8,8 @@ from pathlib import Path
 import psycopg
 
 from ..support.processes import BOUND, Process, wait_until
-from .case import mark, pg_dump, sql
+from ..support.repository import Repository, advice
+from .case import columns, mark, pg_dump, sql
 from .projects import Alembic
 from .test_alembic import AlembicTest
 
@@ -28,6 +29,37 @@ class Sources(AlembicTest):
     def commit(self, project: Alembic) -> None:
         self.git(project, "add", ".")
         self.git(project, "commit", "-m", "change")
+
+    def test_a_drop_that_is_recorded_ahead_is_withdrawn_with_its_code(self) -> None:
+        project, database = self.applied("drop_fax")
+        self.ends(0, project.syzygy("migrate", "--local", "--pre-deploy", database=database), "recorded 0030 ahead")
+        self.merge(project)
+        git = Repository(project.root)
+        git.must("git rm -q alembic/versions/r2_* sql-migrations/0030_*")
+        withdraw = advice(git.run("syzygy check"), "syzygy withdraw")
+        git.must(advice(self.ends(65, git.run(withdraw), "or it will run"), "git checkout"))
+        self.ends(65, git.run(withdraw), "its tool would still run alembic/versions/r2_drop_fax.py")
+        project.write(2, "drop_fax", "pass")
+        self.ends(0, git.run(f"{withdraw}; syzygy check"), "(withdrawn)")
+
+        project.write(3, "colour")
+        self.capture(project)
+        self.capture(project, "--check")
+        self.ends(0, project.syzygy("migrate", "--local", "--pre-deploy", database=database))
+        self.ends(0, project.migrate(database))
+        self.ends(0, project.syzygy("migrate", "--local", database=database), "applied 0030")
+        self.assertEqual(({"fax", "colour"} - set(columns(database)), sql(database, project.history)), (set(), [("r3",)]))
+
+    def test_a_merged_migration_is_captured_again_as_a_correction(self) -> None:
+        project, database = self.applied("drop_fax")
+        self.merge(project)
+        project.write(2, "drop_fax", 'op.drop_column("accounts", "balance")')
+        project.files("0030_*")[0].unlink()
+        self.capture(project)
+        self.ends(0, Repository(project.root).follow_check(), "(corrected)")
+        self.capture(project, "--check")
+        self.ends(0, project.syzygy("migrate", "--local", database=database))
+        self.assertCountEqual(columns(database), ["id", "name", "fax"])
 
     def test_a_change_to_a_merged_migration_is_refused_until_it_is_accepted(self) -> None:
         project, database = self.applied("colour")

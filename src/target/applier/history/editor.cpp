@@ -118,6 +118,34 @@ Result<history::BegunStep> HistoryEditor::repair(const StepId& step, std::string
   return std::move(*outcome);
 }
 
+Result<void> HistoryEditor::forget_begun(const StepId& step, std::string_view who, std::string_view reason) {
+  auto outcome = session_.with_retries<Result<void>>("forget step " + step.value, [&]() -> db::Sql<Result<void>> {
+    const auto refuse = [&](Error why) {
+      db_.rollback();
+      return Result<void>{std::unexpected(std::move(why))};
+    };
+    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
+    const auto fence = ledger_.lock_fence(false);
+    const auto mark = fence ? ledger_.begun(step) : std::unexpected(fence.error());
+    if (!mark) return std::unexpected(mark.error());
+    if (!*fence || !*mark) {
+      return refuse(history_error("STEP_NOT_BEGUN", "Step " + step.value + " is no longer marked as begun in " +
+                                                        db_.describe() + "; nothing was changed."));
+    }
+    const auto free = db_.step_lock_free(db::StepLock::kExclusive);
+    if (!free) return std::unexpected(free.error());
+    if (!*free) return refuse(step_runs(db_.describe(), "accept " + step.value));
+    auto written = ledger_.write_audit({"forget", (*mark)->id, "it had begun, and was undone by hand", std::string(who),
+                                        std::string(reason), Instant{}, (*fence)->claim.token});
+    if (written) written = ledger_.forget_begun(step);
+    if (written) written = db_.commit();
+    if (!written) return std::unexpected(written.error());
+    return Result<void>{};
+  });
+  if (!outcome) return std::unexpected(outcome.error());
+  return std::move(*outcome);
+}
+
 Result<void> HistoryEditor::mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) {
   auto outcome = session_.with_retries<Result<void>>("record step " + step.id.value, [&]() -> db::Sql<Result<void>> {
     if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());

@@ -24,6 +24,7 @@ class HistoryEditor {
   Result<std::vector<history::BegunStep>> settle_begun(const history::RunInfo& run, const std::vector<StepId>& steps,
                                                        std::string_view reason);
   Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason);
+  Result<void> forget_begun(const StepId& step, std::string_view who, std::string_view reason);
   Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason);
   Result<void> record_begun(const history::RunInfo& run, const Step& step, bool last, std::string_view reason);
   Result<history::ListingChange> record_ahead(const std::vector<history::KnownStep>& directory,
