@@ -26,6 +26,7 @@ long          | -          | long random tests, planted bugs and every kill poin
 kill          | -          | daemons, clients and stores killed at random moments
 sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
+team          | -          | a team that releases with the jobs of deploy/ci, and follows every message (SYZYGY_TEAM_RELEASES, 200)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
@@ -157,6 +158,11 @@ check_fleet() {
   build dev fleet
   GLIBC_TUNABLES=glibc.malloc.tcache_count=1000 \
     build/dev/tests/sim/fleet/fleet --weeks "${SYZYGY_FLEET_WEEKS:-10000}" --from "$SYZYGY_SEED" --jobs "$jobs"
+}
+
+check_team() {
+  prepare_programs long
+  in_venv -m tests.e2e.team_year --releases "${SYZYGY_TEAM_RELEASES:-200}" --seed "$SYZYGY_SEED"
 }
 
 check_split() {

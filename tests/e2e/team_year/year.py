@@ -1,0 +1,37 @@
+"""Sets up the servers and the repository, and plays a team."""
+
+import os
+from collections import Counter
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import Callable, Sequence
+
+from ..support.daemon import Daemon
+from ..support.manual import ROOT
+from ..support.postgres import Postgres
+from ..support.processes import ScratchDirectory
+from .environment import World
+from .recipes import github, gitlab
+from .repository import Repository
+from .team import WEIGHTS, Team
+
+RECIPES = ROOT / "deploy/ci"
+HOLD = "500ms"
+
+
+def play(seed: int, releases: int, log: Callable[[str], None], events: Sequence[str] = tuple(WEIGHTS), recipes: Path = RECIPES) -> Counter:
+    """Returns how often each event happened. Raises AssertionError when a promise is broken."""
+    with ExitStack() as stack:
+        root = Path(stack.enter_context(closing(ScratchDirectory("team"))).path)
+        postgres = stack.enter_context(closing(Postgres()))
+        daemon = stack.enter_context(closing(Daemon()))
+        (root / "bin").mkdir()
+        (root / "bin/syzygy").symlink_to(os.environ["SYZYGY"])
+        (root / "bin/psql").symlink_to(postgres.program("psql"))
+        env = {"PATH": f"{root / 'bin'}:{os.environ['PATH']}", "SYZYGY_DAEMON": daemon.grpc}
+        env |= {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
+        world = World(root, env, postgres, daemon, Repository(root, env, HOLD), log)
+        team = Team(world, [github(recipes), gitlab(recipes)], seed)
+        stack.callback(team.production.close)
+        team.play(releases, list(events))
+        return team.happened + Counter(release=team.releases)
