@@ -1,6 +1,7 @@
 """The operator. It knows what each region has deployed, and otherwise does only what a message says."""
 
 import re
+from typing import Callable
 
 from ..support.processes import wait_until
 from .environment import APPLIED_BUT_WITHDRAWN, Environment, Region
@@ -22,13 +23,16 @@ def run_as_printed(environment: Environment, release: Release, command: str) -> 
     return done.out + done.err
 
 
-def follow_job(environment: Environment, recipe: Recipe, region: Region, said: str) -> None:
-    """Acts on what a `migrate --post-deploy` in the region has said."""
-    deployed = region.deployed.commit
+def follow_job(environment: Environment, recipe: Recipe, region: Region, run: Callable[[], str]) -> None:
+    """Runs something that ends with a `migrate --post-deploy` in the region, and acts on what that says."""
+    said, deployed = run(), region.deployed.commit
     if region.scaled_to_zero and (exempt := re.search(r"no instances on purpose, first run: (.*)", said)):
         run_as_printed(environment, region.deployed, exempt[1])
     elif re.search(rf"To deploy {deployed} in {region.name}, run its whole pipeline", said):
-        follow_job(environment, recipe, region, environment.deploy(recipe, region, region.deployed).output)
+        follow_job(environment, recipe, region, lambda: environment.deploy(recipe, region, region.deployed).output)
+    elif f"rerun this command once an instance of {deployed} has started there" in said:
+        environment.wake(region)
+        run()
 
 
 def repair_database(environment: Environment, release: Release, said: str) -> bool:
@@ -60,11 +64,11 @@ def follow_status(environment: Environment, recipe: Recipe, head: Release) -> No
             continue
         if "has started there" in condition:
             environment.wake(region)
-        follow_job(environment, recipe, region, run_as_printed(environment, region.deployed, command))
+        follow_job(environment, recipe, region, lambda: run_as_printed(environment, region.deployed, command))
 
 
 def run_schedule(environment: Environment, recipe: Recipe, region: Region, head: Release) -> None:
-    follow_job(environment, recipe, region, environment.schedule(recipe, region, head).output)
+    follow_job(environment, recipe, region, lambda: environment.schedule(recipe, region, head).output)
 
 
 def await_hold(environment: Environment) -> None:
