@@ -138,7 +138,7 @@ class Databases(Branch):
         self.ends(
             65,
             self.git.run("syzygy run -- true", SYZYGY_TARGET="shop", SYZYGY_REGIONS="eu", SYZYGY_REGION="eu", SYZYGY_RELEASE="v3"),
-            "0002 was withdrawn",
+            "migrate --dry-run prints the repair",
         )
         self.repair("syzygy history accept", "has applied the earlier text", "Undo its changes")
         self.migrate(0, "1 applied")

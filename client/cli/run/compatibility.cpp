@@ -58,7 +58,9 @@ std::string compatibility_advice(const Settings& settings, const v1::Compatibili
     case v1::Compatibility::KIND_UNKNOWN_RELEASE:
       return ". Check the name, or pass its migrations directory with --dir instead of --release";
     case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
-      return ". Restore the file that was applied, and make the change in a new migration";
+      return ". Restore the file that was applied, and make the change in a new migration; the restored one will run "
+             "wherever it is pending. If this release withdraws or corrects it, syzygy migrate --dry-run prints the "
+             "repair";
     case v1::Compatibility::KIND_LACKS_APPLIED:
       return advice_for_lacking(settings, answer);
     case v1::Compatibility::KIND_NEEDS_PENDING:

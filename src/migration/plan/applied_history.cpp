@@ -112,7 +112,8 @@ Result<void> AppliedHistory::check_unchanged() const {
                 first.up.path + ": migration " + first.id.value +
                     " was changed after it was applied (its checksum is now " + first.up.content.substr(0, 12) +
                     ", the history has " + applied_.at(first.id)->content.substr(0, 12) +
-                    "); restore the file and make the change in a new migration, or, if the database already matches "
+                    "); restore the file, which will still run wherever it is pending, and make the change in a new "
+                    "migration, or, if the database already matches "
                     "the file, run: " +
                     suggest(suggested::kHistoryAccept, request_.command_flags, {first.id.value, "--reason", "..."}) +
                     (others.empty() ? "" : " (also changed: " + others + ")"),
