@@ -19,7 +19,16 @@ TEST(MessageCodes, AFailedStatementKeepsItsPlaceNamesAndState) {
                  {"error", "ERROR: could not create unique index \"one\"\nDETAIL: Key (a)=(MARKER) is duplicated."}}}),
       "db/0002_rate.sql:3: ERROR: could not create unique index \"one\" (SQLSTATE 23505)\n"
       "The migration was rolled back.\n"
+      "hint: Some rows violate a constraint. Correct them, or the migration.\n"
       "For the full error, see the applier's output or the database's log.");
+}
+
+TEST(MessageCodes, TheAppliersHintReplacesTheGeneralOneAndIsOneLine) {
+  EXPECT_THAT(
+      describe(
+          {"STATEMENT_FAILED",
+           {{"sql_state", "42501"}, {"leftover", "NOTHING"}, {"hint", "An administrator can run:\nGRANT a TO b;"}}}),
+      testing::EndsWith("rolled back.\nhint: An administrator can run: GRANT a TO b;"));
 }
 
 TEST(MessageCodes, AnUnknownErrorKeepsOnlyItsState) {

@@ -114,6 +114,12 @@ class OnCall(CliTest):
         self.assertEqual(heir.wait(), 0, heir.output())
         self.assertRegex(heir.output(), "the applier was lost: .*us-east")
 
+    def test_the_daemon_has_the_appliers_hint(self) -> None:
+        table = "CREATE TABLE t (n int); INSERT INTO t VALUES (0); ALTER TABLE t ADD CONSTRAINT c CHECK (n > 0) NOT VALID;"
+        site = self.site(True, m0001_table=table, m0002_validate="ALTER TABLE t VALIDATE CONSTRAINT c;")
+        self.assertEqual(site.alone().code, 80)
+        self.assertRegex(site.status(), "hint: The constraint remains NOT VALID .* ALTER TABLE t DROP CONSTRAINT c;")
+
     def test_region_after_region_the_missing_are_named_and_a_vote_ends_on_its_day(self) -> None:
         site = self.site(m0001_users=USERS)
         self.assertEqual(site.together(), [0, 0, 0], site.said())

@@ -72,8 +72,12 @@ struct RunEndOf {
   }
 
   RunEnd operator()(const applier::StepFailed& failure) const {
-    RunReported report = failed_run(
-        at, migrations.in_tool_syntax(failure.unfinished ? failure.report : failure.message), coded_failure(failure));
+    CodedMessage coded = coded_failure(failure);
+    if (const auto hint = coded.arguments.find("hint"); hint != coded.arguments.end()) {
+      hint->second = migrations.in_tool_syntax(hint->second);
+    }
+    RunReported report =
+        failed_run(at, migrations.in_tool_syntax(failure.unfinished ? failure.report : failure.message), coded);
     report.local_message = migrations.failure_text(at.plan.steps[at.index].id, failure);
     if (failure.unfinished) {
       report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;

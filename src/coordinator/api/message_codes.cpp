@@ -145,7 +145,7 @@ struct Rule {
   Kept (*keep)(std::string_view);
 };
 
-// Any message may also have error, sql_state, file, line and leftover, which Rendering handles.
+// Any message may also have error, sql_state, file, line, leftover and hint, which Rendering handles.
 constexpr Rule kRules[] = {
     {"step", as_name},           {"source", as_name},          {"exception", as_name},     {"reason", as_name},
     {"command", as_name},        {"option", as_name},          {"cause", as_name},         {"database", as_name},
@@ -162,6 +162,16 @@ constexpr Sentence kLeftovers[] = {
     {"NOTHING", "The migration was rolled back."},
     {"SOME", "The migration is partly applied."},
     {"UNKNOWN", "The statement committed an unknown part of its work."},
+};
+
+// By the class of its SQLSTATE, for an error for which the applier has no advice of its own.
+constexpr Sentence kHints[] = {
+    {"22", "A value does not fit its type. Correct the rows, or the migration."},
+    {"23", "Some rows violate a constraint. Correct them, or the migration."},
+    {"40", "It conflicted with another transaction, and may succeed if you run it again."},
+    {"42",
+     "The statement does not fit this database. Look for manual changes with syzygy drift, or correct the migration."},
+    {"53", "The database lacks disk space, memory or connections."},
 };
 
 bool is_code(std::string_view code) {
@@ -184,6 +194,7 @@ class Rendering {
     if (!sql_state_.empty()) text.append(" (SQLSTATE ").append(sql_state_).append(")");
     const auto* leftover = std::ranges::find(kLeftovers, given("leftover"), &Sentence::code);
     if (leftover != std::end(kLeftovers)) text.append("\n").append(leftover->text);
+    if (const std::string advice = hint(); !advice.empty()) text.append("\nhint: ").append(advice);
     if (error_ && error_->kept != given("error")) text.append("\n").append(kSeeFullError);
     return text;
   }
@@ -199,6 +210,13 @@ class Rendering {
     if (argument == "error") return error_ ? error_->kept : std::string(kErrorOmitted);
     const auto* rule = std::ranges::find(kRules, argument, &Rule::argument);
     return rule == std::end(kRules) ? std::nullopt : rule->keep(given(argument));
+  }
+
+  [[nodiscard]] std::string hint() const {
+    if (!given("hint").empty()) return clean_text(given("hint"), kPlaceholderBytesMax);
+    const auto* general = std::ranges::find(kHints, sql_state_.substr(0, 2), &Sentence::code);
+    const bool is_failed_step = !given("leftover").empty();
+    return general != std::end(kHints) && is_failed_step ? std::string(general->text) : "";
   }
 
   [[nodiscard]] std::string location() const {

@@ -137,7 +137,10 @@ ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left)
   failed.message = step_.file;
   const std::string advice =
       refused.statement ? explain_statement(error, *refused.statement, failed) : explain_own_query(refused, failed);
-  if (!advice.empty()) failed.message += "\n" + advice;
+  if (!advice.empty()) {
+    failed.message += "\n" + advice;
+    failed.coded.arguments["hint"] = advice;
+  }
   if (failed.unfinished) failed.report = failed.message + "\n" + next_step_after(left, step_.step.id.value, {});
   failed.message += "\n" + next_step_after(left, step_.step.id.value, options_.command_flags);
   return failed;
