@@ -171,7 +171,7 @@ TEST(Cause, AStepIsCalledByItsNameForAsLongAsARoundHoldsIt) {
 TEST(Cause, TheFirstRoundKnowsNobodyWhoIsMissing) {
   Played p;
   p.join("eu-west");
-  EXPECT_EQ(p.cause().text, "Waiting for 2 more parties.");
+  EXPECT_EQ(p.cause().text, "Waiting for 2 more regions.");
   EXPECT_EQ(p.cause().missing_unnamed, 2U);
   EXPECT_TRUE(p.cause().next.empty());
 }
@@ -230,7 +230,7 @@ TEST(Cause, AnExpiredRoundKeepsWhoWasMissing) {
   p.release("0041").later(24h);
   p.join("eu-west").join("us-east").later(31min);
   const std::string said =
-      "Timed out: eu-west, us-east waited for ap-south. Run the pipelines again when all parties are available.";
+      "Timed out: eu-west, us-east waited for ap-south. Run the pipelines again when all regions are available.";
   EXPECT_EQ(p.cause().text, said);
   EXPECT_THAT(p.cause().here, ElementsAre(PartyName{"eu-west"}, PartyName{"us-east"}));
   EXPECT_THAT(p.cause().missing, ElementsAre(PartyName{"ap-south"}));
@@ -397,7 +397,7 @@ TEST(Cause, TheGateSaysWhatRunsAndWhatToType) {
   Cause cause = cause_of(played.record);
   EXPECT_EQ(cause.attention, Attention::kNeedsSomebody) << "eu-west has never reported";
   EXPECT_THAT(cause.text, HasSubstr("The release gate holds 0042: 1 instance of v41 in us-east is running"));
-  EXPECT_THAT(cause.text, HasSubstr("Finish the rollout in us-east"));
+  EXPECT_THAT(cause.text, HasSubstr("Waiting for the rollout in us-east to finish"));
   const std::string inspect = "syzygy presence --target orders";
   const std::string exempt = "syzygy presence exempt eu-west --for 24h --target orders --reason \"...\"";
   EXPECT_THAT(commands_of(cause),
@@ -443,15 +443,25 @@ TEST(Cause, AHealthyHoldOffersOnlyAPause) {
   }
 }
 
-TEST(Cause, AReadyRoundWithoutAProcessAsksForARun) {
+TEST(Cause, AReadyRoundNeedsAnOperatorOnlyIfTheScheduleMissesIt) {
   Played p;
   p.vote("eu-west", "v43", {"0042", "0043"}, 2h).vote("us-east", "v42", {"0042"}, 2h).later(2h);
   ASSERT_EQ(p.record.rounds.size(), 2U);
   EXPECT_THAT(cause_of(p.record, p.record.rounds[0]).text, HasSubstr("Ready to apply up to 0042, but no process"));
   const Cause cause = p.cause();
   EXPECT_THAT(cause.text, HasSubstr("Ready to apply, but no process"));
-  EXPECT_EQ(cause.attention, Attention::kNeedsSomebody);
+  EXPECT_EQ(cause.attention, Attention::kWaits);
   EXPECT_FALSE(cause.next_attempt_at);
+  EXPECT_EQ(p.later(119min).cause().attention, Attention::kWaits);
+  EXPECT_EQ(p.later(1min).cause().attention, Attention::kNeedsSomebody);
+  EXPECT_THAT(p.cause().text, HasSubstr("check the schedule"));
+}
+
+TEST(Cause, VotesForTheDifferentMigrationsOfTwoReleasesAreRoutine) {
+  Played p;
+  p.vote("eu-west", "v43", {"0043"}).vote("us-east", "v42", {"0042"});
+  EXPECT_EQ(p.cause().attention, Attention::kWaits);
+  EXPECT_THAT(p.cause().text, HasSubstr("once all regions run one release"));
 }
 
 TEST(Cause, AReplacedVoteIsNotATimeout) {

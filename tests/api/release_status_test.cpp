@@ -124,7 +124,7 @@ TEST_F(ReleaseState, ARegionThatHasNotDeployedIsNeitherRolledBackNorOfferedToBeS
   vote("eu");
   stop("us", "v1");
   start("us", "v1");
-  EXPECT_EQ(cause().text, "Waiting for votes from us.");
+  EXPECT_EQ(cause().text, "v2 is live in 1 of 2 regions. Waiting for us to deploy it and vote.");
   EXPECT_EQ(cause().label, "Rolling out");
   ASSERT_EQ(cause().next.size(), 1U);
   EXPECT_EQ(cause().next[0].command, "syzygy presence --target shop");
@@ -133,13 +133,54 @@ TEST_F(ReleaseState, ARegionThatHasNotDeployedIsNeitherRolledBackNorOfferedToBeS
   EXPECT_THAT(cause().next.back().command, HasSubstr("excuse shop us"));
 }
 
+TEST_F(ReleaseState, AnOldInstanceNeedsAnOperatorAnHourAfterTheLastVote) {
+  deploy("eu", "v2", "v1");
+  vote("eu");
+  start("us", "v2");
+  EXPECT_EQ(cause().text, "v2 is live in 2 of 2 regions. Waiting for us to vote for it.");
+  vote("us");
+  const auto after_minutes = [&](int minutes) {
+    for (int i = 0; i < minutes; ++i) {
+      wait(56s);
+      start("eu", "v2");
+      start("us", "v1");
+      start("us", "v2");
+    }
+    return cause();
+  };
+  EXPECT_EQ(after_minutes(59).attention, Attention::kWaits);
+  EXPECT_EQ(after_minutes(1).attention, Attention::kNeedsSomebody);
+  EXPECT_THAT(cause().text, testing::EndsWith("Finish the rollout in us."));
+}
+
+TEST_F(ReleaseState, AMigrationThatStaysPendingForDaysNeedsAnOperator) {
+  call("eu", "v2");
+  wait(72h);
+  EXPECT_EQ(cause().attention, Attention::kNeedsSomebody);
+  for (int day = 0; day < 4; ++day) {
+    vote("eu");
+    EXPECT_EQ(cause().attention, Attention::kWaits) << day;
+    wait(23h);
+  }
+  EXPECT_EQ(cause().attention, Attention::kNeedsSomebody);
+  EXPECT_EQ(cause().label, "Overdue");
+}
+
+TEST_F(ReleaseState, RejectedReportsNeedAnOperatorDuringARolloutToo) {
+  deploy("eu", "v2", "v1");
+  vote("eu");
+  round::Record rejecting = record();
+  rejecting.gate.rejected[PartyName{"us"}];
+  EXPECT_EQ(cause_of(rejecting).attention, Attention::kNeedsSomebody);
+}
+
 TEST_F(ReleaseState, ARollbackIsShownFromItsFirstInstanceUntilTheRegionDeploysAgain) {
   deploy("us", "v2", "v1");
   vote("us");
   vote("eu");
   start("us", "v1");
   EXPECT_THAT(cause().text, StartsWith("us rolled back from v2 to v1. The release gate holds 0002"));
-  EXPECT_THAT(cause().text, testing::EndsWith("Finish the rollout in eu."));
+  EXPECT_THAT(cause().text, testing::EndsWith("Waiting for the rollout in eu to finish."));
   stop("us", "v2");
   EXPECT_EQ(cause().label, "Rolled back");
   deploy("us", "v2", "v1");

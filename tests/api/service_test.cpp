@@ -417,7 +417,7 @@ TEST(Summary, TellsWhoIsHereAndWhoIsMissing) {
   EXPECT_EQ(summary(round::Record{}), "Idle.");
   w.submit("orders", engine::join_of("orders", "eu-west", "e1", 3));
   w.submit("orders", engine::join_of("orders", "us-east", "u1", 3));
-  EXPECT_EQ(summary(w.get("orders").value()->record), "2 of 3 here: eu-west, us-east. Waiting for 1 more party.");
+  EXPECT_EQ(summary(w.get("orders").value()->record), "2 of 3 here: eu-west, us-east. Waiting for 1 more region.");
 
   round::Join roster = engine::join_of("billing", "eu-west", "e1", 2);
   roster.quorum = round::Quorum{2, {PartyName{"eu-west"}, PartyName{"us-east"}}};
@@ -457,7 +457,7 @@ TEST(Summary, ManyPartiesAreNotAllNamed) {
     w.submit("orders", engine::join_of("orders", "p" + n, "i" + n, 20));
   }
   const std::string text = summary(w.get("orders").value()->record);
-  EXPECT_EQ(text, "12 of 20 here: p0, p1, p2, p3, p4, p5, p6, p7 and 4 more. Waiting for 8 more parties.");
+  EXPECT_EQ(text, "12 of 20 here: p0, p1, p2, p3, p4, p5, p6, p7 and 4 more. Waiting for 8 more regions.");
 }
 
 TEST(Summary, AVisitIsNamed) {

@@ -209,7 +209,7 @@ class VoteTest(Gated):
         early = syzygy(*self.vote(site, "eu-west", "--timeout", "1s", quorum=1))
         self.assertEqual(early.code, 86, early.err)
         self.assertIn("The vote is kept", early.err)
-        self.assertRegex(early.err, rf"Finish the rollout in eu-west\.\n[^\n]*: syzygy presence --target {site.target} ")
+        self.assertRegex(early.err, rf"Waiting for the rollout in eu-west to finish\.\n[^\n]*: syzygy presence --target {site.target} ")
         self.assertNotIn("--open", early.err)
         last = site.start(*self.vote(site, "eu-west", "--hold", "1s", quorum=1), name="last")
         site.until("gate")

@@ -31,7 +31,7 @@ class Status(GateTest):
 
         self.replace(eu, "eu", "v2")
         self.exits(0, app.vote("eu", "v2", quorum=2))
-        brief = self.says(": Rolling out\n", "Waiting for votes from us")
+        brief = self.says(": Rolling out\n", "v2 is live in 1 of 2 regions")
         self.assertRegex(brief, r"\n  eu +v2 .*\n  us +v1 ")
         self.assertNotRegex(brief, "excuse|token|revision|generation|SUCCEEDED")
         self.assertRegex(app.run("status", "--verbose").out, r"(?s)token \d+.*generation")

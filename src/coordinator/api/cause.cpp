@@ -20,7 +20,7 @@ using round::State;
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
 std::string party_on(const round::Round& r, const PartyName& party, const IncarnationId& incarnation) {
-  if (party.empty()) return "an unknown party";
+  if (party.empty()) return "an unknown region";
   const auto member = std::ranges::find(r.members, incarnation, &round::Member::incarnation);
   const bool known = member != r.members.end() && !incarnation.empty() && !member->host.empty();
   return party.value + (known ? " (host " + member->host + ")" : "");
@@ -82,7 +82,7 @@ Cause working(const round::Record& record, const round::Round& r) {
     }
     if (r.last_run && r.grant && r.last_run->token < r.grant->token) out.text += ", after another applier was lost";
   }
-  if (r.sever) out.text += "; the round was aborted (" + r.sever->reason + ") and is waiting for it to stop";
+  if (r.sever) out.text += "; the run was aborted (" + r.sever->reason + ") and is waiting for it to stop";
   out.text += ".";
   return out;
 }
@@ -93,8 +93,8 @@ Cause recovering(const round::Round& r) {
   out.attention = has_member ? Attention::kWaits : Attention::kNeedsSomebody;
   out.since = r.elected_at;
   out.text = "The applier " + runner_of(r) + " was lost. " +
-             (has_member ? "Another party will take over."
-                         : "No other process is waiting: run the pipeline of any cluster again to continue.");
+             (has_member ? "Another region will take over."
+                         : "No other process is waiting: run the pipeline of any region again to continue.");
   return out;
 }
 
@@ -111,7 +111,7 @@ Cause indeterminate(const round::Record& record, const round::Round& r) {
   }
   out.text = with_stop(out.text) +
              " The target is blocked. Check whether the migration completed and that it is no longer running, then "
-             "resolve the round.";
+             "record the outcome.";
   const auto resolve = [&](const char* verdict, const char* does) {
     std::vector<std::string> arguments{"resolve", "--target", record.target.value};
     // With a database, an outcome that is recorded there takes precedence.
@@ -184,8 +184,8 @@ Cause expired(const round::Record& record, const round::Round& r) {
     return out;
   }
   out.text = "Timed out: " + names_of(waited) + " waited for " +
-             (absent.empty() ? count_of(lacked, "more party", "more parties") : names_of(absent)) +
-             ". Run the pipelines again when all parties are available.";
+             (absent.empty() ? count_of(lacked, "more region", "more regions") : names_of(absent)) +
+             ". Run the pipelines again when all regions are available.";
   if (!absent.empty() && round::is_gated(r.plan) && !record.ballots.empty()) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));
   }
@@ -197,17 +197,17 @@ Cause expired(const round::Record& record, const round::Round& r) {
   return out;
 }
 
-// What is left to say of a target in which nothing else needs attention.
-Cause with_rejections(const round::Record& record, Cause idle) {
+// Rejected reports will close the gate, if they have not already.
+Cause with_rejections(const round::Record& record, Cause cause) {
   std::set<PartyName> parties;
   for (const auto& [party, rejection] : record.gate.rejected) {
     if (!record.gate.exempt.contains(party)) parties.insert(party);
   }
-  if (parties.empty() || idle.attention != Attention::kQuiet) return idle;
-  idle.attention = Attention::kNeedsSomebody;
-  idle.text += legible(" Sidecar reports from " + names_of(parties) +
-                       " are being rejected. Check the sidecars' token and the daemon's log.");
-  return idle;
+  if (parties.empty() || cause.attention == Attention::kNeedsSomebody) return cause;
+  cause.attention = Attention::kNeedsSomebody;
+  cause.text += legible(" Sidecar reports from " + names_of(parties) +
+                        " are being rejected. Check the sidecars' token and the daemon's log.");
+  return cause;
 }
 
 }  // namespace
@@ -282,7 +282,7 @@ Cause cause_of(const round::Record& record, const round::Round& r) {
       out.text = r.prefix > 0 && r.prefix <= r.plan.steps.size()
                      ? "Superseded: only the migrations up to " +
                            step_called(record, r, r.plan.steps[r.prefix - 1].id) + " can be applied now."
-                     : "Superseded: its parties continued with a different plan or quorum.";
+                     : "Superseded: its regions continued with a different plan or quorum.";
       break;
   }
   if (out.here.empty() && r.state != State::kExpired) {

@@ -16,6 +16,10 @@
 namespace syzygy::api {
 namespace {
 
+// After this long, a routine wait needs an operator.
+constexpr Duration kRolloutEndsWithin = std::chrono::hours{1};   // of the last region's vote
+constexpr Duration kScheduleRunsWithin = std::chrono::hours{2};  // the schedules in deploy/ run at least hourly
+
 class Gathering {
  public:
   Gathering(const round::Record& record, const round::Round& r) : record_(record), r_(r) {}
@@ -49,21 +53,21 @@ class Gathering {
     const round::Round* holder = round::holder(record_);
     const std::size_t ready = round::ready_steps(record_, r_, record_.now);
     if (record_.resync) {
-      out_.text = "The quorum is complete; waiting for the target to resynchronise.";
+      out_.text = "The regions are ready; waiting for the target to resynchronise.";
     } else if (holder != nullptr) {
-      out_.text = "The quorum is complete; waiting for another round of this target, which is " +
+      out_.text = "The regions are ready; waiting for another run of this target, which is " +
                   std::string(round::to_string(holder->state)) + ".";
     } else if (ready > 0 && std::ranges::none_of(r_.members, round::is_present)) {
       ready_without_process(ready);
     } else if (ready > 0 && round::first_applier(record_, r_, record_.now) == nullptr) {
       out_.attention = Attention::kNeedsSomebody;
-      out_.text = "The quorum is complete, but no party can apply. Run one of the pipelines without --voter-only.";
+      out_.text = "The regions are ready, but none can apply. Run one of the pipelines without --voter-only.";
     } else if (const round::GateView gate = round::look_at_gate(record_, r_, record_.now); gate.shut) {
       gated(gate);
     } else if (!round::quorum_complete(record_, r_)) {
       lacks_quorum();
     } else {
-      out_.text = "The quorum is complete.";
+      out_.text = "The regions are ready.";
     }
   }
 
@@ -71,12 +75,39 @@ class Gathering {
     // A released client cannot apply a prefix, so what holds the later steps must be shown too.
     const round::GateView gate = round::look_at_gate(record_, r_, record_.now);
     if (gate.shut && gate.needs_action() && gate.step < round::voted_steps(record_, r_)) gated(gate);
-    out_.attention = Attention::kNeedsSomebody;
+    const char* next = "The next migrate --post-deploy in any region, such as a scheduled one, applies it.";
+    if (!round::takes_ballots(r_.plan)) {
+      out_.attention = Attention::kNeedsSomebody;
+      next = "Run the same migrate command again in any region.";
+    } else if (ready_since() + kScheduleRunsWithin <= record_.now) {
+      out_.attention = Attention::kNeedsSomebody;
+      next = "No scheduled run has applied it. Run migrate --post-deploy in any region, and check the schedule.";
+    }
     out_.label = "Ready";
     out_.text = "Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
-                ", but no process is waiting. " +
-                (round::takes_ballots(r_.plan) ? "Run migrate --post-deploy" : "Run the same migrate command again") +
-                " in any region." + (out_.text.empty() ? "" : " " + out_.text);
+                ", but no process is waiting. " + next + (out_.text.empty() ? "" : " " + out_.text);
+  }
+
+  // The last time at which the first step was not ready. Any post-deploy run since then would have applied it.
+  [[nodiscard]] Instant ready_since() const {
+    const round::GateView from_start = round::look_at_gate(record_, r_, Instant{});
+    Instant since = std::max(r_.opened_at, from_start.hold_ends.value_or(Instant{}));
+    for (const auto& [party, ballot] : record_.ballots) since = std::max(since, ballot.voter.joined_at);
+    for (const auto& [release, at] : record_.gate.gone) {
+      if (round::breaks(record_, r_.plan, r_.plan.steps.front(), {}, release)) since = std::max(since, at);
+    }
+    return since;
+  }
+
+  // Old instances usually outlive the last vote by minutes.
+  void await_rollout(const round::GateView& gate, const std::set<PartyName>& live) {
+    const bool overdue = round::Support(record_, r_).decided_at(gate.step) + kRolloutEndsWithin <= record_.now;
+    if (overdue && !gate.paused) {
+      out_.attention = Attention::kNeedsSomebody;
+      out_.text += " Finish the rollout in " + names_of(live) + ".";
+    } else {
+      out_.text += " Waiting for the rollout in " + names_of(live) + " to finish.";
+    }
   }
 
   void on_hold(const round::GateView& gate) {
@@ -109,7 +140,7 @@ class Gathering {
       if (running.live > 0 && record_.catalog->find(running.release) == nullptr) unknown.insert(running.release);
     }
     for (const RegionRollback& rollback : rollbacks_of(record_)) live.erase(rollback.party);
-    if (!live.empty()) out_.text += " Finish the rollout in " + names_of(live) + ".";
+    if (!live.empty()) await_rollout(gate, live);
     if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
     if (!gate.stale_backfill.empty()) out_.attention = Attention::kNeedsSomebody;
     const bool expires = record_.gate.expire_after.count() > 0;
@@ -117,6 +148,7 @@ class Gathering {
     if ((!silent.empty() && !expires) || !gate.blind.empty() || !gate.rejected.empty() || gate.unconfirmed) {
       out_.attention = Attention::kNeedsSomebody;
     }
+    if (!live.empty() && !gate.paused && out_.attention == Attention::kWaits) out_.label = "Rolling out";
     offer_remedies(gate, silent, unknown);
   }
 
@@ -178,7 +210,7 @@ class Gathering {
     out_.missing.assign(absent.begin(), absent.end());
     out_.missing_unnamed = unexplained > absent.size() ? unexplained - absent.size() : 0;
     out_.text = waiting_for(unexplained) + (reasons_.empty() || unexplained == 0 ? "" : " ") + reasons_;
-    if (unexplained == 0 && !explained_.empty()) out_.attention = Attention::kNeedsSomebody;  // no other party is due
+    if (unexplained == 0 && explained_.size() > converging_) out_.attention = Attention::kNeedsSomebody;  // none is due
     if (has_votes_ && round::is_gated(r_.plan) && out_.attention == Attention::kWaits) out_.label = "Rolling out";
 
     std::vector<PartyName> excusable(absent.begin(), absent.end());
@@ -220,13 +252,32 @@ class Gathering {
       // The majority comes first, so that both rounds give the same text.
       std::pair sides{with_release(r_, out_.here), with_release(*other, there)};
       if (out_.here.size() < there.size()) std::swap(sides.first, sides.second);
-      because(
-          "The plans of " + sides.first + " and of " + sides.second + " differ: " +
-          classification_difference(record_, r_, *other)
-              .value_or(round::first_difference(r_.plan, other->plan) + ". Deploy the same migrations in all regions") +
-          ".");
+      const auto of_settings = classification_difference(record_, r_, *other);
+      // As while a release that withdraws a migration replaces the one that has it.
+      const bool converges = !of_settings && are_other_releases(r_, *other);
+      if (converges) converging_ += there.size();
+      const char* advice = converges ? ". They will agree once all regions run one release"
+                                     : ". Deploy the same migrations in all regions";
+      because("The plans of " + sides.first + " and of " + sides.second +
+              " differ: " + of_settings.value_or(round::first_difference(r_.plan, other->plan) + advice) + ".");
       out_.counts.push_back(std::to_string(there.size()) + " with a different plan");
     }
+  }
+
+  // The release for which all members that count have voted; empty if there is none.
+  static ReleaseName voted_release(const round::Round& r) {
+    std::set<ReleaseName> releases;
+    for (const round::Member& member : r.members) {
+      if (member.standing != round::Standing::kLive) continue;
+      releases.insert(member.vote_until == Instant{} ? ReleaseName{} : member.release);
+    }
+    return releases.size() == 1 ? *releases.begin() : ReleaseName{};
+  }
+
+  static bool are_other_releases(const round::Round& a, const round::Round& b) {
+    const ReleaseName first = voted_release(a);
+    const ReleaseName second = voted_release(b);
+    return !first.empty() && !second.empty() && first != second;
   }
 
   static std::string with_release(const round::Round& r, const std::vector<PartyName>& parties) {
@@ -278,10 +329,38 @@ class Gathering {
     }
   }
 
+  // "v42 is live in 1 of 3 regions. Waiting for ap, us to deploy it and vote." REQUIRES: all missing parties are named.
+  [[nodiscard]] std::string rollout_of(const ReleaseName& release) const {
+    std::set<PartyName> live = here_;
+    const std::vector<round::Running> running = round::running(record_.gate);
+    for (const round::Running& group : running) {
+      if (group.live > 0) live.erase(group.party);
+    }
+    for (const round::Running& group : running) {
+      if (group.live > 0 && group.release == release) live.insert(group.party);
+    }
+    std::set<PartyName> all = here_;
+    all.insert(out_.missing.begin(), out_.missing.end());
+    std::erase_if(live, [&](const PartyName& party) { return !all.contains(party); });
+    const bool deployed =
+        std::ranges::all_of(out_.missing, [&](const PartyName& party) { return live.contains(party); });
+    return release.value + " is live in " + std::to_string(live.size()) + " of " + std::to_string(all.size()) +
+           " regions. Waiting for " + names_of(out_.missing) + " to " +
+           (deployed ? "vote for it." : "deploy it and vote.");
+  }
+
   [[nodiscard]] std::string waiting_for(std::size_t count) const {
     if (count == 0) return {};
+    const ReleaseName release = round::is_gated(r_.plan) ? voted_release(r_) : ReleaseName{};
+    const auto deploys = [&](const PartyName& party) {  // unlike an approver
+      return record_.gate.reporters.contains(party) || record_.visits.contains(party);
+    };
+    if (!release.empty() && out_.missing.size() == count && explained_.empty() &&
+        std::ranges::all_of(out_.missing, deploys)) {
+      return rollout_of(release);
+    }
     const std::string start = has_votes_ ? "Waiting for votes from " : "Waiting for ";
-    if (out_.missing.empty()) return start + count_of(count, "more party", "more parties") + ".";
+    if (out_.missing.empty()) return start + count_of(count, "more region", "more regions") + ".";
     if (out_.missing.size() > count) return start + std::to_string(count) + " of " + names_of(out_.missing) + ".";
     return start + names_of(out_.missing) +
            (out_.missing_unnamed > 0 ? " and " + std::to_string(out_.missing_unnamed) + " more" : "") + ".";
@@ -292,6 +371,7 @@ class Gathering {
   bool has_votes_ = false;  // a party counts without a process
   std::set<PartyName> here_;
   std::set<PartyName> explained_;  // missing for a known reason
+  std::size_t converging_ = 0;     // of those, how many only have another release
   std::string reasons_;
   Cause out_;
 };

@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "api/alerts.h"
 #include "api/cause_text.h"
 #include "api/release_status.h"
 #include "base/name.h"
@@ -33,8 +34,28 @@ Cause with_deferred(const round::Record& record, Cause idle) {
     out.text += " Post-deploy migrations are paused.";
     out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
     out.next.push_back(suggest_gate_change(record, {"gate", "--resume"}, "When the incident is over"));
+    return out;
+  }
+  const round::CatalogEntry* entry = record.catalog->find(round::key_of(pending.front().step));
+  if (entry != nullptr && entry->first_seen + kOverdueAfter <= record.now) {
+    out.attention = Attention::kNeedsSomebody;
+    out.text += " None has run it for " + std::to_string(kOverdueAfter.count()) + " days; check the pipelines.";
   }
   return out;
+}
+
+// A wait that has outlasted its votes, or any ordinary rollout, will not end by itself.
+Cause with_overdue(const round::Record& record, Cause cause) {
+  if (cause.attention != Attention::kWaits || record.ballots.empty() || record.gate.paused) return cause;
+  for (const Alert& alert : alerts_of(record, kDefaultPatience)) {
+    const bool is_stalled = alert.kind == Alert::Kind::kOverdue || alert.kind == Alert::Kind::kVotesExpired;
+    if (!is_stalled || alert.from > record.now) continue;
+    cause.attention = Attention::kNeedsSomebody;
+    cause.label = "Overdue";
+    cause.text = explain(record, alert).text;
+    break;
+  }
+  return cause;
 }
 
 }  // namespace
@@ -73,6 +94,7 @@ Cause with_release_state(const round::Record& record, Cause of_rounds) {
     const bool aborted = of_rounds.state == round::State::kDissolved || of_rounds.state == round::State::kFailed;
     of_rounds = with_rollbacks(record, aborted ? std::move(of_rounds) : with_deferred(record, std::move(of_rounds)));
   }
+  of_rounds = with_overdue(record, std::move(of_rounds));
   std::optional<Cause> broken = incompatibility_cause(record);
   if (!broken) return of_rounds;
   if (of_rounds.attention == Attention::kQuiet) return *std::move(broken);
