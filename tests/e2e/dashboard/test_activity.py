@@ -53,7 +53,7 @@ class Activity(DashboardCase):
             show.wait_text('[data-hold="0043"]', text)
         self.assertEqual(show.all(".evidence code"), [statement])
         self.assertEqual(show.all("img"), [])
-        self.assertIn("Held", show.text('[data-attention="WAITS"] [data-target="reports"]'))
+        self.assertIn("In use", show.text('[data-attention="WAITS"] [data-target="reports"]'))
 
         show.screen(390, 800)
         self.addCleanup(show.screen, 1280, 900)

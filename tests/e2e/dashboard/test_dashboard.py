@@ -27,7 +27,7 @@ class Dashboard(DashboardCase):
     def test_a_round_from_the_first_join_to_its_outcome_without_a_reload(self) -> None:
         show = self.browser
         self.show("orders")
-        show.wait_text("#detail", "This target has no rounds yet.")
+        show.wait_text("#detail", "No migration has run for this target yet.")
         steps = ["0001_one", "0002_two", "0003_three"]
         roster = {"roster": ["ap-south", "eu-west", "us-east"]}
         self.api.post(
@@ -44,15 +44,15 @@ class Dashboard(DashboardCase):
         show.wait_text('[data-party="eu-west"]', "present")
         show.wait_text("#detail h2", "1 OF 3")
         show.wait_text('[data-party="us-east"]', "missing")
-        show.wait_text('[data-party="ap-south"]', "nothing pending (last step 0000_old)")
+        show.wait_text('[data-party="ap-south"]', "nothing pending (last migration 0000_old)")
         show.wait_text('[data-visit="ap-south"]', "old-image")
         show.wait_text('#targets a[aria-current="page"]', "orders")
-        show.wait_text('#targets a[aria-current="page"]', "Gathering")
+        show.wait_text('#targets a[aria-current="page"]', "Waiting")
         self.api.join("orders", "us-east", steps, roster)
         show.wait_text("#detail h2", "2 OF 3")
         run = self.api.apply("orders", self.api.join("orders", "ap-south", steps, roster))
-        show.wait_text(f'[data-party="{run.party}"]', "applier, token 1")
-        show.wait_text('.path [aria-current="step"]', "Elected")
+        show.wait_text(f'[data-party="{run.party}"]', "is applying")
+        show.wait_text('.path [aria-current="step"]', "Starting")
         run.confirm()
         show.wait_text('.path [aria-current="step"]', "Applying")
         run.progress(1, 3, "0002_two", "waiting for a lock, attempt 2")
@@ -63,7 +63,7 @@ class Dashboard(DashboardCase):
         show.wait_text('[data-outcome="SUCCEEDED"]', f"applied by {run.party}")
         show.wait_text('.path [aria-current="step"]', "Succeeded")
         show.wait_text('#targets a[aria-current="page"]', "Succeeded")
-        show.wait_text(".events", "The round succeeded")
+        show.wait_text(".events", "The run succeeded")
         show.wait_text(".events", "ap-south ran with nothing pending")
         self.assertIn("Succeeded", show.run("return document.getElementById('announce').textContent;"), "said to screen readers")
         self.still_the_same_page()
@@ -83,7 +83,7 @@ class Dashboard(DashboardCase):
         run.confirm()
         run.report("RESULT_FAILED", stepsDone=1, failedStep="0002", message='column "email" does not exist')
         self.browser.wait_text('[data-outcome="FAILED"]', 'column "email" does not exist')
-        self.browser.wait_text('[data-outcome="FAILED"]', "at step 0002")
+        self.browser.wait_text('[data-outcome="FAILED"]', "at migration 0002")
         self.browser.wait_text('[data-step="0002"][data-look="failed"]', "0002")
 
     def test_names_are_text_whatever_they_hold(self) -> None:

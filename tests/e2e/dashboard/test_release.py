@@ -2,6 +2,7 @@
 
 import unittest
 
+from ..support.processes import wait_until
 from .api import listed, new_request, step
 from .case import DashboardCase
 
@@ -26,10 +27,11 @@ class Release(DashboardCase):
 
     def call(self, region, release, **more):
         body = {"request": new_request(), "party": region, "release": release, "manifest": {"steps": SHIPS[release]}}
-        return self.api.post(f"/v1/targets/{self.target}/join", {**body, "snapshot": {"applied": {"steps": self.applied}}, **more})
+        snapshot = {"applied": {"steps": self.applied}, "standing": [one["id"] for one in self.applied], "standingAll": True}
+        return self.api.post(f"/v1/targets/{self.target}/join", {**body, "snapshot": snapshot, **more})
 
     def report(self, region, release, **more):
-        body = {"party": region, "release": release, "instance": f"{region}-{release}"}
+        body = {"party": region, "release": release, "instance": f"{region}-{release}", "host": f"web-{release}.{region}"}
         self.api.post(f"/v1/targets/{self.target}/presences", {**body, **more})
 
     def deploy(self, region, release="v42", replaced="v41"):
@@ -40,7 +42,7 @@ class Release(DashboardCase):
     def vote(self, region, **more):
         drop = {**step("0042"), "stage": "STAGE_POST_DEPLOY", "name": "0042_drop_fax"}
         plan = {"stage": "STAGE_POST_DEPLOY", "steps": [drop]}
-        self.call(region, "v42", plan=plan, quorum={"roster": REGIONS}, voteFor="604800s", **more)
+        return self.call(region, "v42", plan=plan, quorum={"roster": REGIONS}, voteFor="604800s", **more)
 
     def first_screen(self, label, *texts):
         """Checks the label, and that the texts are visible without scrolling."""
@@ -58,6 +60,17 @@ class Release(DashboardCase):
             for text in texts:
                 self.assertIn(text, visible, f"{width} px")
             self.assertFalse(show.run("return document.documentElement.scrollWidth > innerWidth;"))
+        self.assertNotRegex(show.text("main").lower(), r"\b(party|parties|rounds?|fence|fencing|token|lease|held)\b")
+        self.assertEqual(self.is_red(), label in ("Action required", "Failed"))
+
+    def is_red(self):
+        return self.browser.run(
+            """const probe = document.body.appendChild(document.createElement('i'));
+            probe.style.color = 'var(--bad)';
+            const red = getComputedStyle(probe).color;
+            probe.remove();
+            return [...document.querySelectorAll('main *')].some((node) => getComputedStyle(node).color === red);"""
+        )
 
     def offers(self):
         return self.browser.run("return [...document.querySelectorAll('.cause [data-act]')].map((node) => node.dataset.act);")
@@ -76,11 +89,11 @@ class Release(DashboardCase):
         self.vote("eu-west")
         self.deploy("ap-south")
         self.vote("ap-south")
-        self.first_screen("Rolling out", "Waiting for votes from us-east.")
+        self.first_screen("Rolling out", "v42 is live in 2 of 3 regions. Waiting for us-east to deploy it and vote.")
         self.assertEqual(self.offers(), ["pause", "sever"])
         self.deploy("us-east")
         self.deploy("us-east", "v41", "v42")
-        self.first_screen("Rolled back", "us-east rolled back from v42 to v41. Waiting for votes from us-east.", "v41 in us-east")
+        self.first_screen("Rolled back", "us-east rolled back from v42 to v41. v42 is live in 2 of 3 regions.", "v41 in us-east")
         self.assertIn("rolled back from v42 at ", self.browser.text('[data-region="us-east"]'))
         self.assertEqual(self.offers(), ["pause", "sever"])
 
@@ -92,6 +105,7 @@ class Release(DashboardCase):
         self.assertEqual(self.offers()[0], "pause")
         self.confirm("pause")
         self.browser.wait_text(".head .pill", "Paused")
+        wait_until("the header is not green", lambda: "No action required" not in self.browser.text("#needs"))
         self.confirm("resume")
         self.browser.wait_text(".head .pill", "On hold")
 
@@ -103,6 +117,41 @@ class Release(DashboardCase):
         self.report("ap-south", "v41")
         self.first_screen("Action required", "1 instance of v41 in ap-south is running", "no longer safe")
         self.browser.wait_text('#targets [data-attention="NEEDS_SOMEBODY"]', self.target)
+        self.browser.wait_text("[data-incompatible] .hosts", "web-v41.ap-south")
+
+    def test_the_end_of_a_hold_needs_no_action_in_stock(self):
+        for region in REGIONS:
+            self.deploy(region)
+            self.vote(region, hold="1s", voterOnly=True)
+        self.first_screen("Ready", "such as a scheduled one")
+
+    def test_the_applied_migrations_and_the_blocking_hosts_of_mail(self):
+        self.applied = [*(listed(f"00{number}", "STAGE_PRE_DEPLOY") for number in range(36, 41)), CREATE]
+        for region in REGIONS:
+            self.deploy(region)
+        self.deploy("us-east", "v41", "v42")
+        self.report("us-east", "v42")
+        for region in REGIONS:
+            self.vote(region)
+        self.browser.open(f"{self.daemon.url}/#/t/{self.target}")
+        self.browser.wait_text("[data-holds] .hosts", "web-v41.us-east, since")
+        self.assertEqual(len(self.browser.all(".hosts")), 1)
+        self.assertEqual(self.browser.text("[data-applied]"), "0041, 0040, 0039 and 3 earlier")
+        self.browser.click("[data-applied] summary")
+        self.browser.wait_text("[data-applied]", "0038, 0037, 0036")
+        self.assertFalse(self.is_red())
+
+    def test_a_failure_has_a_headline_and_its_hint_in_payments(self):
+        add = {**step("0042"), "name": "0042_unique_email"}
+        joined = self.call("eu-west", "v41", plan={"stage": "STAGE_PRE_DEPLOY", "steps": [add]}, quorum={"parties": 1})
+        run = self.api.apply(self.target, joined)
+        run.confirm()
+        arguments = {"file": "db/0042.sql", "line": "1", "error": 'ERROR: could not create unique index "one"', "leftover": "NOTHING"}
+        run.report("RESULT_FAILED", failedStep="0042", codedMessage={"code": "STATEMENT_FAILED", "arguments": arguments})
+        self.first_screen("Failed", "Migration 0042_unique_email failed in eu-west.")
+        for text in ('unique index "one"', "Hint: Some rows violate a constraint", "syzygy withdraw 0042 --corrected"):
+            self.assertIn(text, self.browser.text(".cause"))
+        self.assertEqual(self.browser.all("[data-pending]"), ["0042_unique_email"])
 
 
 if __name__ == "__main__":

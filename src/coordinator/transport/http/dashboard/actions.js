@@ -9,7 +9,7 @@ const mayAct = () => !['viewer', 'party'].includes(role) && sessionStorage.getIt
 const act = (what, words, details) => (mayAct() ? h('button', {type: 'button', class: 'act', 'data-do': 'act', 'data-act': what,
   ...Object.fromEntries(Object.entries(details || {}).map(([key, value]) => [`data-${key}`, value]))}, words) : null);
 
-const excuseButton = (target, name) => act('excuse', 'Excuse party…', {party: name, target: target.name});
+const excuseButton = (target, name) => act('excuse', 'Excuse region…', {party: name, target: target.name});
 
 // The daemon suggests no excuse for a region that is reporting.
 const offersExcuse = ({missing = [], next = []}) => missing.length === 1 && next.some((one) => beginsWith(one, 'target', 'excuse'));
@@ -23,7 +23,7 @@ function actionsFor(target, cause, round) {
   const buttons = [
     target.paused ? act('resume', 'Resume…', of) : mayPause ? act('pause', 'Pause…', of) : null,
     key === 'GATHERING' && offersExcuse(cause) ? act('excuse', `Continue without ${missing[0]}…`, {...of, party: missing[0]}) : null,
-    key === 'GATHERING' ? act('sever', 'Abort round…', of) : null,
+    key === 'GATHERING' ? act('sever', 'Abort…', of) : null,
     ['ELECTED', 'APPLYING', 'RECOVERING'].includes(key) && !round.severReason ? act('sever', 'Stop migration…', of) : null,
     // With a database, resolving claims its fence first, which only the command can.
     key === 'INDETERMINATE' && !target.binding ? act('resolve', 'Resolve…', of) : null,
@@ -34,18 +34,18 @@ function actionsFor(target, cause, round) {
 const ACTS = {
   excuse: {
     title: (d) => `Continue without ${d.party}`,
-    what: (d) => `Target ${d.target} will stop waiting for ${d.party}. If all other parties have joined, the migration can start immediately. ` +
+    what: (d) => `Target ${d.target} will stop waiting for ${d.party}. If all other regions are ready, the migration can start immediately. ` +
       `${d.party} will then have nothing to apply.`,
     fields: () => [
       h('label', null, 'Duration', h('select', {name: 'for'}, [['1800s', '30 minutes'], ['7200s', '2 hours'], ['28800s', '8 hours'], ['86400s', '1 day']]
         .map(([value, text]) => h('option', {value, selected: value === '7200s'}, text)))),
     ],
-    button: 'Excuse party',
+    button: 'Excuse region',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/set`, {...common(), excuse: {party: d.party, reason: form.reason}, excuseFor: form.for, newName: true}),  // the daemon named it, nobody typed it
   },
   await: {
     title: (d) => `Wait for ${d.party} again`,
-    what: (d) => `${d.party} will count towards the quorum of ${d.target} again.`,
+    what: (d) => `${d.party} will be required again for the migrations of ${d.target}.`,
     fields: () => [],
     button: 'End excuse',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/set`, {...common(), excuse: {party: d.party}, excuseFor: '0s'}),
@@ -79,15 +79,15 @@ const ACTS = {
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), close: true}),
   },
   sever: {
-    title: (d) => `Abort the round of ${d.target}`,
-    what: () => 'A waiting round is cancelled immediately: its votes end, and its pipelines exit with code 83. ' +
-      'A running migration is asked to stop; committed steps are not rolled back.',
+    title: (d) => `Abort the run of ${d.target}`,
+    what: () => 'A waiting run is cancelled immediately: its votes end, and its pipelines exit with code 83. ' +
+      'A running migration is asked to stop; committed migrations are not rolled back.',
     fields: () => [],
     button: 'Abort',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/sever`, {...common(), ...(d.round ? {roundId: d.round} : {})}),
   },
   resolve: {
-    title: (d) => `Resolve the round of ${d.target}`,
+    title: (d) => `Record the outcome for ${d.target}`,
     what: () => 'The outcome is unknown, so the target is blocked. Verify that the lost run has stopped, check what it changed, then record the outcome.',
     fields: () => [
       h('fieldset', null, h('legend', null, 'Outcome'),

@@ -9,7 +9,7 @@ function activityOf(name) {
   const {holds = [], backfills = []} = known.activity.get(name) || {};
   const entry = (status, text, more) => ({cause: status.cause, label: {text, tone: CAUSE_TONES[attentionOf(status)]}, status, ...more});
   return [
-    ...holds.map((hold) => entry(hold.status, 'Held', {hold})),
+    ...holds.map((hold) => entry(hold.status, 'In use', {hold})),
     ...backfills.map((backfill) => entry(backfill.status, backfill.throttle ? 'Throttled' : BACKFILL_STATES[short(backfill.state, 'STATE_')], {backfill})),
   ].sort((a, b) => urgency(a) - urgency(b));
 }

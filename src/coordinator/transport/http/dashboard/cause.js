@@ -22,15 +22,12 @@ function clocks(cause, round) {
   };
   const {key} = state(round && round.state);
   const how = {GATHERING: 'Waiting since ', RECOVERING: 'Started at ', '': 'Since '}[key] || (ENDS.includes(key) ? 'Ended at ' : 'Running since ');
-  const applier = !ENDS.includes(key) && round && round.applier;
-  const lease = applier ? Date.parse(known.target.now) + milliseconds(applier.leaseLeft) - now() : 0;
   const onlyVotes = key === 'GATHERING' && (round.members || []).every((m) => m.absent || ['STANDING_LEFT', 'STANDING_LAPSED'].includes(m.standing));
   return [
     cause.since ? h('li', null, how, clock(cause.since), h('span', {class: 'quiet'}, `, ${ago(cause.since)}`)) : null,
     until(onlyVotes ? 'The first vote expires at' : 'Times out at', cause.givesUpAt),
     until(key !== 'GATHERING' ? 'Next attempt at' : round.gate && round.gate.onHold ? 'The hold ends at' : 'The gate opens at', cause.nextAttemptAt),
     until('Resynchronisation ends at', known.target.resync && known.target.resync.until),
-    lease > 0 ? h('li', null, `Lease of ${applier.party}: ${span(lease)}`, h('span', {class: 'quiet'}, ', renewed automatically')) : null,
   ].filter(Boolean);
 }
 
@@ -46,6 +43,20 @@ const beginsWith = (next, ...words) => words.every((word, i) => (next.arguments 
 // The page has the table of regions, and a button that pauses.
 const isOnPage = (next) => beginsWith(next, 'presence', '--target') || (mayAct() && beginsWith(next, 'presence', 'gate', '--pause'));
 
+// A short headline, then the error, what it has left behind, and its hint.
+function failure(round) {
+  const {failedStep, applierParty, message = ''} = round.outcome;
+  const [error, ...advice] = message.split('\n');
+  const isFile = failedStep && /^[\w.-]+$/.test(failedStep) && /\.sql(:\d+)?: /.test(error);
+  return [
+    h('p', {class: 'sentence'}, failedStep ? `Migration ${nameOfStep(round, failedStep)}` : 'The run', ' failed', applierParty ? ` in ${applierParty}.` : '.'),
+    error ? h('code', {class: 'error'}, error) : null,
+    advice.map((line) => h('p', {class: 'advice'}, line.startsWith('hint: ') ? [h('b', null, 'Hint: '), line.slice('hint: '.length)] : line)),
+    h('p', {class: 'advice'}, 'Fix the cause, and run the pipeline again.'),
+    isFile ? nextCommands({next: [{does: 'If the migration is wrong, edit it on a branch, and run', command: `syzygy withdraw ${failedStep} --corrected --reason "..."`}]}) : null,
+  ];
+}
+
 function causeSection(target) {
   const cause = causeOf(target);
   const summary = known.summaries.get(target.name);
@@ -53,12 +64,13 @@ function causeSection(target) {
   if (!text) return null;
   const attention = attentionOf({...summary, cause});
   const round = cause.label && !cause.roundId ? null : leading(target);
-  const s = state(round && round.state);
-  const tone = attention === 'QUIET' && !cause.label ? s.tone : CAUSE_TONES[attention];
+  const {key, tone: ended} = badge({...round, cause});
+  const tone = attention === 'QUIET' ? ended : CAUSE_TONES[attention];
+  const failed = key === 'FAILED' && attention === 'NEEDS_SOMEBODY' && !cause.label && !round.severReason && round.outcome;
   const counts = cause.counts || [];
   const times = clocks(cause, round);
   return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Status and next steps'},
-    h('p', {class: 'sentence'}, text),
+    failed ? failure(round) : h('p', {class: 'sentence'}, text),
     counts.length ? h('ul', {class: 'counts'}, counts.map((count) => h('li', null, count))) : null,
     times.length ? h('ul', {class: 'clocks'}, times) : null,
     nextCommands({next: (cause.next || []).filter((next) => !isOnPage(next))}),

@@ -5,17 +5,17 @@ const EVENTS_SHOWN = 40;
 
 const KINDS = {
   all: ['All', () => true],
-  outcomes: ['Rounds', (e, kind) => /^(ROUND_|APPLIER_|SEVERED|DIVERGED|CONVERGED|RESOLUTION)/.test(kind)],
-  parties: ['Parties', (e, kind) => kind.startsWith('PARTY_')],
+  outcomes: ['Runs', (e, kind) => /^(ROUND_|APPLIER_|SEVERED|DIVERGED|CONVERGED|RESOLUTION)/.test(kind)],
+  parties: ['Regions', (e, kind) => kind.startsWith('PARTY_')],
   operators: ['Operators', (e, kind) => Boolean(e.actor) || ['PIN_SET', 'EXCUSED', 'EXCUSE_ENDED', 'ACKNOWLEDGED'].includes(kind)],
-  steps: ['Steps', (e, kind) => kind === 'STEP_PROGRESS'],
+  steps: ['Progress', (e, kind) => kind === 'STEP_PROGRESS'],
 };
 const past = {kind: 'all', text: '', shown: EVENTS_SHOWN, rounds: ROUNDS_SHOWN};  // how somebody looks at it
 
 function eventText(event) {
   const kind = short(event.kind, 'EVENT_KIND_');
   if (kind === 'ROUND_MOVED') {
-    return `The round ${MOVES[short(event.stateTo, 'ROUND_STATE_')] || 'changed state'}${event.text ? `: ${event.text}` : ''}`;
+    return `The run ${MOVES[short(event.stateTo, 'ROUND_STATE_')] || 'changed state'}${event.text ? `: ${reasonOf(event)}` : ''}`;
   }
   if (kind === 'RELEASE_CAME' && event.text) return `First ${event.text} instance in ${event.party} started`;
   if (kind === 'RELEASE_GONE' && event.text) return `Last ${event.text} instance in ${event.party} stopped`;
@@ -27,7 +27,7 @@ function eventText(event) {
   if (kind === 'PARTY_VISITED' && event.text) return `${event.party} ran with ${event.text}`;
   const words = EVENTS[kind] || kind.toLowerCase().replaceAll('_', ' ');
   const whole = event.party && words[0] === words[0].toLowerCase() ? `${event.party} ${words}` : words;
-  return [whole, event.token && kind === 'APPLIER_GRANTED' ? ` with fencing token ${event.token}` : '', event.text ? `: ${event.text}` : '',
+  return [whole, event.text ? `: ${event.text}` : '',
     event.actor ? ` (by ${event.actor})` : ''].join('');
 }
 
@@ -38,7 +38,7 @@ function pastRounds() {
     if (!event.roundId) continue;
     const round = rounds.get(event.roundId) || {id: event.roundId, at: event.at, state: 'ROUND_STATE_GATHERING', moved: false, parties: new Set()};
     const kind = short(event.kind, 'EVENT_KIND_');
-    if (kind === 'ROUND_MOVED' && !round.moved) Object.assign(round, {moved: true, state: event.stateTo, text: event.text || '', at: event.at});
+    if (kind === 'ROUND_MOVED' && !round.moved) Object.assign(round, {moved: true, state: event.stateTo, text: reasonOf(event), at: event.at});
     if (kind === 'APPLIER_GRANTED' && !round.applier) round.applier = event.party;
     if (kind === 'PARTY_JOINED') round.parties.add(event.party);
     rounds.set(event.roundId, round);
@@ -50,15 +50,15 @@ function roundsList(target) {
   const rounds = pastRounds();
   if (!rounds.length) return null;
   return [
-    h('h2', null, 'Rounds'),
+    h('h2', null, 'Runs'),
     h('ol', {class: 'rounds'}, rounds.slice(0, past.rounds).map((round) => {
       const s = badge((known.target.rounds || []).find((r) => r.id === round.id && r.state === round.state) || round);
       return h('li', {'data-key': round.id}, h('a', {href: hashOf(target, round.id), 'data-round-link': round.id},
         pill(s.text, s.tone), h('span', {class: 'when'}, clock(round.at)),
-        h('span', {class: 'quiet'}, [round.applier ? `applier ${round.applier}` : '', plural(round.parties.size, 'party', 'parties'), round.text].filter(Boolean).join(' · '))));
+        h('span', {class: 'quiet'}, [round.applier ? `run by ${round.applier}` : '', plural(round.parties.size, 'region', 'regions'), round.text].filter(Boolean).join(' · '))));
     })),
     rounds.length > past.rounds || known.more
-      ? h('button', {type: 'button', class: 'plain', 'data-do': 'earlier-rounds'}, 'Earlier rounds') : null,
+      ? h('button', {type: 'button', class: 'plain', 'data-do': 'earlier-rounds'}, 'Earlier runs') : null,
   ];
 }
 
@@ -80,7 +80,7 @@ function historyCard(target) {
     h('div', {class: 'kinds', role: 'group', 'aria-label': 'Filter the history'},
       Object.entries(KINDS).map(([key, [title]]) => h('button',
         {type: 'button', class: 'plain', 'data-do': 'kind', 'data-kind': key, 'aria-pressed': String(key === past.kind)}, title)),
-      h('input', {type: 'search', id: 'past', placeholder: 'Party, step or word', 'aria-label': 'Search the history', autocomplete: 'off', spellcheck: 'false'})),
+      h('input', {type: 'search', id: 'past', placeholder: 'Region, migration or word', 'aria-label': 'Search the history', autocomplete: 'off', spellcheck: 'false'})),
     lines.length ? h('ol', {class: 'events'}, lines)
       : h('p', {class: 'quiet nothing'}, known.events.length ? 'No loaded events match.' : 'No events yet.'),
     found.length > past.shown || known.more ? h('button', {type: 'button', class: 'plain', 'data-do': 'earlier'}, 'Earlier') : null);

@@ -4,6 +4,8 @@ const PAGE = 200;         // events that are asked for at once
 const PAGES_BACK = 10;    // at most, to find the round that a link names
 const ACTIVITY_MS = 2000;  // between requests for backfills and holds, which have no stream
 const CLOCKS_MS = 5000;   // a renewed lease alone is no news, so the stream does not tell it
+const OVERDUE_MS = 60000;  // nor that a wait has lasted too long
+const INSTANCE_PAGES = 5;  // of 1,000, in which to look for those that block
 
 const known = {
   targets: new Map(),  // name -> summary, as it is listed (withActivity)
@@ -15,6 +17,7 @@ const known = {
   chosen: null,        // a target's name
   round: null,         // the id of one round of it: a link to that
   target: null,        // its state
+  instances: [],       // those of its instances that block a migration, or that one has broken
   problem: '',         // why it cannot be shown
   events: [],          // newest first
   more: false,         // there are earlier ones
@@ -108,7 +111,7 @@ function go() {
 // Watches this target from now on, and no other.
 function follow(name) {
   if (name === known.chosen) return;
-  Object.assign(known, {chosen: name, target: null, problem: '', events: [], more: false});
+  Object.assign(known, {chosen: name, target: null, instances: [], problem: '', events: [], more: false});
   if (one) one.stop();
   one = null;
   links.one = 'idle';
@@ -130,6 +133,7 @@ function follow(name) {
         loadEvents(name, Number(update.target.revision || 0)).then(findRound);
       }
       addEvents(update.events || []);
+      if (!before || groupKeys(before).join() !== groupKeys(update.target).join()) loadInstances();
       announce(before, update.target);
       draw();
     },
@@ -173,10 +177,36 @@ async function findRound() {
   for (let i = 0; round && i < PAGES_BACK && known.more && !found() && known.chosen === chosen && known.round === round; ++i) await loadEarlier();
 }
 
+const groupKey = (of) => JSON.stringify([of.party, of.release]);
+
+// The groups of instances that close the gate of a waiting round.
+const blockingGroups = (target) => (target.rounds || []).flatMap(({gate}) => (gate && gate.shut && gate.holds) || []);
+
+const groupKeys = (target) => [...blockingGroups(target), ...(target.running || []).filter((group) => group.incompatible)].map(groupKey);
+
+async function loadInstances() {
+  const name = known.chosen;
+  const wanted = new Set(known.target ? groupKeys(known.target) : []);
+  const found = [];
+  try {
+    for (let page = 0, after = ''; wanted.size && page < INSTANCE_PAGES && (page === 0 || after); ++page) {
+      const query = `pageSize=1000${after ? `&afterInstance=${encodeURIComponent(after)}` : ''}`;
+      const answer = await (await ask(`v1/targets/${encodeURIComponent(name)}/presences?${query}`)).json();
+      found.push(...(answer.instances || []).filter((instance) => wanted.has(groupKey(instance))));
+      after = answer.nextAfter;
+    }
+  } catch {
+    return;  // the stream tells what is wrong
+  }
+  if (known.chosen === name) known.instances = found;
+  draw();
+}
+
 async function refreshClocks() {
   const name = known.chosen;
   const live = ((known.target && known.target.rounds) || []).some((r) => !ENDS.includes(state(r.state).key));
-  if (!live || links.one !== 'live') return;
+  const waits = known.target && attentionOf(known.target) === 'WAITS';
+  if (!(live || waits) || links.one !== 'live') return;
   try {
     const {target} = await (await ask(`v1/targets/${encodeURIComponent(name)}`)).json();
     if (known.chosen !== name || !target || target.epoch !== known.target.epoch || target.revision !== known.target.revision) return;

@@ -2,7 +2,7 @@
 
 const TARGETS_SHOWN = 1000;
 const FIRST_SHOWN = 60;    // what fills a screen is drawn first, the rest when that has been seen
-const BARRIERS = {WAITING: ['Waiting', 'wait'], OPEN: ['Reached', 'good'], SEVERED: ['Aborted', 'bad']};
+const BARRIERS = {WAITING: ['Waiting', 'wait'], OPEN: ['Reached', 'good'], SEVERED: ['Aborted', 'neutral']};
 
 const rows = new Map();    // name -> {summary, chosen, node}: what stands already stays the same node
 let shownAtMost = FIRST_SHOWN;
@@ -70,7 +70,7 @@ function drawTargets() {
 const nothing = h('p', {class: 'nothing', role: 'status'});
 
 function nothingFound(wanted) {
-  fill(nothing, [h('span', null, `No target matches “${wanted}”. You can search by name, state, party or step.`),
+  fill(nothing, [h('span', null, `No target matches “${wanted}”. You can search by name, state, region or migration.`),
     h('button', {type: 'button', class: 'plain', 'data-do': 'search', 'data-text': ''}, 'Show all')]);
   return nothing;
 }
@@ -90,8 +90,12 @@ function barriersSection(barriers) {
 function drawHeader() {
   const counts = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, 0]));
   for (const summary of listedTargets()) ++counts[attentionOf(summary)];
-  const shown = Object.entries(counts).filter(([key, n]) => n > 0 || (key === 'NEEDS_SOMEBODY' && known.listed && known.targets.size > 0 && (!ready || ready.ok)));
-  fill(by('needs'), shown.map(([key, n]) => (n === 0 ? h('span', {class: 'calm', 'data-key': key}, 'No action required')
+  const isCurrent = known.listed && known.targets.size > 0 && (!ready || ready.ok) && !lostAt;
+  const shown = Object.entries(counts).filter(([key, n]) => n > 0 || (key === 'NEEDS_SOMEBODY' && isCurrent));
+  // A pause is deliberate, but only an operator ends it.
+  const paused = listedTargets().filter((summary) => causeOf(summary).label === 'Paused' || (summary.label || {}).text === 'Paused').length;
+  const calmText = paused ? `${paused} paused` : 'No action required';
+  fill(by('needs'), shown.map(([key, n]) => (n === 0 ? h('span', {class: 'calm', 'data-key': key, 'data-tone': paused ? 'work' : 'good'}, calmText)
     : h('button', {type: 'button', class: 'count', 'data-key': key, 'data-tone': ATTENTION[key].tone, 'data-do': 'group',
       'data-group': key}, ATTENTION[key].count(n)))));
   const [calm, alarm] = ['%23f5b545', '%23e5484d'];  // the sun of the icon, seen in a row of tabs
@@ -151,5 +155,6 @@ function drawConnection() {
     message = ready.detail;
   }
   banner.hidden = message === '';
+  banner.toggleAttribute('data-routine', message.startsWith('Resynchronising'));  // it ends by itself
   if (banner.textContent !== message) banner.textContent = message;
 }

@@ -18,8 +18,14 @@ function empty() {
   circle(76, 66, 6, 'far');
   return h('div', {class: 'empty'}, svg,
     h('h1', null, 'No targets yet'),
-    h('p', null, 'A target appears here when the first party joins it:'),
-    command('syzygy migrate --target orders --party eu-west --quorum 3 --database URL --dir migrations'));
+    h('p', null, 'A target appears here with its first pipeline:'),
+    command('syzygy migrate --target orders --pre-deploy --region eu-west --regions eu-west,us-east --database URL --dir migrations'));
+}
+
+// "0041_add_email and 2 more"
+function roundTitle(round) {
+  const [step, ...rest] = (round.plan || {}).steps || [];
+  return step ? stepName(step) + (rest.length ? ` and ${rest.length} more` : '') : '';
 }
 
 // An earlier round folds away, one that others are in too does not.
@@ -28,7 +34,7 @@ function other(round, target) {
   const live = !ENDS.includes(s.key);
   const key = `round-${round.id}`;
   return h('details', {class: 'card', open: live !== known.open.has(key), 'data-round': round.id, 'data-key': key},
-    h('summary', null, pill(s.text, s.tone), h('span', null, live ? counted(round).join(', ') : `round ${round.generation || 0}`),
+    h('summary', null, pill(s.text, s.tone), h('span', null, live ? counted(round).join(', ') : roundTitle(round)),
       h('span', {class: 'quiet'}, clock(round.endedAt || round.openedAt))),
     roundSections(round, target));
 }
@@ -43,7 +49,7 @@ function visitsSection(target) {
         act('await', 'Wait for it again…', {party: e.party, target: target.name})))] : null,
     visits.length ? [h('h2', null, 'Runs with nothing pending'),
       h('div', {class: 'scroll'}, h('table', null,
-        h('thead', null, h('tr', null, ['Party', 'When', 'Last step', 'Release', 'Host'].map((t) => h('th', {scope: 'col'}, t)))),
+        h('thead', null, h('tr', null, ['Region', 'When', 'Last migration', 'Release', 'Host'].map((t) => h('th', {scope: 'col'}, t)))),
         h('tbody', null, visits.map((v) => h('tr', {'data-visit': v.party}, h('th', {scope: 'row'}, v.party), h('td', null, ago(v.at)),
           h('td', {class: 'mono'}, v.lastStep || '–'), h('td', null, v.release || '–'), h('td', null, v.host || '–'))))))] : null);
 }
@@ -51,8 +57,6 @@ function visitsSection(target) {
 function facts(target) {
   const binding = target.binding || {};
   return h('p', {class: 'facts', 'data-key': 'facts'},
-    h('span', null, `revision ${target.revision || 0}`),
-    target.token ? h('span', null, `token ${target.token}`) : null,
     binding.database ? h('span', null, `database ${binding.database}`) : null,
     binding.application && binding.application !== 'default' ? h('span', null, `application ${binding.application}`) : null,
     target.pin ? h('span', null, `pinned to ${quorumText(target.pin)}${target.pinReason ? `: ${target.pinReason}` : ''}`) : null);
@@ -69,7 +73,7 @@ function targetNodes(target) {
   nodes.push(...urgent.map(activitySection), causeSection(target), releaseSection(target), plansSection(target), regionsSection(target),
     ...activity.filter((entry) => !ended(entry)).map(activitySection));
   if (current) nodes.push(h('article', {class: 'card', 'data-round': current.id, 'data-key': `round-${current.id}`}, roundSections(current, target)));
-  else if (!target.frozen) nodes.push(h('p', {class: 'card quiet'}, 'No rounds yet.'));
+  else if (!target.frozen) nodes.push(h('p', {class: 'card quiet'}, 'No migration has run yet.'));
   for (const round of target.rounds || []) if (round !== current) nodes.push(other(round, target));
   nodes.push(...activity.filter(ended).map(activitySection), visitsSection(target), historyCard(target), facts(target));
   return [nodes, `${target.name} · ${s.text}`];
@@ -82,17 +86,18 @@ function roundNodes(target) {
   const s = badge(round || told || {});
   const at = (round && (round.endedAt || round.openedAt)) || (told && told.at);
   return [[
-    h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, h('a', {href: hashOf(target.name)}, target.name), ' / round'), round || told ? pill(s.text, s.tone) : null,
+    h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, h('a', {href: hashOf(target.name)}, target.name), ' / run'), round || told ? pill(s.text, s.tone) : null,
       at ? clock(at) : null),
     round ? h('article', {class: 'card', 'data-round': round.id}, roundSections(round, target))
-      : told ? h('p', {class: 'card'}, told.text || s.text, told.applier ? h('small', {class: 'quiet'}, ` applier ${told.applier}`) : null)
-      : h('p', {class: 'card quiet'}, known.events.length ? 'This round was not found in the retained history.' : 'Loading…'),
+      : told ? h('p', {class: 'card'}, told.text || s.text, told.applier ? h('small', {class: 'quiet'}, ` run by ${told.applier}`) : null)
+      : h('p', {class: 'card quiet'}, known.events.length ? 'This run was not found in the retained history.' : 'Loading…'),
     historyCard(target),
-  ], `${target.name} · round · ${s.text}`];
+  ], `${target.name} · run · ${s.text}`];
 }
 
 function drawDetail() {
   const main = by('detail');
+  main.toggleAttribute('data-urgent', [known.target || {}, ...activityOf(known.chosen)].some(({cause}) => attentionOf({cause}) === 'NEEDS_SOMEBODY'));
   const back = h('a', {class: 'back', href: '#/', 'data-key': 'back'}, '‹ All targets');
   if (!known.chosen) {
     if (known.listed) fill(main, [known.targets.size ? h('p', {class: 'quiet'}, 'All targets are archived.') : empty()]);
@@ -100,7 +105,7 @@ function drawDetail() {
   }
   if (!known.target) {
     fill(main, [back, h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, known.chosen)), ...activityOf(known.chosen).map(activitySection),
-      h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'This target has no rounds yet.' : 'Loading…'))]);
+      h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'No migration has run for this target yet.' : 'Loading…'))]);
     return known.chosen;
   }
   const [nodes, title] = known.round ? roundNodes(known.target) : targetNodes(known.target);
@@ -221,6 +226,7 @@ document.addEventListener('click', (event) => {
 // A toggle event does not bubble, but can be caught on its way down. What the page itself unfolds is no news.
 document.addEventListener('toggle', (event) => {
   const key = event.target.dataset.key;
+  if (key === 'applied') known.open[event.target.open ? 'add' : 'delete'](key);
   const round = key && ((known.target && known.target.rounds) || []).find((r) => `round-${r.id}` === key);
   if (!round) return;
   const live = !ENDS.includes(state(round.state).key);
@@ -271,6 +277,8 @@ window.addEventListener('pageshow', () => rest(false));
 const every = (ms, job) => setInterval(() => document.hidden || job(), ms);
 every(1000, draw);  // clocks run
 every(CLOCKS_MS, refreshClocks);
+every(CLOCKS_MS, loadInstances);
+every(OVERDUE_MS, () => links.all !== 'live' || loadTargets().catch(() => {}));  // the stream reports a lost connection
 every(ACTIVITY_MS, () => links.all !== 'live' || loadActivity());
 every(10000, checkReady);
 every(5000, () => links.all !== 'live' || loadBarriers());

@@ -32,7 +32,7 @@ function plansSection(target) {
   const those = (r) => (state(r.state).key === 'GATHERING' ? counted(r) : [...new Set((r.members || []).map((m) => m.party))]);
   const whole = (text) => h('tr', {class: 'more'}, h('td', {colspan: shown.length}, text));
   const lines = [];
-  if (from > 0) lines.push(whole(`${plural(from, 'earlier step', 'earlier steps')}, identical in all plans`));
+  if (from > 0) lines.push(whole(`${plural(from, 'earlier migration', 'earlier migrations')}, identical in all plans`));
   for (let i = from; i < to; ++i) {
     const first = i === at;
     lines.push(h('tr', {'data-difference': first && 'first'}, plans.map((steps, side) => {
@@ -48,13 +48,13 @@ function plansSection(target) {
   const stages = new Set(shown.map((r) => r.plan && r.plan.stage));
   return h('section', {class: 'card plans', 'data-key': 'plans'},
     h('h2', null, `${sides.length} different plans`),
-    h('p', {class: 'quiet'}, at < longest ? `The first difference is at step ${at + 1}.`
-      : stages.size > 1 ? 'The steps are identical, but the stages differ.'
-      : 'The steps are identical, but the quorum or the options differ.'),
+    h('p', {class: 'quiet'}, at < longest ? `The first difference is at migration ${at + 1}.`
+      : stages.size > 1 ? 'The migrations are identical, but the stages differ.'
+      : 'The migrations are identical, but the required regions or the options differ.'),
     h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-label': 'The plans side by side'}, h('table', null,
       h('thead', null, h('tr', null, shown.map((r) => h('th', {scope: 'col'},
         h('b', null, those(r).join(', ')),
-        h('span', {class: 'quiet'}, [state(r.state).key === 'GATHERING' ? plural(r.present || 0, 'party', 'parties') : 'left',
+        h('span', {class: 'quiet'}, [state(r.state).key === 'GATHERING' ? plural(r.present || 0, 'region', 'regions') : 'left',
           releases(r).join(', ')].filter(Boolean).join(' · ')))))),
       h('tbody', null, lines))),
     sides.length > shown.length ? h('p', {class: 'quiet'}, `${sides.length - shown.length} more plans are not shown.`) : null);

@@ -3,6 +3,8 @@
 const GATE_MODES = {WARN: 'The release gate only warns', OFF: 'The release gate is off'};
 
 const PENDING_SHOWN = 5;  // so that the rollback stays on the first screen
+const APPLIED_SHOWN = 3;
+const HOSTS_SHOWN = 5;    // of one release in one region
 
 // "v42 in eu, us", for each release that regions run.
 function deployments(regions) {
@@ -11,11 +13,30 @@ function deployments(regions) {
   return [...places].map(([runs, names]) => h('li', null, h('b', null, runs), ` in ${names.join(', ')}`));
 }
 
+// Newest first. The daemon knows only their IDs.
+function appliedList({standing = [], standingAll}) {
+  const ids = [...standing].reverse();
+  const newest = h('span', {class: 'mono'}, ids.slice(0, APPLIED_SHOWN).join(', '));
+  if (ids.length <= APPLIED_SHOWN) return newest;
+  return h('details', {'data-key': 'applied', open: known.open.has('applied')},
+    h('summary', null, newest, h('span', {class: 'quiet'}, ` and ${standingAll ? '' : 'at least '}${ids.length - APPLIED_SHOWN} earlier`)),
+    h('p', {class: 'mono'}, ids.slice(APPLIED_SHOWN).join(', ')));
+}
+
+// What a failed run has left to apply. No round waits for these, so the daemon does not list them.
+function failedSteps(target) {
+  const round = leading(target);
+  if (!round || attentionOf(target) !== 'NEEDS_SOMEBODY' || state(round.state).key !== 'FAILED') return [];
+  return ((round.plan || {}).steps || []).slice((round.outcome || {}).stepsDone || 0);
+}
+
 // proto: ReleaseStatus
 function releaseSection(target) {
-  const {pending = [], pendingOmitted = 0, rollback} = target.releaseStatus || {};
+  const {pending: waiting = [], pendingOmitted = 0, rollback} = target.releaseStatus || {};
+  const pending = waiting.length ? waiting : failedSteps(target);
   const deployed = deployments(target.regions || []);
-  if (!pending.length && !rollback && !deployed.length) return null;
+  const hasApplied = (target.standing || []).length > 0;
+  if (!pending.length && !rollback && !deployed.length && !hasApplied) return null;
   const more = Math.max(0, pending.length - PENDING_SHOWN) + pendingOmitted;
   const item = (one) => h('li', {'data-pending': one.id}, h('span', {class: 'mono'}, one.summary ? one.id : stepName(one)), ' ', one.summary,
     one.running ? [' ', pill('Running', 'work')] : null);
@@ -23,7 +44,8 @@ function releaseSection(target) {
     deployed.length ? [h('dt', null, 'Deployed'), h('dd', null, h('ul', null, deployed))] : null,
     h('dt', null, 'Pending'),
     h('dd', null, pending.length ? h('ul', null, pending.slice(0, PENDING_SHOWN).map(item), more ? h('li', {class: 'quiet'}, `and ${more} more`) : null) : 'Nothing'),
-    rollback ? [h('dt', null, 'Rollback'), h('dd', {'data-rollback': true}, rollback)] : null);
+    rollback ? [h('dt', null, 'Rollback'), h('dd', {'data-rollback': true}, rollback)] : null,
+    hasApplied ? [h('dt', null, 'Applied'), h('dd', {'data-applied': true}, appliedList(target))] : null);
 }
 
 function runningText(running) {
@@ -32,9 +54,20 @@ function runningText(running) {
     .flatMap((part, i) => (i ? [', ', part] : [part]));
 }
 
+// The silent ones first, because an operator must look for those.
+function hostList(group) {
+  const found = known.instances.filter((one) => groupKey(one) === groupKey(group)).sort((a, b) => Boolean(b.silent) - Boolean(a.silent));
+  if (!found.length) return null;
+  const more = (group.live || 0) + (group.silent || 0) - Math.min(found.length, HOSTS_SHOWN);
+  return h('ul', {class: 'hosts'},
+    found.slice(0, HOSTS_SHOWN).map((one) => h('li', null, h('span', {class: 'mono'}, one.host || one.instance),
+      one.silent ? [', last seen at ', clock(one.seen)] : [', since ', clock(one.since)])),
+    more > 0 ? h('li', null, `and ${more} more`) : null);
+}
+
 function voteText(region) {
   if (!region.votedAt) return h('span', {class: 'quiet'}, 'none');
-  const vote = region.voteRelease || 'voted';
+  const vote = region.voteRelease ? `for ${region.voteRelease}` : 'voted';
   return Date.parse(region.voteUntil) > now() ? [vote, h('small', {class: 'quiet'}, 'valid until ', clock(region.voteUntil))]
     : h('span', {class: 'quiet'}, vote, h('small', null, 'ended at ', clock(region.voteUntil)));
 }
@@ -42,10 +75,11 @@ function voteText(region) {
 // `blocking` are the instances that close the gate of a waiting round.
 function regionRow(region, blocking, target) {
   const running = region.running || [];
-  const blocks = (group) => blocking.some((held) => held.party === group.party && held.release === group.release);
+  const blocks = (group) => blocking.some((held) => groupKey(held) === groupKey(group));
   const instances = running.map((group) => h('li', {'data-release': group.release, 'data-holds': blocks(group), 'data-incompatible': Boolean(group.incompatible)},
     `${group.release}: `, runningText(group),
-    group.incompatible ? [' ', pill('Incompatible', 'bad'), h('small', {class: 'quiet'}, group.incompatible.text)] : null));
+    group.incompatible ? [' ', pill('Incompatible', 'bad'), h('small', {class: 'quiet'}, group.incompatible.text)] : null,
+    blocks(group) || group.incompatible ? hostList(group) : null));
   return h('tr', {'data-key': region.party, 'data-region': region.party},
     h('th', {scope: 'row'}, region.party, region.excused ? h('small', null, 'excused') : null),
     h('td', {'data-column': 'release'}, region.runs || region.release || '–',
@@ -66,7 +100,7 @@ function gateSettings(target) {
   return [
     mode && setting('mode', 'neutral', `${mode}${target.gateReason ? `: ${target.gateReason}` : ''}.`),
     paused && setting('pause', 'work', 'Post-deploy migrations are paused.', origin(paused)),
-    override && setting('override', 'bad', [`The release gate is overridden for ${steps(override)} until `, clock(override.until),
+    override && setting('override', 'work', [`The release gate is overridden for ${steps(override)} until `, clock(override.until),
       `. The override covers ${plural(override.instanceCount || 0, 'instance', 'instances')}`,
       override.parties ? ` and the missing reports of ${override.parties.join(', ')}. ` : '. ',
       act('endOverride', 'End override…', {target: target.name})], origin(override)),
@@ -80,7 +114,7 @@ function regionsSection(target) {
   const regions = target.regions || [];
   const settings = gateSettings(target);
   if (!regions.length && !settings.length) return null;
-  const blocking = (target.rounds || []).flatMap(({gate}) => (gate && gate.shut && gate.holds) || []);
+  const blocking = blockingGroups(target);
   return h('section', {class: 'card regions', 'data-key': 'regions'},
     regions.length ? [h('h2', null, 'Regions'), h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-label': 'Releases by region'}, h('table', null,
       h('thead', null, h('tr', null, ['Region', 'Release', 'Vote', 'Instances', 'Blocks'].map((t) => h('th', {scope: 'col'}, t)))),

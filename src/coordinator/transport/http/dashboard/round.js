@@ -17,7 +17,7 @@ function needed(round) {
 }
 
 function quorumText(quorum) {
-  return quorum.roster && quorum.roster.length ? quorum.roster.join(', ') : plural(quorum.parties || 0, 'party', 'parties');
+  return quorum.roster && quorum.roster.length ? quorum.roster.join(', ') : plural(quorum.parties || 0, 'region', 'regions');
 }
 
 function roundSections(round, target) {
@@ -47,18 +47,18 @@ function outcomeSection(round) {
     const whom = outcome.applierParty || '';
     const details = [
       whom ? `${s.key === 'SUCCEEDED' ? 'applied by' : s.key === 'FAILED' ? 'failed in' : 'run by'} ${whom}` : '',
-      outcome.stepsDone ? `${plural(outcome.stepsDone, 'step', 'steps')}${s.key === 'SUCCEEDED' ? '' : ' done'}` : '',
+      outcome.stepsDone ? `${plural(outcome.stepsDone, 'migration', 'migrations')}${s.key === 'SUCCEEDED' ? '' : ' done'}` : '',
       outcome.took && parseFloat(outcome.took) > 0 ? `in ${took(outcome.took)}` : '',
-      outcome.failedStep ? `at step ${nameOfStep(round, outcome.failedStep)}` : '',
+      outcome.failedStep ? `at migration ${nameOfStep(round, outcome.failedStep)}` : '',
       outcome.exitCode ? `exit code ${outcome.exitCode}` : '',
       outcome.inTarget ? 'recorded in the target database' : '',
     ].filter(Boolean).join(' · ');
     notes.push(h('p', {class: 'note', 'data-tone': s.tone, 'data-outcome': s.key}, outcome.message || s.text, details ? h('small', null, details) : null));
   }
-  if (round.severReason) notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `Aborted: ${round.severReason}`));
-  if (round.waitsFor) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, round.waitsFor));
+  if (round.severReason) notes.push(h('p', {class: 'note', 'data-tone': 'neutral'}, `Aborted: ${round.severReason}`));
+  if (round.waitsFor && !causeOf(round).text) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, round.waitsFor));
   for (const other of s.key === 'GATHERING' ? [] : round.diverged || []) {  // while they gather, they stand side by side
-    notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `The plan differs from that of ${(other.otherParties || []).join(', ') || 'another round'}.`,
+    notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `The plan differs from that of ${(other.otherParties || []).join(', ') || 'another run'}.`,
       h('small', null, other.firstDifference || '')));
   }
   return notes.length ? h('section', null, h('h2', {class: 'visually-hidden'}, 'Outcome'), notes) : null;
@@ -75,7 +75,7 @@ function party(name, tone, how, more) {
     how.filter(Boolean).map((line) => h('p', {class: 'how'}, line)), more && more.action);
 }
 
-const GONE = {LAPSED: 'stopped responding (lease expired)', LEFT: 'left', REPLACED: 'was replaced by a newer process'};
+const GONE = {LAPSED: 'stopped responding', LEFT: 'left', REPLACED: 'was replaced by a newer process'};
 
 // One tile for each party: who is missing first, then who applies, then who is here.
 function partiesSection(round, target) {
@@ -98,6 +98,7 @@ function partiesSection(round, target) {
   const visits = new Map((target.visits || []).map((v) => [v.party, v]));
   const tiles = [];
   const elsewhere = new Set((target.rounds || []).filter((r) => r !== round && state(r.state).key === 'GATHERING').flatMap(counted));
+  const urgent = attentionOf({cause}) === 'NEEDS_SOMEBODY';
   const offered = offersExcuse(cause);  // beside the sentence, already
 
   const absent = new Set([...(round.missing || []), ...(cause.missing || [])]);
@@ -111,28 +112,28 @@ function partiesSection(round, target) {
     const visit = visits.get(name);
     if (gathers && elsewhere.has(name)) {
       const conflicts = (round.diverged || []).length > 0;  // otherwise it may only be a release behind
-      tiles.push(party(name, conflicts ? 'bad' : 'wait', [h('b', null, conflicts ? 'has a different plan' : 'is in another round')], {action: offered ? null : excuseButton(target, name)}));
+      tiles.push(party(name, conflicts && urgent ? 'bad' : 'wait', [h('b', null, conflicts ? 'has a different plan' : 'waits for other migrations')], {action: offered ? null : excuseButton(target, name)}));
       continue;
     }
-    tiles.push(party(name, over ? 'neutral' : 'bad', [
+    tiles.push(party(name, over ? 'neutral' : urgent ? 'bad' : 'wait', [
       h('b', null, word),
       m ? [GONE[standing(m)], m.host].filter(Boolean).join(' · ') : '',
-      visit ? `ran ${ago(visit.at)} with nothing pending${visit.lastStep ? ` (last step ${visit.lastStep})` : ''}` : '',
+      visit ? `ran ${ago(visit.at)} with nothing pending${visit.lastStep ? ` (last migration ${visit.lastStep})` : ''}` : '',
     ], {absent: true, action: !gathers || offered ? null : excuseButton(target, name)}));
   }
   const unnamed = !gathers ? 0 : Math.max(0, want - present - absent.size);
-  if (unnamed) tiles.push(party(plural(unnamed, 'more party', 'more parties'), 'neutral', [h('b', null, 'missing'), 'name unknown'], {absent: true}));
+  if (unnamed) tiles.push(party(plural(unnamed, 'more region', 'more regions'), 'neutral', [h('b', null, 'missing'), 'name unknown'], {absent: true}));
 
   const tile = (m) => {
     const applies = applier.incarnation && m.incarnation === applier.incarnation;
     const ran = over && outcome.applierParty === m.party;
-    const how = applies && !over ? `applier, token ${applier.token || 0}${applier.settling ? ', only checking the outcome' : ''}`
-      : ran ? {SUCCEEDED: `applied it, token ${outcome.token || 0}`, FAILED: 'ran it and failed'}[state(round.state).key] || 'ran it'
+    const how = applies && !over ? (applier.settling ? 'is checking the outcome' : 'is applying')
+      : ran ? {SUCCEEDED: 'applied it', FAILED: 'ran it and failed'}[state(round.state).key] || 'ran it'
       : over ? 'took part' : m.absent ? 'voted' : 'present';
     return party(m.party, applies && !over ? 'work' : ran && state(round.state).key !== 'SUCCEEDED' ? state(round.state).tone : 'good', [
       h('b', null, how),
       [m.host, m.release, m.joinedAt ? ['joined ', clock(m.joinedAt, true)] : ''].filter(Boolean).flatMap((part, i) => (i ? [' · ', part] : [part])),
-      m.lent ? 'its vote for another plan includes these steps' : '',
+      m.lent ? 'its vote for another plan includes these migrations' : '',
       m.mayApply || m.absent ? '' : 'votes only',
       m.absent && m.voteUntil && !over ? ['counts until ', clock(m.voteUntil)] : '',
       m.reason || '',
@@ -143,14 +144,14 @@ function partiesSection(round, target) {
   tiles.push(...here.slice(0, TILES_SHOWN).map(tile));
   const rest = here.slice(TILES_SHOWN);
 
-  const words = {SURPLUS: 'not on the roster', EXCUSED: 'excused', REPLACED: 'was replaced by a newer process', LAPSED: 'took part', LEFT: 'took part'};
+  const words = {SURPLUS: 'not a required region', EXCUSED: 'excused', REPLACED: 'was replaced by a newer process', LAPSED: 'took part', LEFT: 'took part'};
   for (const m of members.values()) {
     if (standing(m) === 'COUNTED' || absent.has(m.party)) continue;
     const ran = over && outcome.applierParty === m.party;
     tiles.push(party(m.party, 'neutral', [h('b', null, ran ? 'ran it' : timedOut.includes(m.party) ? 'timed out' : words[standing(m)] || 'not counted'), m.host || '']));
   }
   const tookPart = [...members.values()].filter((m) => ['COUNTED', 'LAPSED', 'LEFT'].includes(standing(m)) && !absent.has(m.party)).length;
-  return h('section', null, h('h2', null, `Parties: ${Math.max(present, over && round.electedAt ? tookPart : timedOut.length)} of ${want}`), h('ul', {class: 'line'}, tiles),
+  return h('section', null, h('h2', null, `Regions: ${Math.max(present, over && round.electedAt ? tookPart : timedOut.length)} of ${want}`), h('ul', {class: 'line'}, tiles),
     rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null);
 }
 
@@ -178,7 +179,7 @@ function stepsSection(round) {
     const [mark, tone, word] = look(first + i);
     const stage = short(step.stage, 'STAGE_').toLowerCase().replace('_', '-');
     const tags = [short(step.direction, 'DIRECTION_') === 'DOWN' ? 'down' : '', stage === 'unknown' ? 'stage unknown' : stage,
-      step.atomic ? '' : 'no transaction', first + i < voted && voted < steps.length ? 'quorum reached' : ''].filter(Boolean).join(' · ');
+      step.atomic ? '' : 'no transaction', first + i < voted && voted < steps.length ? 'has its votes' : ''].filter(Boolean).join(' · ');
     const note = applying && first + i === at && progress && progress.note ? progress.note : '';
     return h('li', {'data-step': step.id, 'data-look': word},
       h('span', {class: 'mark', 'data-tone': tone}, h('span', {'aria-hidden': 'true'}, mark), h('span', {class: 'visually-hidden'}, word)),
@@ -189,8 +190,8 @@ function stepsSection(round) {
   if (first > 0) list.unshift(h('li', {class: 'more'}, `${first} earlier`));
   if (rest > 0) list.push(h('li', {class: 'more'}, `${rest} more`));
   return h('section', null,
-    h('h2', null, `Plan: ${done} of ${plural(steps.length, 'step', 'steps')} done`),
-    h('progress', {'data-tone': s.tone, max: steps.length, value: done, 'aria-label': `${done} of ${steps.length} steps done`}),
+    h('h2', null, `Plan: ${done} of ${plural(steps.length, 'migration', 'migrations')} done`),
+    h('progress', {'data-tone': s.tone, max: steps.length, value: done, 'aria-label': `${done} of ${steps.length} migrations done`}),
     h('ol', {class: 'steps'}, list),
-    h('p', {class: 'quiet mono plan-id'}, `plan ${String(round.planHash || '').slice(0, 12)} · round ${round.id || ''}`));
+    h('p', {class: 'quiet mono plan-id'}, `plan ${String(round.planHash || '').slice(0, 12)} · run ${round.id || ''}`));
 }

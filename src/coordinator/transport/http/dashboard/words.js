@@ -1,58 +1,62 @@
 // ---- words: how states, events and times are said ----
 
 const STATES = {
-  GATHERING: ['Gathering', 'wait'],
-  ELECTED: ['Elected', 'work'],
+  GATHERING: ['Waiting', 'wait'],
+  ELECTED: ['Starting', 'work'],
   APPLYING: ['Applying', 'work'],
   RECOVERING: ['Recovering', 'doubt'],
   SUCCEEDED: ['Succeeded', 'good'],
   FAILED: ['Failed', 'bad'],
-  INDETERMINATE: ['Indeterminate', 'doubt'],
-  EXPIRED: ['Expired', 'neutral'],
+  INDETERMINATE: ['Outcome unknown', 'bad'],
+  EXPIRED: ['Timed out', 'neutral'],
   DISSOLVED: ['Aborted', 'neutral'],
   SUPERSEDED: ['Superseded', 'neutral'],
 };
 const ENDS = ['SUCCEEDED', 'FAILED', 'INDETERMINATE', 'EXPIRED', 'DISSOLVED', 'SUPERSEDED'];
 
 const MOVES = {
-  GATHERING: 'is waiting for parties',
-  ELECTED: 'has an applier',
-  APPLYING: 'is being applied',
-  RECOVERING: 'lost its applier and is electing another',
+  GATHERING: 'is waiting for regions',
+  ELECTED: 'is starting',
+  APPLYING: 'is applying its migrations',
+  RECOVERING: 'lost its applier, and needs another',
   SUCCEEDED: 'succeeded',
   FAILED: 'failed',
-  INDETERMINATE: 'is indeterminate (outcome unknown)',
-  EXPIRED: 'expired',
+  INDETERMINATE: 'has an unknown outcome',
+  EXPIRED: 'timed out',
   DISSOLVED: 'was aborted',
   SUPERSEDED: 'was superseded',
 };
 
+// The stored reasons of the most common moves.
+const REASONS = new Map([['the quorum is complete', 'the regions are ready'], ['no party is waiting', 'no region is waiting']]);
+const reasonOf = (event) => REASONS.get(event.text) || event.text || '';
+
 const EVENTS = {
-  ROUND_OPENED: 'A round opened',
+  ROUND_OPENED: 'A run opened',
   PARTY_JOINED: 'joined',
   PARTY_REPLACED: 'was replaced by a newer process',
   PARTY_LAPSED: 'stopped responding',
   PARTY_REVIVED: 'is back',
   PARTY_LEFT: 'left',
   PARTY_VISITED: 'ran with nothing pending',
-  APPLIER_GRANTED: 'was elected to apply',
-  APPLIER_CLAIMED: 'claimed the fence',
+  APPLIER_GRANTED: 'was chosen to apply',
+  APPLIER_CLAIMED: 'locked out other appliers',
   APPLIER_DECLINED: 'declined to apply',
   STEP_PROGRESS: 'reported progress',
-  SEVERED: 'An operator aborted the round',
+  SEVERED: 'An operator aborted the run',
   ACKNOWLEDGED: 'acknowledged the failure',
-  PIN_SET: 'The pin was set',
+  PIN_SET: 'The required regions were set',
   EXCUSED: 'was excused',
   EXCUSE_ENDED: 'is no longer excused',
   BOUND: 'The target was bound to a database',
-  DIVERGED: 'Two rounds have different plans',
+  DIVERGED: 'Two runs have different plans',
   CONVERGED: 'The plans no longer differ',
-  RESOLUTION_BEGUN: 'An operator began to resolve the round',
+  RESOLUTION_BEGUN: 'An operator began to record the outcome',
   EVIDENCE: 'reported too late to affect the outcome',
-  ROUND_RETIRED: 'The round was moved to the history',
-  GRACE_GIVEN: 'Leases were extended after a restart',
-  TOKEN_RAISED: 'The fencing token was raised to match the database',
-  RESYNC_BEGUN: 'The store was restored or reset; elections are paused',
+  ROUND_RETIRED: 'The run was moved to the history',
+  GRACE_GIVEN: 'Deadlines were extended after a restart',
+  TOKEN_RAISED: 'The daemon caught up with a run that the database has recorded',
+  RESYNC_BEGUN: 'The store was restored or reset; migrations are paused',
   RESYNC_ENDED: 'The target has resynchronised',
   VOTE_STANDS: 'stopped waiting',
   RELEASE_CAME: 'started a release',
@@ -67,19 +71,20 @@ const plural = (n, one, many) => `${n} ${n === 1 ? one : many}`;
 
 function state(value) {
   const key = short(value, 'ROUND_STATE_');
-  const [text, tone] = STATES[key] || ['No round', 'neutral'];
+  const [text, tone] = STATES[key] || ['Idle', 'neutral'];
   return {key, text, tone};
 }
 
-// The label of a round or a target summary. A round that has its quorum but cannot start, for example because of the release gate, is "Held".
+// The label of a round or a target summary. It is red exactly if an operator must act.
 function badge(of) {
   const s = state(of.state);
   if (of.archived) return {...s, text: 'Archived', tone: 'neutral'};
   if (of.label) return {...s, ...of.label};  // of a backfill or a hold (activity.js)
-  const {label, attention} = of.cause || {};
-  if (label) return {...s, text: label, tone: CAUSE_TONES[short(attention, 'ATTENTION_')]};
-  const want = of.needed || needed(of);
-  return s.key === 'GATHERING' && want > 0 && of.present >= want ? {...s, text: 'Held'} : s;
+  const {label} = of.cause || {};
+  const attention = short((of.cause || {}).attention, 'ATTENTION_');
+  if (label) return {...s, text: label, tone: CAUSE_TONES[attention]};
+  if (attention === 'NEEDS_SOMEBODY') return {...s, text: ['FAILED', 'INDETERMINATE', 'EXPIRED'].includes(s.key) ? s.text : 'Action required', tone: 'bad'};
+  return s.key === 'FAILED' && attention === 'QUIET' ? {...s, text: 'Aborted', tone: 'neutral'} : s;
 }
 
 // A step by the name that its file has, where the daemon knows it.
