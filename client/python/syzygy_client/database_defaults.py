@@ -18,6 +18,11 @@ def per_row_sql(field: Any, default: Any, vendor: str) -> Optional[str]:
     return _UUID.get(vendor) if default is uuid.uuid4 and field.get_internal_type() == "UUIDField" else None
 
 
+def unique_default_sql(field: Any) -> Optional[str]:
+    """For a unique field: the expression with which PostgreSQL gives each existing row another value, if it can."""
+    return per_row_sql(field, field.default, "postgresql") if field.unique and not field.primary_key and field.default is uuid.uuid4 else None
+
+
 def set_default(editor: Any, model: Any, field: Any, default: Any) -> None:
     """Any other callable is called once, as Django does to fill a new column."""
     expression = per_row_sql(field, default, editor.connection.vendor)

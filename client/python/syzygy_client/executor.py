@@ -202,12 +202,13 @@ class Run:
         atomic = fake or uses_transaction(self._target.database.connection, step.atomic)
         repeatable = fake or (atomic and is_repeatable(migration))
         locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
+        resumable = not atomic and getattr(migration, "resumable", False)  # online steps
         before = _without_apps(state)  # applying changes the state, also where it fails
         losses, began = 0, time.monotonic()
         while True:
             if self._begin is not None and index in self._asks_at:
                 self._begin(index)
-            guard = StepGuard(self._target, step, self._claim, self._footing, self._who, locks, self._warn)
+            guard = StepGuard(self._target, step, self._claim, self._footing, self._who, locks, self._warn, resumable)
             try:
                 if locks is not None:
                     locks.before_attempt()
@@ -224,7 +225,7 @@ class Run:
                 if self._target.is_lost(error):
                     losses += 1
                     self._tell(index, step.id, Progress(kind=RECONNECTING))
-                    committed = self._recover(step, guard, error, repeatable, losses)
+                    committed = self._recover(step, guard, error, repeatable or resumable, losses)
                     self._tell(index, step.id, Progress())
                     if committed:
                         state = skip(_without_apps(before))
@@ -275,7 +276,7 @@ class Run:
 
     def _recover(self, step: Step, guard: StepGuard, error: Exception, repeatable: bool, losses: int) -> bool:
         """After a lost connection. True: the migration was committed. False: it was rolled back, and may run again."""
-        if guard.marked:
+        if guard.marked and not guard.resumable:
             raise Lost(f"{step.id} runs outside a transaction, and its connection was lost: it may be partly applied") from error
         if losses > LOSSES_MAX:
             raise error

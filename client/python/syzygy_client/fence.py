@@ -325,9 +325,10 @@ class Target:
             except (DatabaseError, InterfaceError):
                 self._db.connection.close()  # the lock ends with the session
 
-    def mark(self, step: Step, claim: Optional[Claim], held: Claim, locked: bool) -> None:
+    def mark(self, step: Step, claim: Optional[Claim], held: Claim, locked: bool, resumable: bool = False) -> None:
         """Records that part of the step may be committed. REQUIRES: :meth:`enter`. `locked`: this session has the step lock."""
-        self._ledger.write_begun(step, held)
+        if not resumable:
+            self._ledger.write_begun(step, held)
         if not locked:  # a pooler would pass the session's settings on to other clients
             return
         self._db.limit_idle_session()

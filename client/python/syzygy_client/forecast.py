@@ -25,14 +25,19 @@ def is_repeatable(migration: Migration) -> bool:
 
 
 def _is_repeatable(operation: Any) -> bool:
+    default = getattr(getattr(operation, "field", None), "default", None)
+    return is_plain_sql(operation) and (not callable(default) or _package(default) in _PURE_DEFAULTS)
+
+
+def is_plain_sql(operation: Any) -> bool:
+    """True if it only sends SQL, within the migration's transaction."""
     methods = (type(operation).database_forwards, type(operation).database_backwards)
     if isinstance(operation, migrations.RunPython) or any(_package(method) not in _SQL_ONLY_PACKAGES for method in methods):
         return False
     if isinstance(operation, migrations.RunSQL):
         texts = [(sql, statements(sql)) for sql in (*scripts(operation.sql), *scripts(operation.reverse_sql))]
         return not any(controls_transaction(parts) or handles_errors(sql, parts) for sql, parts in texts)
-    default = getattr(getattr(operation, "field", None), "default", None)
-    return not callable(default) or _package(default) in _PURE_DEFAULTS
+    return True
 
 
 def _package(function: Any) -> str:

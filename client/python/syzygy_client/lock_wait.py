@@ -19,7 +19,7 @@ from .daemon import Message, printable
 from .databases import ABORTED, IDLE, Postgres, is_lock_timeout, tightened
 from .progress import LOCK_WAIT, Progress
 from .sql_files import read_statements
-from .statements import controls_transaction, handles_errors
+from .statements import controls_transaction, handles_errors, with_blocks_opened
 from .table_locks import ACCESS_EXCLUSIVE, CONFLICTS, Approach, TableLock, table_locks
 
 BRIEF_PAUSES = (0.01, 0.25)  # seconds between attempts, growing: after a short wait in the queue,
@@ -134,6 +134,8 @@ class LockWait:
             self._held, self._search_path = set(), sql
         if not statements or state == ABORTED:
             return self._timed(execute)
+        if "$syzygy$" in sql:
+            statements = with_blocks_opened(sql)
         locks = table_locks(statements)
         if not self._needs_limit(sql, statements, locks):
             return self._timed(execute)

@@ -16,6 +16,22 @@ def statements(sql: str) -> List[str]:
     return [" ".join(one.split()) for one in code.split(";") if one.strip()]
 
 
+def statement_texts(sql: str) -> List[str]:
+    """Each as it is written, without its semicolon."""
+    code = _NO_CODE.sub(lambda match: (" " if match.group()[0] in "-/" else "_") * len(match.group()), sql)
+    return [sql[match.start() : match.end()].strip() for match in re.finditer("[^;]+", code) if match.group().strip()]
+
+
+def with_blocks_opened(sql: str) -> List[str]:
+    """:func:`statements`, with each DO block of ``syzygy split`` that does not commit replaced by the DDL in it."""
+
+    def ddl(block: "re.Match[str]") -> str:
+        inner = statements(re.sub(r"\b(?:BEGIN|THEN)\b", ";", block[1]))
+        return block[0] if "COMMIT" in inner else ";".join(one for one in inner if re.match(r"(?:ALTER|CREATE|DROP|LOCK) ", one))
+
+    return statements(re.sub(r"(?s)\bDO \$syzygy\$(.*?)\$syzygy\$", ddl, sql))
+
+
 def is_plain_query(sql: str) -> bool:
     """A quick test for what a RunPython sends by the million."""
     return ";" not in sql and sql[:6] in ("SELECT", "INSERT", "UPDATE", "DELETE")

@@ -35,6 +35,7 @@ class StepGuard:
         who: str,
         locks: Optional[LockWait],
         warn: Callable[[str], None],
+        resumable: bool = False,
     ) -> None:
         self._target, self._step, self._claim, self._footing, self._who = target, step, claim, footing, who
         self._locks, self._warn = locks, warn
@@ -45,6 +46,7 @@ class StepGuard:
         self._own = False  # the current statement is ours
         self._prelude: Optional[List[Tuple[str, Any]]] = None  # the operations' statements, as long as all of them are SET
         self._began = 0.0
+        self.resumable = resumable  # it keeps its own position in the database, and so needs no mark
         self.started = False  # the migration's code has been called
         self.marked = False  # part of the migration may be committed
         self.recorded: Optional[Footing] = None  # its history row; committed if the guard ends without an error
@@ -64,8 +66,10 @@ class StepGuard:
                 self._target.take_step_lock()
                 self._locked = True
             with self._db.writing():
+                if self.resumable and not self._db.step_lock_free(exclusive=True):  # without a mark, only the lock excludes others
+                    raise Busy
                 self._held = self._target.enter(self._step, self._claim, self._footing, self._who)
-                self._target.mark(self._step, self._claim, self._held, self._locked)
+                self._target.mark(self._step, self._claim, self._held, self._locked, self.resumable)
             self.marked = True
             with self._running():
                 yield

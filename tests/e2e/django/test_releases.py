@@ -63,6 +63,8 @@ class History:
             self.project.install(self._design)
             return "decision"
         self._design = design
+        if db.connection.vendor == "postgresql":
+            self.project.lint(self.project.files() - files)
         was_warned = "old code cannot delete" in self.project.log.getvalue()[began:]
         self._deploy(self._running, Application(design, self._numbers, self._cells), was_warned)
         return "shipped"

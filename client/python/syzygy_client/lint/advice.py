@@ -58,6 +58,11 @@ INSTEAD: Dict[str, str] = {
     "identifier-too-long": "Give it a shorter name: name=… of the index or constraint, db_column, db_table.",
 }
 
+# The rules that online steps satisfy.
+WITH_STEPS = (
+    "check-scan", "create-index", "drop-index", "foreign-key-scan", "rewrite-type", "set-not-null-scan", "unique-scan", "volatile-default",
+)  # fmt: skip
+
 
 class Rule(NamedTuple):
     group: str
@@ -88,6 +93,7 @@ OWN: Dict[str, Rule] = {
         "Move the statement to a RunSQL operation.",
     ),
     "backfill-marker": Rule("cannot work", "error", "Only SQL files run in batches. migrate refuses the migration.", f"{BATCHES} For a small table, remove the comment."),
+    "stale-steps": Rule("cannot work", "error", "migrate refuses a migration whose online steps do not match it.", "Write them again."),
     "model-variable": Rule("quality", "note", "Readers search for the model's name.", "Name the variable after the model."),
     "python-arguments": Rule("quality", "note", "Django passes them by position, but readers expect the usual names.", "def forwards(apps, schema_editor):"),
     "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, states that nothing needs undoing."),

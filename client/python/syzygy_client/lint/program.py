@@ -4,26 +4,35 @@ import os
 import shutil
 import subprocess
 import sys
-from typing import Container, List, Mapping, Optional
+from typing import Container, Dict, List, Mapping, Optional
 
 
 class Failed(Exception):
     """It could not run."""
 
 
-def run(program: str, words: List[str], directory: str, codes: Container[int] = (0, 1), env: Optional[Mapping[str, str]] = None) -> str:
+def without_settings() -> Dict[str, str]:
+    """Each flag of the program has a variable, and those of this process are meant for another command."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("SYZYGY_")}
+
+
+def start(program: str, words: List[str], directory: str, env: Optional[Mapping[str, str]]) -> "subprocess.CompletedProcess[str]":
     if program == "syzygy" and not shutil.which(program):  # pip puts it beside this Python, which PATH need not name
         program = shutil.which(program, path=os.path.dirname(sys.executable)) or program
     if os.path.dirname(program):  # it runs in another directory
         program = os.path.abspath(program)
     try:
-        done = subprocess.run([program, *words], cwd=directory, env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8")
+        return subprocess.run([program, *words], cwd=directory, env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8")
     except OSError as error:
         if isinstance(error, FileNotFoundError):
             raise Failed(
                 f"the program {program} was not found; install a Syzygy release on the PATH, or set its path with --syzygy or SYZYGY"
             ) from None
         raise Failed(f"the program {program} could not be started: {error.strerror}; check --syzygy or SYZYGY") from None
+
+
+def run(program: str, words: List[str], directory: str, codes: Container[int] = (0, 1), env: Optional[Mapping[str, str]] = None) -> str:
+    done = start(program, words, directory, env)
     if done.returncode not in codes or not done.stdout:
         raise Failed(
             done.stderr.strip() or f"{program} exited with code {done.returncode} and no error message; report a bug if this repeats"

@@ -13,12 +13,17 @@ from django.db.migrations.exceptions import NodeNotFoundError
 
 from ..backfills import marked_operations
 from ..forecast import uses_transaction
+from ..online.engine import LOCK_GROUPS
+from ..online.migration import is_written_atomic
+from ..online.planning import obstacle, supports_steps
+from ..online.steps_file import StepsError, StepsFile
+from ..online.steps_file import load as load_steps
 from ..run_python import look_at
-from ..stages.config import enabled
+from ..stages.config import enabled, is_third_party
 from ..stages.findings import review_in
 from ..stages.inference import Inference
 from ..stages.verdict import Kind
-from .advice import INSTEAD, OWN, Rule, for_django, rule_of_operation, rules_of
+from .advice import INSTEAD, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
 from .locks import locked_by
 from .program import Failed, run
 from .report import Finding, Report
@@ -151,7 +156,7 @@ class Project:
             lines = [f"-- {migration}"]
             if stages[key]:
                 lines.append(f"-- syzygy:stage {stages[key]}")
-            if not uses_transaction(self.connection, migration.atomic):
+            if not uses_transaction(self.connection, is_written_atomic(migration)):
                 lines.append("-- syzygy:no-transaction")
             needs = [numbers[parent] for parent in parents(self.loader, key) if parent in numbers] or ([0] if BEFORE in written else [])
             lines.append("-- syzygy:depends " + (" ".join(f"{number:05}" for number in needs) or "none"))
@@ -213,7 +218,7 @@ class Project:
         place = source.place(operation)
         column = place.column if not line else len(source.text(line)) - len(source.text(line).lstrip()) + 1
         finding = Finding(
-            rule, known.group, severity, ".".join(key), source.path, line or place.line, column, message, known.why, INSTEAD.get(rule, known.safe), sql,
+            rule, known.group, severity, ".".join(key), source.path, line or place.line, column, message, known.why, self._advice(key, rule, known), sql,
             source.text(line or place.line), end=line or place.end, operation=operation, hashed=hashed,
         )  # fmt: skip
         if not any(
@@ -245,8 +250,11 @@ class Project:
             one.replace("--server-version", "--flag=--server-version=…").replace("--database", "--flag=--database=URL")
             for one in told["assumptions"]
         ]
+        steps = {key: self._steps(report, key) for key in wanted}
         for one in told["findings"]:
             key = keys[os.path.basename(one["file"])]
+            if _avoided_by(steps[key], one):
+                continue
             operations, lines = files[key].operations, files[key].text.split("\n")
             operation = operations.get(one["line"], -1)
             parts = [part for part in written[key].parts if part.operation == operation]
@@ -272,6 +280,23 @@ class Project:
             )
             if one.get("ignoredBecause") is not None:
                 report.findings[-1].ignored = one["ignoredBecause"]
+
+    def _steps(self, report: Report, key: Key) -> Optional[StepsFile]:
+        migration = self.loader.graph.nodes[key]
+        try:
+            return load_steps(migration) if getattr(migration, "steps", "") and self.dialect == "postgresql" else None
+        except StepsError as error:
+            self._add(report, key, "stale-steps", str(error).partition("\n")[0])
+            return None
+
+    def _advice(self, key: Key, rule: str, known: Rule) -> str:
+        migration, by_hand = self.loader.graph.nodes[key], INSTEAD.get(rule, known.safe)
+        if rule == "stale-steps":
+            return f"Run manage.py syzygysplit {migration}."
+        can_convert = supports_steps(self.connection) and not (is_third_party(key[0]) or obstacle(migration) or getattr(migration, "steps", ""))
+        if can_convert and rule in WITH_STEPS:
+            return f"Run manage.py syzygysplit {migration}, which writes online steps. Without them: {by_hand}"
+        return by_hand
 
     def _look_at_python(self, report: Report, key: Key, written: Written) -> None:
         migration, source = self.loader.graph.nodes[key], self.source(key)
@@ -388,6 +413,16 @@ def _released_wording(message: str) -> str:
     for current, released in _REWORDED:
         message = re.sub(current, released, message)
     return message
+
+
+def _avoided_by(steps: Optional[StepsFile], finding: Dict[str, Any]) -> bool:
+    """Findings are about the migration as it is written. Its steps were linted for locks when they were generated."""
+    if steps is None:
+        return False
+    if finding["group"] in LOCK_GROUPS:
+        return finding["rule"] not in steps.locks
+    is_divided = any(step.deferred for step in steps.steps)
+    return is_divided and (finding["group"] in ("breaks old code", "breaks new code") or finding["rule"] == "stage-ambiguous")
 
 
 def _unread_sql(migration: Any) -> Dict[int, str]:

@@ -116,7 +116,7 @@ class Writer:
         self._state = ProjectState(real_apps=loader.unmigrated_apps)
         self._behind: List[Key] = []  # whose operations the state lacks
         self._digests: Dict[Key, str] = {}
-        self._editor = _editor(connection)
+        self._editor = collecting_editor(connection)
         self._surroundings = (hashlib.sha256(_file_of(self)).hexdigest(), *_surroundings(connection))
 
     def write(self, before: List[Key], plan: List[Key]) -> Dict[Key, Written]:
@@ -262,7 +262,7 @@ def _surroundings(connection: Any) -> Tuple[str, ...]:
     )
 
 
-def _editor(connection: Any) -> Any:
+def collecting_editor(connection: Any) -> Any:
     """Makes schema editors that collect, and name constraints without looking for them."""
     if connection.vendor == "postgresql":
         connection.__dict__.setdefault("pg_version", SERVER_VERSION)  # which Django would ask the server for

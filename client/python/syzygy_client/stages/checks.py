@@ -15,6 +15,8 @@ from django.db.migrations.exceptions import BadMigrationError, CircularDependenc
 from django.db.migrations.loader import MigrationLoader
 
 from ..errors import ConfigurationError
+from ..online.migration import verify
+from ..online.steps_file import StepsError
 from .config import AFTER, Key, enabled, is_third_party
 from .findings import review_each
 from .inference import GENERATED, QUESTION, Inference, remedy
@@ -63,6 +65,7 @@ def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMess
         keys = {key for key in keys if not loader.graph.nodes[key].replaces}  # a squash spans releases, so no stage can fit it
         judged = keys & _written_with_stages(inference)
         yield from _without_stage(inference, keys)
+        yield from _with_stale_steps(inference, keys)
         for finding in review_each(inference, judged):
             yield checks.Error(f"This migration {finding.summary()}.", finding.hint(), ".".join(finding.key), "syzygy_client.E102")
         yield from _behind_post_deploy(inference, judged)
@@ -98,6 +101,15 @@ def _without_stage(inference: Inference, keys: Set[Key]) -> Iterator[checks.Chec
         else:
             hint = f"{remedy(key, verdict)} To exempt migrations that every database has applied, set {AFTER}."
             yield checks.Error(message, hint=hint, obj=name, id="syzygy_client.E100")
+
+
+def _with_stale_steps(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
+    for key in sorted(keys):
+        try:
+            verify(inference.graph.nodes[key])
+        except StepsError as error:
+            message, _, hint = str(error).partition("\nhint: ")
+            yield checks.Error(f"Its steps cannot be used: {message}.", hint, ".".join(key), "syzygy_client.E105")
 
 
 def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:

@@ -10,8 +10,9 @@ from django.db.migrations.utils import resolve_relation
 
 from ..operations import DatabaseDefault, IgnoreMigration
 from .constraints import mentioned_names, named
-from .fields import column
+from .fields import alterations, column, is_text
 from .operations import model_of
+from .verdict import Kind
 
 Subject = Tuple[str, ...]  # its kind first, and its name last
 
@@ -33,6 +34,19 @@ def footprint(app: str, operation: Any, state: ProjectState) -> Footprint:
     inner = [*getattr(operation, "database_operations", ()), *getattr(operation, "state_operations", ())]
     parts = [_of_one(app, operation, state), *(footprint(app, one, state) for one in inner)]
     return Footprint(*(frozenset().union(*sets) for sets in zip(*parts)))
+
+
+def online_footprint(app: str, operation: Any, state: ProjectState, connection: Any) -> Footprint:
+    """Online steps change a type by copying the column with its indexes and constraints, which must be those that they were written for."""
+    plain, model = footprint(app, operation, state), state.models.get((app, model_of(operation)))
+    old = model.fields.get(operation.name) if model and isinstance(operation, migrations.AlterField) else None
+    try:
+        change = alterations(old, operation.field, operation.name, "", connection).get("type") if old else None
+    except Exception:  # a field that cannot be analysed
+        return plain
+    if change is None or (change.kind is Kind.PRE_DEPLOY and is_text(old)):
+        return plain
+    return plain._replace(changes=plain.changes | {("field", app, operation.model_name_lower, operation.name)})
 
 
 def _of_one(app: str, operation: Any, state: ProjectState) -> Footprint:

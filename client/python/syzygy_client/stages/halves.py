@@ -10,10 +10,10 @@ from django.db.models import NOT_PROVIDED, DateTimeField
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from ..database_defaults import per_row_sql
+from ..database_defaults import per_row_sql, unique_default_sql
 from ..operations import DropDatabaseDefault, SetDatabaseDefault
 from .constraints import UniqueKey, allowing_both, is_tighter, together
-from .fields import db_default, has_shareable_default, implicit_default, is_required, is_text
+from .fields import alterations, db_default, has_shareable_default, implicit_default, is_required, is_text
 from .operations import has_table, model_of
 from .reviewer import Reviewer
 from .verdict import Kind, Verdict, ambiguous, combine, post, pre
@@ -32,11 +32,36 @@ class Piece(NamedTuple):
     verdict: Verdict
 
 
-class Halves:
-    """For the operations of one run of ``makemigrations``, in order. The caller advances the reviewer."""
+class Finish(migrations.SeparateDatabaseAndState):
+    """Keeps the place of the post-deploy steps of a column rename among the other operations. It is never written."""
 
-    def __init__(self, reviewer: Reviewer, connection: Any, ask_default: AskDefault) -> None:
-        self._reviewer, self._connection, self._ask_default = reviewer, connection, ask_default
+    def __init__(self, rename: Any) -> None:
+        super().__init__(database_operations=[rename])
+        self.rename = rename
+
+    def describe(self) -> str:
+        return f"Finish: {self.rename.describe()}"
+
+    @property
+    def migration_name_fragment(self) -> str:
+        return f"finish_{self.rename.migration_name_fragment}"
+
+
+def can_bridge(app: str, operation: Any, state: Any) -> bool:
+    """For an operation that renames a column: whether a copy can serve the new name. Django groups by the primary key."""
+    model = state.models.get((app, model_of(operation)))
+    field = model.fields.get(operation.name) if model else None
+    return field is not None and not (field.many_to_many or field.primary_key)
+
+
+class Halves:
+    """For the operations of one run of ``makemigrations``, in order. The caller advances the reviewer.
+
+    With `online`, the pieces may be ones that work only with online steps.
+    """
+
+    def __init__(self, reviewer: Reviewer, connection: Any, ask_default: AskDefault, online: bool = False) -> None:
+        self._reviewer, self._connection, self._ask_default, self._online = reviewer, connection, ask_default, online
 
     def of(self, app: str, operation: Any) -> List[Piece]:
         key = (app, model_of(operation))
@@ -46,6 +71,9 @@ class Halves:
         whole = Piece(operation, combine(self._reviewer.verdicts(app, operation)))
         if len(self._reviewer.unknown) > unknown_before:
             return [whole]
+        if self._online and self._only_renames_column(app, model, whole):
+            why = f"renames the column of {key[1]}.{operation.name}"
+            return [Piece(operation, pre(why, "late-addition")), Piece(Finish(operation), post(why, "drop-column"))]
         splitters = {
             migrations.AddField: self._add_field,
             migrations.AlterField: self._alter_field,
@@ -56,10 +84,19 @@ class Halves:
         }
         return splitters[type(operation)](model, whole) if in_use and type(operation) in splitters else [whole]
 
+    def _only_renames_column(self, app: str, model: Any, whole: Piece) -> bool:
+        operation = whole.operation
+        if whole.verdict.rule != "rename-column" or not can_bridge(app, operation, self._reviewer.state):
+            return False
+        if isinstance(operation, migrations.RenameField):
+            return True
+        return list(alterations(model.fields[operation.name], operation.field, operation.name, "", self._connection)) == ["column"]
+
     def _add_field(self, model: Any, whole: Piece) -> List[Piece]:
         """Old code omits the column, so the database supplies the default until the post-deploy stage."""
         operation, field = whole.operation, whole.operation.field
-        if field.many_to_many or db_default(field) is not NOT_PROVIDED or not has_shareable_default(field):
+        is_fillable = has_shareable_default(field) or (self._online and unique_default_sql(field))
+        if field.many_to_many or db_default(field) is not NOT_PROVIDED or not is_fillable:
             return [whole]
         table, name, default = operation.model_name, operation.name, implicit_default(field)
         adds, drops = pre(f"adds field {table}.{name}", "late-addition"), post(f"drops the default of {table}.{name}", "drop-default")

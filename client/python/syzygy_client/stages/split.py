@@ -54,11 +54,11 @@ class _Step:
     migration: Any = None  # the new migration, once it is built
 
 
-def split(changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "") -> List[Staged]:
-    """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified."""
+def split(changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "", online: bool = False) -> List[Staged]:
+    """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified. See Halves for `online`."""
     waiting, ordered = Waiting(inference), _in_order(renames_first(changes))
     final = _after(waiting.state, ordered)
-    steps = _steps(ordered, Reviewer(waiting.state.clone(), final, inference.connection), waiting, ask_default, inference.connection)
+    steps = _steps(ordered, Reviewer(waiting.state.clone(), final, inference.connection), waiting, ask_default, inference.connection, online)
     _assign_groups(steps)
     result = _Assembly(waiting, name).of(ordered, steps)
     if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):
@@ -105,14 +105,14 @@ def _comparable(state: ProjectState) -> Dict[Key, Any]:
     return {key: ({name: deconstruct(one) for name, one in model.fields.items()}, options(model)) for key, model in state.models.items()}
 
 
-def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, ask_default: AskDefault, connection: Any) -> List[_Step]:
-    halves, steps = Halves(reviewer, connection, ask_default), []
+def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, ask_default: AskDefault, connection: Any, online: bool) -> List[_Step]:
+    halves, steps = Halves(reviewer, connection, ask_default, online), []
     for migration in ordered:
         app = migration.app_label
         for whole in migration.operations:
             for operation, verdict in halves.of(app, whole):
-                touched = footprint(app, operation, reviewer.state)
-                steps.append(_Step(migration, operation, verdict, touched, waiting.conflicts(touched)))
+                follows = waiting.conflicts(waiting.footprint(app, operation, reviewer.state, online))
+                steps.append(_Step(migration, operation, verdict, footprint(app, operation, reviewer.state), follows))
             advance(reviewer.state, app, whole)
     return steps
 

@@ -12,8 +12,9 @@ from typing import Any, Dict, Iterable, List, Mapping
 
 from django.db.migrations import RunSQL
 
-from ..lint.program import Failed, run
+from ..lint.program import Failed, run, without_settings
 from ..lint.sql import flat
+from ..online.migration import is_written_atomic
 from .config import Key
 from .verdict import EITHER, Verdict, ambiguous, post, pre
 
@@ -47,7 +48,7 @@ def judge_sql(ordered: Iterable[Any], vendor: str, program: str) -> Dict[Key, Ve
     with tempfile.TemporaryDirectory() as directory:
         for name, (migration, text) in zip(files, with_sql):
             with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
-                file.write(("" if migration.atomic else "-- syzygy:no-transaction\n") + text)
+                file.write(("" if is_written_atomic(migration) else "-- syzygy:no-transaction\n") + text)
         while vendor in DIALECTS and len(verdicts) < len(files):
             answer = _plan(program, directory, vendor)
             if "error" not in answer:
@@ -63,10 +64,8 @@ def judge_sql(ordered: Iterable[Any], vendor: str, program: str) -> Dict[Key, Ve
 
 
 def _plan(program: str, directory: str, dialect: str) -> Any:
-    # Each flag of the program has a variable, and those of this process are meant for another command.
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("SYZYGY_")}
     words = ["plan", ".", "--format", "plain", "--dialect", dialect, "--output", "json"]
-    return json.loads(run(program, words, directory, (0, EXIT_NO_PLAN), environment))
+    return json.loads(run(program, words, directory, (0, EXIT_NO_PLAN), without_settings()))
 
 
 def _verdict(step: Mapping[str, str]) -> Verdict:

@@ -6,10 +6,12 @@ SYZYGY_STAGES_AFTER covers it.
 
 from typing import Any, Dict, Iterable, List, Set
 
+from django.db.migrations.state import ProjectState
+
 from .config import Key
-from .footprints import Footprint, footprint
+from .footprints import Footprint, footprint, online_footprint
 from .inference import Inference
-from .operations import advance
+from .operations import Judge, advance
 from .verdict import Kind
 
 
@@ -25,11 +27,21 @@ def deferred(inference: Inference) -> Dict[Key, Set[Key]]:
     return reasons
 
 
+def unfinished_footprints(migration: Any, state: ProjectState, connection: Any) -> List[Footprint]:
+    """Of the operations whose online steps may end after the deployment. `state` is the one before the migration."""
+    judge, app, found = Judge(state.clone(), connection), migration.app_label, []
+    for operation in migration.operations:
+        touched = online_footprint(app, operation, judge.state, connection)
+        if judge.apply(app, operation).kind in (Kind.POST_DEPLOY, Kind.AMBIGUOUS) or not touched.changes:
+            found.append(touched)
+    return found
+
+
 class Waiting:
     """`state` is the migration state after all existing migrations."""
 
     def __init__(self, inference: Inference) -> None:
-        self._graph = inference.graph
+        self._graph, self._connection = inference.graph, inference.connection
         self.reasons = deferred(inference)
         for migration in reversed(inference.ordered):
             node = self._graph.node_map[migration.app_label, migration.name]
@@ -39,10 +51,17 @@ class Waiting:
         self.state = inference.empty_state()
         self._footprints: Dict[Key, List[Footprint]] = {key: [] for key in self.reasons}
         for migration in inference.ordered:
+            app, finishing = migration.app_label, (migration.app_label, getattr(migration, "finished_by", ""))
+            if finishing in self.reasons:
+                self._footprints[finishing] += unfinished_footprints(migration, self.state, inference.connection)
             for operation in migration.operations:
-                if (migration.app_label, migration.name) in self.reasons:
-                    self._footprints[migration.app_label, migration.name].append(footprint(migration.app_label, operation, self.state))
-                advance(self.state, migration.app_label, operation)
+                if (app, migration.name) in self.reasons:
+                    touched = self.footprint(app, operation, self.state, bool(getattr(migration, "steps", "")))
+                    self._footprints[app, migration.name].append(touched)
+                advance(self.state, app, operation)
+
+    def footprint(self, app: str, operation: Any, state: ProjectState, online: bool) -> Footprint:
+        return online_footprint(app, operation, state, self._connection) if online else footprint(app, operation, state)
 
     def conflicts(self, new: Footprint) -> List[Key]:
         """The waiting migrations that must run before an operation."""

@@ -1,7 +1,6 @@
 """The part of ``makemigrations`` that writes pre-deploy and post-deploy migrations. It is active only with SYZYGY_STAGES."""
 
-import json
-import re
+from functools import lru_cache
 from typing import Any, Dict, List
 
 from django.core.management.base import BaseCommand, CommandError
@@ -13,10 +12,13 @@ from django.db.migrations.writer import MigrationWriter
 from django.db.models import NOT_PROVIDED
 
 from ..on_delete import Deletes, changes_relations
+from ..online.drafts import Drafts
+from ..online.saving import remove_steps
+from ..online.steps_file import source_path
 from .checks import order_hint
 from .config import Key, parse_stage
 from .findings import Finding
-from .halves import Halves
+from .halves import Finish, Halves
 from .inference import GENERATED, QUESTION, Inference, Origin, keeping_names
 from .operations import advance
 from .renames import Changes
@@ -30,10 +32,14 @@ DEFAULT_CHOICES = [
     "Quit, and add a default to the field in an earlier release",
     "Make the column nullable (old code reads None from those rows)",
 ]
+RENAME_CHOICES = ["Quit, and set db_column in the model", "Rename the column"]
+_ATTRIBUTES = ("stage", GENERATED, QUESTION, "finishes", "finished_by")
 
 
 class SplitsMigrations(BaseCommand):
     """A mixin for ``makemigrations``. It works on the autodetector's result, so other packages can still replace the autodetector."""
+
+    drafts = Drafts([], ProjectState(), None)  # the online steps of the migrations to write
 
     def staged(self, changes: Changes) -> Changes:
         """The migrations to write instead of `changes`. Reports those that cannot ship as they are."""
@@ -46,22 +52,61 @@ class SplitsMigrations(BaseCommand):
         self._warn_about_deletes(before.clone(), state_after(before, changes), inference.connection)
         if self.update:
             _refuse_mixed_update(changes, inference, updated, before)
+            self.drafts = Drafts([migration for (migration,) in changes.values()], before, inference.connection)
             return changes
         result: Changes = {app: [] for app in changes}
-        for one in split(changes, inference, self._ask_default, self.migration_name or ""):
-            vars(one.migration).update(dict.fromkeys(("stage", GENERATED), one.stage.value) if one.stage else {QUESTION: one.question})
+        for one in self._split(changes, inference, before):
             result[one.migration.app_label].append(one.migration)
             self._warn_about(one)
         return result
 
+    def _split(self, changes: Changes, inference: Inference, before: ProjectState) -> List[Staged]:
+        """First tries the division that relies on online steps."""
+        ask_default = lru_cache(maxsize=None)(self._ask_default)
+        for online in (True, False) if Drafts.are_possible(inference.connection) else (False,):
+            staged = split(changes, inference, ask_default, self.migration_name or "", online)
+            for one in staged:
+                vars(one.migration).update(dict.fromkeys(("stage", GENERATED), one.stage.value) if one.stage else {QUESTION: one.question})
+            renames = [one.rename for new in staged for one in new.migration.operations if isinstance(one, Finish)]
+            self.drafts = Drafts([one.migration for one in staged], before, inference.connection, online)
+            if not self.drafts.lacks_needed_steps:
+                self._offer_to_keep_names(renames)
+                break
+        return staged
+
+    def _offer_to_keep_names(self, renames: List[Any]) -> None:
+        if not renames:
+            return
+        self.stderr.write(
+            f"note: {'; '.join(one.describe() for one in renames)}: to rename only the field, set its db_column to the old column name. That "
+            "costs nothing. Renaming the column copies every row, and keeps both columns until the post-deploy stage."
+        )
+        if self.interactive and not self.dry_run:
+            try:
+                choice = InteractiveMigrationQuestioner(prompt_output=self.log_output)._choice_input("Please select:", RENAME_CHOICES)
+            except EOFError:
+                self.log("")
+                return
+            if choice == 1:
+                raise SystemExit(3)  # as in Django's prompts
+
     def write_stages(self, changes: Changes) -> None:
-        """Adds the attributes that Django's writer omits to the written files."""
+        """Adds the attributes that Django's writer omits to the written files, and writes their steps."""
         for migration in (one for migrations in changes.values() for one in migrations):
-            attributes = {name: getattr(migration, name) for name in ("stage", GENERATED, QUESTION) if getattr(migration, name, None)}
+            attributes = {name: getattr(migration, name) for name in _ATTRIBUTES if getattr(migration, name, None)}
             if "stage" in attributes:
                 attributes["stage"] = parse_stage(migration.stage, f"the stage of {migration}").value
-            if attributes and not self.dry_run:
-                _insert_attributes(MigrationWriter(migration).path, attributes)
+            if self.dry_run:
+                continue
+            if getattr(migration, "steps", ""):  # --update has renamed it
+                remove_steps(source_path(migration))
+            written = self.drafts.save(MigrationWriter(migration).path, migration, attributes)
+            if written and self.verbosity >= 1:
+                self.log(f"Online steps for {migration}: {self.style.MIGRATE_LABEL(self.get_relative_path(written))}")
+            if written and self.scriptable:
+                self.stdout.write(self.get_relative_path(written))
+        for text in self.drafts.warnings():
+            self.stderr.write(f"warning: {text}")
 
     def _ask_default(self, label: str) -> Any:
         if not self.interactive or self.dry_run:
@@ -85,7 +130,8 @@ class SplitsMigrations(BaseCommand):
     def _warn_about(self, new: Staged) -> None:
         if new.question:
             finding = Finding((new.migration.app_label, new.migration.name), Origin.INFERENCE, -1, UNKNOWN_EFFECT, new.question)
-            self.stderr.write(f"warning: {new.migration} {finding.summary()}.\nhint: {keeping_names(new.rules)}{finding.hint()}")
+            command = self.drafts.command_for_question(new.migration, new.rules)
+            self.stderr.write(f"warning: {new.migration} {finding.summary()}.\nhint: {keeping_names(new.rules)}{finding.hint()}{command}")
         for key in new.waits_for:
             self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {order_hint(key)}")
 
@@ -104,15 +150,8 @@ def _refuse_mixed_update(changes: Changes, inference: Inference, leaves: Dict[st
         if inference.declared(leaves[app]):
             kinds.add(inference.verdict(leaves[app]).kind)
         has_question = any(verdict.kind is Kind.AMBIGUOUS and verdict.rule != UNKNOWN_EFFECT for verdict in verdicts)
-        if kinds >= {Kind.PRE_DEPLOY, Kind.POST_DEPLOY} or (has_question and inference.origin(leaves[app]) is not Origin.AUTHOR):
+        is_paired = getattr(migration, "finishes", "") or getattr(migration, "finished_by", "")
+        if is_paired or kinds >= {Kind.PRE_DEPLOY, Kind.POST_DEPLOY} or (has_question and inference.origin(leaves[app]) is not Origin.AUTHOR):
             raise CommandError(
                 f"the changes do not fit the stage of the last migration of {app}; nothing was written. Run makemigrations without --update."
             )
-
-
-def _insert_attributes(path: str, attributes: Dict[str, str]) -> None:
-    lines = "".join(f"    {name} = {json.dumps(value, ensure_ascii=False)}\n" for name, value in attributes.items())
-    with open(path, "r+", encoding="utf-8") as file:
-        text = re.sub(r"(?m)^class Migration\(.*\n", lambda match: match.group() + lines, file.read(), count=1)
-        file.seek(0)
-        file.write(text)

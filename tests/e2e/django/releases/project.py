@@ -17,6 +17,7 @@ from django.db.migrations.executor import MigrationExecutor
 
 from .catalog import TYPES
 from .design import APPS, Design
+from .locks import no_scan_under_lock
 
 # A default keeps the cast to the type that its column had when it was set.
 SCHEMA = """
@@ -24,7 +25,9 @@ SELECT table_name::text, concat_ws(' ', column_name, udt_name, is_nullable, char
   regexp_replace(column_default, '::character varying$', '::text'))
 FROM information_schema.columns WHERE table_schema = current_schema AND table_name ~ '^(depot|fleet)_'
 UNION ALL SELECT relname, pg_get_constraintdef(k.oid) FROM pg_constraint k JOIN pg_class c ON c.oid = conrelid
-WHERE relnamespace = current_schema::regnamespace AND relname ~ '^(depot|fleet)_' ORDER BY 1, 2
+WHERE relnamespace = current_schema::regnamespace AND relname ~ '^(depot|fleet)_'
+UNION ALL SELECT tablename::text, regexp_replace(indexdef, 'INDEX .* USING', 'INDEX USING') FROM pg_indexes
+WHERE schemaname = current_schema AND tablename ~ '^(depot|fleet)_' ORDER BY 1, 2
 """
 
 
@@ -42,7 +45,7 @@ class Project:
             Path(connection.settings_dict["NAME"]).unlink(missing_ok=True)
 
     def files(self) -> set[Path]:
-        return set(self._directory.glob("*/migrations/0*.py"))
+        return set(self._directory.glob("*/migrations/0*"))
 
     def keep_only(self, files: set[Path]) -> None:
         for path in self.files() - files:
@@ -69,6 +72,9 @@ class Project:
             nonlocal asked_from
             said = self.log.getvalue()[asked_from:]
             prompt, names = said.splitlines()[-1], re.findall(r"\b[fM]\d+\b", said)
+            if "2) Rename the column" in said:
+                asked_from = self.log.tell()
+                return "2"
             if prompt.startswith("Select an option") and names[-1] in defaults:
                 return "1"
             asked_from = self.log.tell()
@@ -92,11 +98,21 @@ class Project:
             raise
         return True
 
+    def lint(self, files: set[Path]) -> None:
+        """Fails on an error in these migrations."""
+        labels = [f"{path.parent.parent.name}.{path.stem}" for path in sorted(files) if path.suffix == ".py"]
+        try:
+            if labels:
+                self.manage("syzygylint", "--no-cache", "--quiet", "warning", "--", *labels)
+        except SystemExit:
+            raise AssertionError("the linter rejects a generated migration") from None
+
     def migrate(self, *words: str, after_each: Callable[[], object]) -> None:
         apply = MigrationExecutor.apply_migration
 
         def apply_and_call(*args: Any, **named: Any) -> Any:
-            state = apply(*args, **named)
+            with no_scan_under_lock():
+                state = apply(*args, **named)
             after_each()
             return state
 

@@ -19,6 +19,7 @@ from syzygy_client.lint.project import Project
 from syzygy_client.lint.report import render
 from syzygy_client.lint.source import shown_path
 from syzygy_client.lint.sql import Key
+from syzygy_client.online.saving import remove_steps
 from syzygy_client.stages.checks import without_verdicts
 from syzygy_client.stages.config import enabled, uses_django_syzygy
 from syzygy_client.stages.writing import SplitsMigrations
@@ -85,6 +86,7 @@ class Command(base.Command, SplitsMigrations):
             for key in _with_dependents(bad, written):
                 path = MigrationWriter(written[key]).path
                 os.remove(path)
+                remove_steps(path)
                 if self.verbosity >= 1:
                     self.stdout.write(f"Deleted {self.style.MIGRATE_LABEL(shown_path(path))}")
 

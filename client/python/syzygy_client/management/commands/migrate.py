@@ -50,6 +50,7 @@ from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.kept import drop_kept, has_kept, keeping
 from syzygy_client.large_tables import warning_about_large_tables
 from syzygy_client.manifest import manifest_of
+from syzygy_client.online.migration import with_online_steps
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.patching import replaced
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
@@ -195,7 +196,8 @@ def _is_pre_deploy(options: Mapping[str, Any]) -> bool:
 
 
 def _watching(base: Type[MigrationExecutor], command: Command, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
-    """Adds the checks for migrations that would block the application for long."""
+    """Adds online steps, and the checks for migrations that would block the application for long."""
+    base = with_online_steps(base, verifies=not (options.get("fake") or options.get("wait")))
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
     return warning_about_large_tables(refusing_backfills(base), lambda text: command.stderr.write(f"syzygy: warning: {text}"))

@@ -1,0 +1,63 @@
+"""``manage.py syzygysplit``: writes the online steps of existing migrations."""
+
+from importlib import invalidate_caches
+from typing import Any, List
+
+from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.db import DEFAULT_DB_ALIAS, connections
+from django.db.migrations.loader import MigrationLoader
+
+from syzygy_client.lint.program import Failed
+from syzygy_client.online.conversion import Conversion, abandon
+from syzygy_client.online.engine import Refused
+from syzygy_client.online.planning import supports_steps
+from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY
+from syzygy_client.rules import EXIT_PLAN
+from syzygy_client.stages.config import Key, is_third_party
+
+
+class Command(BaseCommand):
+    help = "Writes the steps with which PostgreSQL applies a migration without blocking writes. Exit codes: 0 done, 2 error, 65 refused."
+    requires_system_checks: List[str] = []
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("labels", nargs="+", metavar="APP.MIGRATION", help="The migrations, such as shop.0007.")
+        parser.add_argument("--database", default=DEFAULT_DB_ALIAS, help="The alias of a PostgreSQL database. Only --abandon connects.")
+        parser.add_argument("--syzygy", default="", metavar="PROGRAM", help="The syzygy program [$SYZYGY, or syzygy on the PATH].")
+        mode = parser.add_mutually_exclusive_group()
+        mode.add_argument("--stage", choices=(PRE_DEPLOY, POST_DEPLOY), default="", help="The stage of a change that needs a decision.")
+        mode.add_argument("--remove", action="store_true", help="Delete the steps, so that the migration runs as written.")
+        mode.add_argument("--abandon", action="store_true", help="In the database, undo the steps of a migration that failed halfway.")
+
+    def handle(self, *args: str, **options: Any) -> None:
+        if options["database"] not in connections or not supports_steps(connections[options["database"]]):
+            raise CommandError(f"steps need Django's PostgreSQL backend; choose another alias than {options['database']} with --database", returncode=2)
+        connection = connections[options["database"]]
+        loader = MigrationLoader(None)
+        for key in [_find(loader, label) for label in options["labels"]]:
+            if options["abandon"]:
+                self.stdout.write(abandon(loader.graph.nodes[key], connection))
+                continue
+            invalidate_caches()  # the previous conversion may have added a migration
+            conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"])
+            try:
+                for line in conversion.remove() if options["remove"] else conversion.write(options["stage"]):
+                    self.stdout.write(line)
+            except Refused as refusal:
+                raise CommandError(f"{'.'.join(key)} was left unchanged.\ndetail: {refusal}", returncode=EXIT_PLAN) from None
+            except Failed as error:
+                raise CommandError(str(error), returncode=2) from None
+            for text in conversion.warnings:
+                self.stderr.write(f"warning: {text}")
+
+
+def _find(loader: MigrationLoader, label: str) -> Key:
+    app, _, prefix = label.partition(".")
+    found: List[Key] = sorted(key for key in loader.graph.nodes if prefix and key[0] == app and key[1].startswith(prefix))
+    found = [(app, prefix)] if (app, prefix) in found else found
+    if len(found) != 1:
+        choices = f"several migrations: {', '.join(name for _, name in found)}" if found else "no migration; name one like shop.0007"
+        raise CommandError(f"{label} matches {choices}", returncode=2)
+    if is_third_party(app):
+        raise CommandError(f"{label} belongs to an installed package, whose files cannot be changed", returncode=2)
+    return found[0]

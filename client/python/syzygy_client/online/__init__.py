@@ -1,0 +1,16 @@
+"""Online steps: the SQL that applies a migration to PostgreSQL without blocking writes, in a generated file beside the migration.
+
+Writing them needs the ``syzygy`` program:
+
+- ``planning`` sends the statements from ``django_sql`` through ``engine``, and ``recipes`` turns the resulting files into steps.
+- ``drafts`` does so for ``makemigrations``, and ``conversion`` for an existing migration. Both write through ``saving``.
+
+Applying them does not:
+
+- ``migration`` has the base class and the executor. ``steps_file`` is the format, and binds the file to its migration.
+- ``runner`` applies steps, with ``position`` and ``names``.
+"""
+
+from .migration import Online
+
+__all__ = ["Online"]

@@ -1,0 +1,150 @@
+"""Gives steps to an existing migration, whose operations stay as they are."""
+
+import os
+from typing import Any, Dict, Iterator, List, Optional
+
+from django.db import migrations, transaction
+from django.db.migrations.autodetector import MigrationAutodetector
+from django.db.migrations.loader import MigrationLoader
+from django.db.migrations.state import ProjectState
+from django.db.migrations.writer import MigrationWriter
+
+from ..lint.source import shown_path
+from ..plan import POST_DEPLOY, PRE_DEPLOY
+from ..stages.config import ENABLED, Key, enabled
+from ..stages.footprints import footprint
+from ..stages.halves import can_bridge
+from ..stages.inference import GENERATED, QUESTION, Inference, keeping_names
+from ..stages.operations import advance
+from ..stages.reviewer import Reviewer
+from ..stages.verdict import Kind, Verdict
+from ..stages.waiting import unfinished_footprints
+from .engine import Engine, Refused
+from .planning import Planned, Planner
+from .runner import Runner
+from .saving import save, warnings
+from .steps_file import StepsError, source_path, steps_path
+
+ABANDON_LOCK_TIMEOUT = "2s"
+_STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.EITHER: ""}
+
+
+class Conversion:
+    """Of one migration. Its methods yield what they did, and raise :class:`Refused` before they write anything."""
+
+    def __init__(self, loader: MigrationLoader, key: Key, connection: Any, program: str) -> None:
+        self._key, self._migration, self._connection = key, loader.graph.nodes[key], connection
+        self._inference, self._engine = Inference(loader, connection, program), Engine(program)
+        self._later = set(loader.graph.backwards_plan(key)) - {key}
+        self._path = source_path(self._migration)
+        self._finished_by: str = getattr(self._migration, "finished_by", "")
+        self.warnings: List[str] = []
+
+    def write(self, answer: str) -> Iterator[str]:
+        """`answer` is the stage that the user chose, if any."""
+        state = self._state_before()
+        planned = self._plan(state, answer)
+        attributes: Dict[str, Optional[str]] = {}
+        if planned.stage:
+            attributes = {"stage": planned.stage, QUESTION: None}
+            if getattr(self._migration, GENERATED, planned.stage) != planned.stage:
+                attributes[GENERATED] = None
+        if planned.is_deferred and not self._finished_by:
+            self._refuse_dependents(state)
+            finishing = self._write_finishing()
+            attributes["finished_by"] = os.path.basename(finishing)[: -len(".py")]
+            yield f"wrote {shown_path(finishing)}, which runs the post-deploy steps"
+        save(self._path, self._migration, planned, attributes)
+        self.warnings += warnings(self._migration, planned)
+        if planned.file.steps:
+            yield f"wrote {shown_path(steps_path(self._path))}"
+        elif not self.warnings:
+            yield f"{self._migration} needs no steps"
+
+    def remove(self) -> Iterator[str]:
+        if self._finished_by:
+            raise Refused(f"it needs its steps to keep both releases working. Delete it and {self._finished_by}, and make the change anew")
+        save(self._path, self._migration, None, {})
+        yield f"{self._migration} now runs as written"
+
+    def _state_before(self) -> ProjectState:
+        """Includes the migrations of other apps that do not depend on it, because their foreign keys follow a changed primary key."""
+        state = self._inference.empty_state()
+        for migration in self._inference.ordered:
+            if (migration.app_label, migration.name) not in {self._key, *self._later}:
+                migration.mutate_state(state, preserve=False)
+        return state
+
+    def _plan(self, state: ProjectState, answer: str) -> Planned:
+        planner = Planner(self._migration, state, self._connection, self._engine)
+        verdict = self._inference.verdict(self._key)
+        of_operations = [(operation, one) for operation, found in self._verdicts(state) for one in found]
+        rules = {one.rule for _, one in of_operations}
+        renames = [operation for operation, one in of_operations if one.rule == "rename-column"]
+        if "rename-table" in rules or not all(can_bridge(self._key[0], one, state) for one in renames):
+            if verdict.kind is Kind.AMBIGUOUS:
+                raise Refused(f"no steps can rename a table or a primary key. {keeping_names(list(rules))}set its stage")
+            renames = []
+        if self._finished_by and hasattr(self._migration, GENERATED) and renames:
+            return planner.within(PRE_DEPLOY, renames)
+        if not (self._finished_by or renames):
+            if verdict.kind is not Kind.AMBIGUOUS and answer in ("", _STAGES[verdict.kind]):
+                return planner.within(_STAGES[verdict.kind])
+            needed = {_STAGES[one.kind] for _, one in of_operations if one.rule and one.kind is not Kind.AMBIGUOUS}
+            if answer and needed <= {answer} and "add-not-null-column" not in rules:
+                planned = planner.within(answer)
+                planned.stage = answer
+                return planned
+        planned = planner.across(answer)
+        if planned.is_deferred and not enabled():
+            raise Refused(f"its steps belong to both stages. Set {ENABLED} = True")
+        if self._finished_by and not planned.is_deferred:
+            raise Refused(f"it no longer needs {self._finished_by}. Remove finished_by here, and finishes there")
+        return planned
+
+    def _verdicts(self, state: ProjectState) -> Iterator["tuple[Any, List[Verdict]]"]:
+        reviewer = Reviewer(state.clone(), self._migration.mutate_state(state), self._connection)
+        reviewer.begin(self._migration)
+        for operation in self._migration.operations:
+            yield operation, reviewer.verdicts(self._key[0], operation)
+            advance(reviewer.state, self._key[0], operation)
+
+    def _refuse_dependents(self, state: ProjectState) -> None:
+        """The finishing migration goes last. In between, it would make the history of a database that has the later ones inconsistent."""
+        unfinished = unfinished_footprints(self._migration, state, self._connection)
+        state = self._migration.mutate_state(state)
+        for later in (one for one in self._inference.ordered if (one.app_label, one.name) in self._later):
+            for operation in later.operations:
+                if any(footprint(later.app_label, operation, state).conflicts(one) for one in unfinished):
+                    raise Refused(
+                        f'"{operation.describe()}" in {later} would run before its post-deploy steps. If neither is deployed, delete both '
+                        "and rerun makemigrations"
+                    )
+                advance(state, later.app_label, operation)
+
+    def _write_finishing(self) -> str:
+        """Returns its path."""
+        app, name = self._key
+        leaves = self._inference.graph.leaf_nodes(app)
+        number = max(MigrationAutodetector.parse_number(leaf) or 0 for _, leaf in leaves) + 1
+        finishing = migrations.Migration(f"{number:04}_finish_{name.partition('_')[2] or name}"[:100], app)
+        finishing.dependencies = leaves
+        writer = MigrationWriter(finishing)
+        with open(writer.path, "x", encoding="utf-8") as file:
+            file.write(writer.as_string())
+        save(writer.path, finishing, None, {"stage": POST_DEPLOY, "finishes": name})
+        return str(writer.path)
+
+
+def abandon(migration: Any, connection: Any) -> str:
+    """Undoes the steps of a migration that has failed halfway."""
+    if (migration.app_label, migration.name) in MigrationLoader(connection).applied_migrations:
+        raise StepsError(f"{migration} is applied; to revert it, run migrate with the name of the migration before it")
+    runner = Runner(migration, connection) if getattr(migration, "steps", "") else None
+    if runner is None or runner.reached is None:
+        return f"no step of {migration} has run in this database"
+    with transaction.atomic(using=connection.alias), connection.cursor() as cursor:
+        settings = [ABANDON_LOCK_TIMEOUT, f"abandoning {migration}"]
+        cursor.execute("SELECT set_config('lock_timeout', %s, true), set_config('syzygy.reason', %s, true)", settings)
+        runner.undo(0)
+    return f"undid the steps of {migration}"

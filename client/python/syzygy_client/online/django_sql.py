@@ -1,0 +1,215 @@
+"""The SQL that Django would send for one migration, as it is and in the form that ``syzygy split`` gets. No database is asked."""
+
+import re
+from dataclasses import dataclass, field
+from typing import Any, Dict, Iterator, List, Optional, Sequence
+
+from django.db import router
+from django.db.backends.utils import names_digest, strip_quotes
+from django.db.migrations.state import ProjectState
+
+from ..database_defaults import unique_default_sql
+from ..lint.sql import collecting_editor
+from ..patching import replaced
+from ..stages.footprints import Footprint, footprint
+from .names import AssumedName
+
+PLACEHOLDER = "syzygy_default_"  # begins the text that stands for the value of a callable default
+_NAME_BYTES = 63
+_SET_CONSTRAINTS = re.compile(r"^SET CONSTRAINTS \S+ IMMEDIATE; |; SET CONSTRAINTS \S+ IMMEDIATE(?=;$)")
+
+
+@dataclass
+class OperationSql:
+    operation: Any
+    footprint: Footprint
+    now: List[str] = field(default_factory=list)
+    late: List[str] = field(default_factory=list)  # Django runs these after all operations
+    needless: List[str] = field(default_factory=list)  # among `now`: they drop a foreign key and add it again, which reads every row
+    down: Optional[List[str]] = None
+
+
+def as_written(parts: Sequence[OperationSql]) -> List[str]:
+    return [*(sql for part in parts for sql in part.now), *(sql for part in parts for sql in part.late)]
+
+
+def simplified(parts: Sequence[OperationSql]) -> List[str]:
+    """Without the statements that only serve Django's single transaction, or that the next one undoes."""
+    needless = {sql for part in parts for sql in part.needless}
+    result: List[str] = []
+    for sql in (_SET_CONSTRAINTS.sub("", sql) for sql in as_written(parts) if sql not in needless):
+        column, sets_default, default = sql.partition(" SET DEFAULT ")
+        if sets_default and result and result[-1] == f"{column} DROP DEFAULT;":
+            result.pop()
+            if result and " ADD COLUMN " in result[-1] and f" DEFAULT {default.rstrip(';')} " in result[-1]:
+                continue
+        result.append(sql)
+    return result
+
+
+def down_of(parts: Sequence[OperationSql]) -> Optional[str]:
+    if any(part.down is None for part in parts):
+        return None
+    return "\n".join(_SET_CONSTRAINTS.sub("", sql) for part in reversed(parts) for sql in part.down or ())
+
+
+def default_literals(migration: Any, state: ProjectState, connection: Any) -> Dict[str, str]:
+    """By placeholder. Calls the defaults, as Django does when it applies the migration."""
+    sql = DjangoSql(connection, calls_defaults=True)
+    sql.of(migration.app_label, type(migration).operations, state)
+    return sql.literals
+
+
+class DjangoSql:
+    """Routers are not asked, because one file serves all databases. Raises whatever an operation raises."""
+
+    def __init__(self, connection: Any, calls_defaults: bool = False) -> None:
+        self._connection, self._calls_defaults = connection, calls_defaults
+        self.literals: Dict[str, str] = {}
+        self.names: Dict[str, AssumedName] = {}  # of the existing objects that the SQL may name
+        self._editor = _editor_class(self, connection)
+
+    def of(self, app: str, operations: Sequence[Any], state: ProjectState) -> List[OperationSql]:
+        """`state` is the one before the operations, and is not modified."""
+        state, editor = state.clone(), self._editor()
+        state.apps  # noqa: B018 (rendered once, and then updated by each operation)
+        parts: List[OperationSql] = []
+        owners: Dict[int, Any] = {}
+        with replaced(router, "routers", []):
+            for operation in operations:
+                part, old = OperationSql(operation, footprint(app, operation, state)), state.clone()
+                operation.state_forwards(app, state)
+                operation.database_forwards(app, editor, old, state)
+                part.now, part.needless = editor.take()
+                part.down = None if self._calls_defaults else self._down(app, operation, old, state)
+                for statement in editor.deferred_sql:
+                    owners.setdefault(id(statement), (statement, part))
+                parts.append(part)
+        for statement in editor.deferred_sql:
+            editor.execute(statement, None)
+            owners[id(statement)][1].late += editor.take()[0]
+        return parts
+
+    def schema(self, state: ProjectState) -> str:
+        """The statements that create the tables of `state`."""
+        editor = self._editor()
+        for model in state.apps.get_models(include_auto_created=True):
+            if model._meta.can_migrate(self._connection):
+                editor.assume_names(model)
+                if not model._meta.auto_created:
+                    editor.create_model(model)
+        for statement in editor.deferred_sql:
+            editor.execute(statement, None)
+        return "\n".join(editor.take()[0])
+
+    def _down(self, app: str, operation: Any, old: ProjectState, new: ProjectState) -> Optional[List[str]]:
+        editor = self._editor()
+        try:
+            operation.database_backwards(app, editor, new, old)
+        except NotImplementedError:
+            return None
+        for statement in editor.deferred_sql:
+            editor.execute(statement, None)
+        statements, needless = editor.take()
+        return [sql for sql in statements if sql not in needless]
+
+    def placeholder(self, editor: Any, field: Any, value: Any) -> str:
+        """`value` computes the default."""
+        text = PLACEHOLDER + names_digest(field.model._meta.db_table, field.column, length=8)
+        if self._calls_defaults:
+            self.literals[text] = editor._literal(value())
+        return text
+
+
+def _editor_class(owner: DjangoSql, connection: Any) -> Any:
+    class Editor(collecting_editor(connection)):  # type: ignore[misc]
+        def __init__(self) -> None:
+            super().__init__()
+            self._needless: List[str] = []
+
+        def take(self) -> Any:
+            """The statements since the last call, and the needless ones among them."""
+            taken = [_terminated(str(sql)) for sql in self.collected_sql], self._needless
+            self.collected_sql.clear()
+            self._needless = []
+            return taken
+
+        def effective_default(self, field: Any) -> Any:
+            """The result of a callable belongs to the time and the environment of the migration, and may be a secret."""
+            value = super().effective_default
+            is_automatic = getattr(field, "auto_now", False) or getattr(field, "auto_now_add", False)
+            is_computed = callable(field.default) if field.has_default() else is_automatic
+            return owner.placeholder(self, field, lambda: value(field)) if is_computed else value(field)
+
+        def add_field(self, model: Any, field: Any) -> None:
+            """Django would give every row the same UUID."""
+            first = len(self.collected_sql)
+            super().add_field(model, field)
+            if per_row := unique_default_sql(field):
+                self.collected_sql[first] = re.sub(rf"'{PLACEHOLDER}\w+'", per_row, self.collected_sql[first])
+
+        def alter_field(self, model: Any, old_field: Any, new_field: Any, strict: bool = False) -> None:
+            first, self.points_elsewhere = len(self.collected_sql), False
+            super().alter_field(model, old_field, new_field, strict)
+            statements = self.collected_sql[first:]
+            drops = [sql for sql in statements if sql.startswith("SET CONSTRAINTS ")]
+            adds = [sql for sql in statements if re.match(r"ALTER TABLE \S+ ADD CONSTRAINT \S+ FOREIGN KEY ", sql)]
+            if len(drops) == len(adds) and not self.points_elsewhere and _action(old_field) == _action(new_field):
+                self._needless += [*drops, *adds]
+
+        def assume_names(self, model: Any) -> None:
+            for one in model._meta.local_concrete_fields:
+                kinds = {
+                    "primary_key": one.primary_key,
+                    "unique": one.unique and not one.primary_key,
+                    "foreign_key": getattr(one, "db_constraint", False),
+                    "check": one.db_parameters(connection)["check"],
+                    "index": one.db_index or one.unique,
+                }
+                for kind in filter(kinds.get, kinds):
+                    self._constraint_names(model, [one.column], **{kind: True})
+            for names in model._meta.unique_together:
+                columns = [model._meta.get_field(name).column for name in names]
+                self._assume(model, self._create_index_name(model._meta.db_table, columns, suffix="_uniq"), columns, "unique")
+
+        def _constraint_names(self, model: Any, column_names: Optional[List[str]] = None, **wanted: Any) -> List[str]:
+            table, columns = model._meta.db_table, list(column_names or [model._meta.pk.column])
+            kind = next(one for one in ("primary_key", "foreign_key", "check", "unique", "index") if wanted.get(one))
+            names = [strip_quotes(name) for name in super()._constraint_names(model, column_names, **wanted)]
+            if kind in ("primary_key", "check") or (kind == "unique" and len(columns) == 1):
+                parts = [table] if kind == "primary_key" else [table, columns[0]]
+                names = [_server_name(parts, {"primary_key": "pkey", "check": "check", "unique": "key"}[kind])]
+            for name in names:
+                self._assume(model, name, columns, kind)
+            return [*names, *self._like_index(model, columns)] if kind == "index" else names
+
+        def _like_index(self, model: Any, columns: List[str]) -> Iterator[str]:
+            for one in model._meta.local_concrete_fields:
+                if [one.column] == columns and self._create_like_index_sql(model, one) is not None:
+                    name = self._create_index_name(model._meta.db_table, columns, suffix="_like")
+                    self._assume(model, name, columns, "like")
+                    yield name
+
+        def _assume(self, model: Any, name: str, columns: List[str], kind: str) -> None:
+            declared = sorted(one.name for one in (*model._meta.indexes, *model._meta.constraints))
+            owner.names.setdefault(name, AssumedName(name, model._meta.db_table, columns, kind, declared))
+
+    return Editor
+
+
+def _action(field: Any) -> Any:
+    """DB_CASCADE and the like, since Django 6.1."""
+    return getattr(getattr(field.remote_field, "on_delete", None), "operation", None)
+
+
+def _terminated(sql: str) -> str:
+    """Django's semicolon may have ended up in a comment."""
+    return f"{sql}\n;" if "--" in sql.rpartition("\n")[2] else sql
+
+
+def _server_name(parts: List[str], suffix: str) -> str:
+    """The name that PostgreSQL gives a constraint: it shortens the longer part."""
+    while len("_".join([*parts, suffix]).encode()) > _NAME_BYTES:
+        longer = 0 if len(parts[0]) > len(parts[-1]) else len(parts) - 1
+        parts[longer] = parts[longer][:-1]
+    return "_".join([*parts, suffix])

@@ -1,0 +1,92 @@
+"""``syzygy split`` and ``syzygy lint``, run on SQL in a temporary directory. Both raise :class:`Failed` if the program cannot be run."""
+
+import json
+import os
+import re
+import tempfile
+from contextlib import contextmanager
+from typing import Any, Iterator, List, NamedTuple, Optional, Sequence
+
+from ..lint.program import Failed, run, start, without_settings
+from ..rules import EXIT_PLAN
+
+LOCK_GROUPS = ("blocks", "rewrites")  # of lint rules
+_FORMAT = ["--format", "plain", "--dialect", "postgresql"]
+_FIRST = "0002_change.sql"
+
+
+class Refused(Exception):
+    """There are no steps for this SQL. The message continues "because ..."."""
+
+
+class SqlFile(NamedTuple):
+    text: str
+    stage: str
+    atomic: bool
+
+
+class Split(NamedTuple):
+    files: List[SqlFile]
+    notes: List[str]
+
+
+class Lock(NamedTuple):
+    rule: str
+    message: str  # continues "it ..."
+    is_error: bool
+
+
+class Engine:
+    def __init__(self, program: str = "") -> None:
+        self._program = program or os.environ.get("SYZYGY") or "syzygy"
+
+    def is_available(self) -> bool:
+        try:
+            return start(self._program, ["--version"], tempfile.gettempdir(), without_settings()).returncode == 0
+        except Failed:
+            return False
+
+    def locks(self, schema: str, files: Sequence[str]) -> List[Lock]:
+        """How these files would block the application, on the tables that `schema` creates."""
+        with _directory(schema, files) as directory:
+            names = sorted(os.listdir(directory))[1:]
+            findings = self._json(["lint", *names], directory, (0, 1))["findings"]
+        return [Lock(one["rule"], one["message"], one["severity"] == "error") for one in findings if one["group"] in LOCK_GROUPS]
+
+    def split(self, schema: str, up: str, down: Optional[str], stage: str, bridges: bool) -> Split:
+        """`stage` is the answer to the program's questions, if there is one."""
+        flags = [*(["--stage", stage] if stage else []), *(["--bridge-renames"] if bridges else [])]
+        with _directory(schema, [up if down is None else f"{up}\n-- syzygy:down\n{down}"]) as directory:
+            done = start(self._program, ["split", _FIRST, *_FORMAT, *flags], directory, without_settings())
+            if done.returncode == EXIT_PLAN:
+                raise Refused(_without_places(done.stderr))
+            if done.returncode:
+                raise Failed(done.stderr.strip() or f"{self._program} exited with code {done.returncode}")
+            plan = self._json(["plan", "."], directory, (0, EXIT_PLAN))
+            if "error" in plan:
+                raise Refused(_without_places(plan["error"]["message"]))
+            files = [SqlFile(_read(directory, step["file"]), step["stage"], step["atomic"]) for step in plan["steps"][1:]]
+        return Split(files, [_without_places(note) for note in re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)])
+
+    def _json(self, words: List[str], directory: str, codes: Sequence[int]) -> Any:
+        return json.loads(run(self._program, [*words, *_FORMAT, "--output", "json"], directory, codes, without_settings()))
+
+
+@contextmanager
+def _directory(schema: str, files: Sequence[str]) -> Iterator[str]:
+    with tempfile.TemporaryDirectory() as directory:
+        for number, text in enumerate([f"-- syzygy:stage pre_deploy\n{schema}", *files], 1):
+            with open(os.path.join(directory, f"{number:04}_change.sql"), "w", encoding="utf-8") as file:
+                file.write(text + "\n")
+        yield directory
+
+
+def _read(directory: str, name: str) -> str:
+    with open(os.path.join(directory, name), encoding="utf-8") as file:
+        return file.read()
+
+
+def _without_places(text: str) -> str:
+    """The temporary files mean nothing to the reader."""
+    place = r"(?:\./)?\d{4}_\w+\.sql(?::\d+)*"
+    return re.sub(rf"^syzygy: | \({place}\)|{place}:? ", "", text.strip())

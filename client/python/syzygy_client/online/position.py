@@ -1,0 +1,61 @@
+"""How far the steps of a migration have come in one PostgreSQL schema.
+
+A migration has a row from its first step until Django has recorded it, or the migration that finishes it. An applied migration without a
+row is therefore complete, whether it ran as steps or as written. The table exists only while it has rows.
+"""
+
+from typing import Any, NamedTuple, Optional
+
+from ..errors import SyzygyError
+
+TABLE = "syzygy_steps"
+ALL_DONE = 2**31 - 1  # the migration ran as written
+
+
+class Reached(NamedTuple):
+    checksum: str  # of the steps file
+    done: int
+    begun: bool  # the next step may have committed a part of its work
+
+
+class Position:
+    def __init__(self, connection: Any, app: str, name: str) -> None:
+        self._connection, self._key = connection, [app, name]
+        with connection.cursor() as cursor:
+            cursor.execute("SELECT current_schema()")  # a tenant's search path also has the shared schema
+            schema = str(cursor.fetchone()[0]).replace('"', '""').replace("%", "%%")
+        self._table = f'"{schema}".{TABLE}'
+
+    def read(self) -> Optional[Reached]:
+        if not self._has_table():
+            return None
+        with self._connection.cursor() as cursor:
+            cursor.execute(f"SELECT checksum, done, begun FROM {self._table} WHERE app = %s AND name = %s", self._key)
+            row = cursor.fetchone()
+        return Reached(*row) if row else None
+
+    def move(self, before: Optional[Reached], after: Optional[Reached]) -> None:
+        """Requires a transaction, and locks the row until its end. Raises if another process has moved it."""
+        columns = "app text, name text, checksum text NOT NULL, done integer NOT NULL, begun boolean NOT NULL, PRIMARY KEY (app, name)"
+        row = "WHERE (app, name, checksum, done, begun) = (%s, %s, %s, %s, %s)"
+        with self._connection.cursor() as cursor:
+            if before is None:
+                if after is None:
+                    return
+                cursor.execute(f"CREATE TABLE IF NOT EXISTS {self._table} ({columns})", [])
+                cursor.execute(f"INSERT INTO {self._table} VALUES (%s, %s, %s, %s, %s) ON CONFLICT DO NOTHING", [*self._key, *after])
+            elif after is None:
+                cursor.execute(f"DELETE FROM {self._table} {row}", [*self._key, *before])
+            else:
+                cursor.execute(f"UPDATE {self._table} SET checksum = %s, done = %s, begun = %s {row}", [*after, *self._key, *before])
+            if cursor.rowcount != 1:
+                raise SyzygyError(f"another process has run steps of {'.'.join(self._key)}; rerun this command when it has ended")
+            if after is None:
+                cursor.execute(f"SELECT 1 FROM {self._table} LIMIT 1", [])
+                if cursor.fetchone() is None:
+                    cursor.execute(f"DROP TABLE {self._table}", [])
+
+    def _has_table(self) -> bool:
+        with self._connection.cursor() as cursor:
+            cursor.execute("SELECT 1 FROM pg_catalog.pg_tables WHERE schemaname = current_schema() AND tablename = %s", [TABLE])
+            return cursor.fetchone() is not None

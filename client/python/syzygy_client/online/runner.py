@@ -1,0 +1,202 @@
+"""Applies and undoes the steps of one migration on PostgreSQL.
+
+A step either commits together with its position, or can be repeated from its start. A process may therefore die at any point. Waiting for
+table locks is left to the fence's statement wrapper, as for every migration.
+"""
+
+import re
+import time
+from contextlib import contextmanager, suppress
+from typing import Any, Callable, Iterator, Mapping, Optional
+
+from django.db import DatabaseError, InterfaceError, transaction
+
+from ..databases import SERIALIZATION_FAILURE, is_lock_timeout, state_of
+from ..statements import statement_texts
+from .names import with_live_names
+from .position import Position, Reached
+from .steps_file import Kind, Step, StepsError, load
+
+NAME = r'(?:"(?:[^"]|"")+"|[^\s".(;]+)'
+NEW_INDEX = re.compile(rf"CREATE (?:UNIQUE )?INDEX CONCURRENTLY (?:IF NOT EXISTS )?(?!ON )({NAME}) ON ((?:{NAME}\.)?{NAME})")
+OLD_INDEX = re.compile(r"DROP INDEX CONCURRENTLY (?:IF EXISTS )?")
+UPDATED_TABLE = re.compile(rf"UPDATE ((?:{NAME}\.)?{NAME}) SET ")
+
+BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writer waits for one of its rows
+BATCH_PAGES = (4, 200)
+ROW_WAIT = "100ms"  # below deadlock_timeout, so that the batch gives way and not the application
+ROW_WAITS_MAX = 1500  # for one batch, which is five minutes with the pauses; then the migration fails
+ROW_PAUSE_SECONDS = 0.1
+
+_PAGES = """
+SELECT coalesce(max(pg_relation_size(part)), 0) / current_setting('block_size')::bigint
+FROM (SELECT %(table)s::regclass AS part UNION SELECT relid FROM pg_partition_tree(%(table)s::regclass)) AS parts
+"""
+_INDEX = """
+SELECT indexrelid::regclass::text, indisvalid FROM pg_index JOIN pg_class ON oid = indexrelid
+WHERE indrelid = %s::regclass AND relname = (parse_ident(%s))[1]::name
+"""
+
+
+class Runner:
+    """`migration` has the steps. Raises :class:`StepsError` if its file is stale, or differs from the one that was begun."""
+
+    def __init__(self, migration: Any, connection: Any) -> None:
+        self._migration, self._connection = migration, connection
+        self.file = load(migration)
+        self._position = Position(connection, migration.app_label, migration.name)
+        self.reached = self._position.read()
+        if self.reached and self.reached.checksum != migration.steps:
+            raise StepsError(
+                f"this database has begun other steps of {migration} than those in its steps file\n"
+                "hint: Restore the migration and its steps file from version control. Then either finish them with migrate, or undo them "
+                f"with: manage.py syzygysplit {migration} --abandon"
+            )
+
+    def advance(self, end: int, literals: Mapping[str, str]) -> None:
+        """Runs the remaining steps before the one with that index. `literals` replace the placeholders of callable defaults."""
+        run: Mapping[Kind, Callable[[str], None]] = {
+            Kind.TRANSACTION: self._transaction,
+            Kind.INDEX: self._index,
+            Kind.BACKFILL: self._backfill,
+            Kind.VERIFY: self._verify,
+        }
+        while self._done < end:
+            step = self.file.steps[self._done]
+            with self._explaining(step):
+                sql = self._named(step.sql)
+                for placeholder, literal in literals.items():
+                    sql = literal.join(re.split(rf"(?<!')'{re.escape(placeholder)}'(?!')", sql))
+                run[step.kind](sql)
+
+    def can_undo(self, first: int) -> bool:
+        return all(step.down is not None for step in self.file.steps[first : self._touched])
+
+    def undo(self, first: int) -> None:
+        """Undoes the steps from that index on, in one transaction. Without a position, all steps count as done."""
+        if not self.can_undo(first):
+            raise StepsError(f"the steps of {self._migration} cannot be undone halfway\nhint: Finish them with migrate, then revert it.")
+        steps = self.file.steps[first : self._touched]
+        with self._moving(Reached(self._migration.steps, first, False) if first else None):
+            self._execute("SET CONSTRAINTS ALL IMMEDIATE")  # a table with pending checks cannot be altered
+            for step in reversed(steps):
+                if step.down:
+                    self._execute(re.sub(r"\bINDEX CONCURRENTLY\b", "INDEX", self._named(step.down)))
+
+    @property
+    def _done(self) -> int:
+        return self.reached.done if self.reached else 0
+
+    @property
+    def _touched(self) -> int:
+        return self.reached.done + self.reached.begun if self.reached else len(self.file.steps)
+
+    def _transaction(self, sql: str) -> None:
+        with self._moving(Reached(self._migration.steps, self._done + 1, False)):
+            self._execute(sql)
+
+    def _index(self, sql: str) -> None:
+        """An interrupted build leaves an invalid index, or a valid one that was not recorded."""
+        new = NEW_INDEX.match(sql)
+        if new is None:
+            self._execute(OLD_INDEX.sub("DROP INDEX CONCURRENTLY IF EXISTS ", sql))
+        elif self._find_index(new) and not (self.reached and self.reached.begun):
+            self._execute(sql)  # the name is taken, and not by this step
+        elif not self._drop_if_invalid(new):
+            with self._begun(lambda: self._drop_if_invalid(new)):  # an invalid unique index still rejects writes
+                self._execute(sql)
+        self._transaction("")
+
+    def _find_index(self, new: "re.Match[str]") -> Any:
+        with self._connection.cursor() as cursor:
+            cursor.execute(_INDEX, [new[2], new[1]])
+            return cursor.fetchone()
+
+    def _drop_if_invalid(self, new: "re.Match[str]") -> bool:
+        """Returns whether a valid index remains."""
+        name, is_valid = self._find_index(new) or ("", False)
+        if name and not is_valid:
+            self._execute(f"DROP INDEX CONCURRENTLY {name}")
+        return bool(is_valid)
+
+    def _verify(self, sql: str) -> None:
+        drop, add, validate = statement_texts(sql)
+        with self._begun(lambda: self._execute(drop)):  # left in place, it would reject updates of the rows that violate it
+            with transaction.atomic(using=self._connection.alias):
+                self._execute(f"{drop};\n{add}")
+            self._transaction(validate)
+
+    def _backfill(self, sql: str) -> None:
+        """A resumed backfill reads the table from its start, and writes only the remaining rows."""
+        update, table = sql.rstrip(";"), UPDATED_TABLE.findall(sql)[0]
+        with self._connection.cursor() as cursor:
+            cursor.execute(_PAGES, {"table": table})
+            (pages,) = cursor.fetchone()
+        page, size = 0, BATCH_PAGES[0]
+        while page <= pages:
+            seconds = self._batch(f"{update} AND ctid >= '({page},0)'::tid AND ctid < '({page + size},0)'::tid")
+            page += size
+            size = min(size * 2, BATCH_PAGES[1]) if seconds < BATCH_SECONDS / 2 else max(size // 2, BATCH_PAGES[0])
+        self._batch(update)  # rows that have moved to an earlier page meanwhile
+        self._transaction("")
+
+    def _batch(self, sql: str) -> float:
+        """Returns the seconds that it took."""
+        waits = 0
+        while True:
+            began = time.monotonic()
+            try:
+                with transaction.atomic(using=self._connection.alias):
+                    self._execute(f"SET LOCAL lock_timeout = '{ROW_WAIT}'; {sql}")
+                return time.monotonic() - began
+            except DatabaseError as error:
+                waits += 1
+                if waits > ROW_WAITS_MAX or not (is_lock_timeout(error) or state_of(error) == SERIALIZATION_FAILURE):
+                    raise
+            time.sleep(ROW_PAUSE_SECONDS)
+
+    @contextmanager
+    def _begun(self, clean_up: Callable[[], object]) -> Iterator[None]:
+        """For a step that commits more than once."""
+        with self._moving(Reached(self._migration.steps, self._done, True)):
+            session = self._connection.connection
+        try:
+            yield
+        except DatabaseError:
+            with suppress(DatabaseError, InterfaceError):  # the next attempt cleans up too
+                if self._connection.connection is session:  # a new session would not be behind the fence
+                    clean_up()
+                    with self._moving(Reached(self._migration.steps, self._done, False) if self._done else None):
+                        pass
+            raise
+
+    @contextmanager
+    def _moving(self, to: Optional[Reached]) -> Iterator[None]:
+        with transaction.atomic(using=self._connection.alias):
+            self._position.move(self.reached, to)
+            yield
+        self.reached = to
+
+    @contextmanager
+    def _explaining(self, step: Step) -> Iterator[None]:
+        place = f"step {self._done + 1} of {len(self.file.steps)} of {self._migration}"
+        try:
+            yield
+        except DatabaseError as error:
+            command = f"manage.py syzygysplit {self._migration}"
+            hints = [step.hint] * bool(step.hint) + ["Remove the cause and rerun migrate, which resumes at this step."]
+            if self.reached and not step.deferred:
+                hints.append(f"To undo the earlier steps, run: {command} --abandon")
+            elif not self.reached:
+                hints.append(f"To apply the migration as written, with its locks, first run: {command} --remove")
+            error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *(f"hint: {one}" for one in hints)]),)
+            raise
+
+    def _named(self, sql: str) -> str:
+        return with_live_names(sql, self.file.names, self._connection, "\n".join(step.sql for step in self.file.steps))
+
+    def _execute(self, sql: str) -> None:
+        """Several statements go in one message, so that a refused lock releases those of all."""
+        if sql:
+            with self._connection.cursor() as cursor:
+                cursor.execute(sql)
