@@ -20,7 +20,9 @@ def per_row_sql(field: Any, default: Any, vendor: str) -> Optional[str]:
 
 def unique_default_sql(field: Any) -> Optional[str]:
     """For a unique field: the expression with which PostgreSQL gives each existing row another value, if it can."""
-    return per_row_sql(field, field.default, "postgresql") if field.unique and not field.primary_key and field.default is uuid.uuid4 else None
+    return (
+        per_row_sql(field, field.default, "postgresql") if field.unique and not field.primary_key and field.default is uuid.uuid4 else None
+    )
 
 
 def set_default(editor: Any, model: Any, field: Any, default: Any) -> None:

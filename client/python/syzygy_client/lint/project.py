@@ -21,7 +21,7 @@ from ..online.steps_file import load as load_steps
 from ..run_python import look_at
 from ..stages.config import enabled, is_third_party
 from ..stages.findings import review_in
-from ..stages.inference import Inference
+from ..stages.inference import Inference, Origin
 from ..stages.verdict import Kind
 from .advice import INSTEAD, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
 from .locks import locked_by
@@ -125,7 +125,7 @@ class Project:
             for one in files.values():
                 with open(os.path.join(place, one.name), "w", encoding="utf-8") as file:
                     file.write(one.text)
-            self._ask(report, wanted, files, written, place)
+            self._ask(report, wanted, files, written, stages, place)
             if self.staged:
                 self._compare(report, wanted, files, stages, scratch)
 
@@ -226,7 +226,9 @@ class Project:
         ):
             report.findings.append(finding)
 
-    def _ask(self, report: Report, wanted: Set[Key], files: Dict[Key, _File], written: Dict[Key, Written], directory: str) -> None:
+    def _ask(
+        self, report: Report, wanted: Set[Key], files: Dict[Key, _File], written: Dict[Key, Written], stages: Dict[Key, str], directory: str
+    ) -> None:
         keys = {one.name: key for key, one in files.items()}
         ours = {*OWN, "no-way-back"} - {"stage-ambiguous"}
         severities = [*NOT_OF_DJANGO, *(f"{rule}={level}" for rule, level in self.levels.items() if rule not in ours)]
@@ -253,7 +255,7 @@ class Project:
         steps = {key: self._steps(report, key) for key in wanted}
         for one in told["findings"]:
             key = keys[os.path.basename(one["file"])]
-            if _avoided_by(steps[key], one):
+            if _avoided_by(steps[key], one, stages[key]) or (steps[key] and self._concerns_new_model(key, one["rule"])):
                 continue
             operations, lines = files[key].operations, files[key].text.split("\n")
             operation = operations.get(one["line"], -1)
@@ -289,11 +291,19 @@ class Project:
             self._add(report, key, "stale-steps", str(error).partition("\n")[0])
             return None
 
+    def _concerns_new_model(self, key: Key, rule: str) -> bool:
+        """makemigrations writes these into a pre-deploy migration only for a model or field of the same release. The steps show that
+        the migration was not edited since."""
+        is_generated = self.inference is not None and self.inference.origin(key) is Origin.MAKEMIGRATIONS
+        return is_generated and rule in ("add-not-null-column", "new-check", "new-foreign-key", "new-unique")
+
     def _advice(self, key: Key, rule: str, known: Rule) -> str:
         migration, by_hand = self.loader.graph.nodes[key], INSTEAD.get(rule, known.safe)
         if rule == "stale-steps":
             return f"Run manage.py syzygysplit {migration}."
-        can_convert = supports_steps(self.connection) and not (is_third_party(key[0]) or obstacle(migration) or getattr(migration, "steps", ""))
+        can_convert = supports_steps(self.connection) and not (
+            is_third_party(key[0]) or obstacle(migration) or getattr(migration, "steps", "")
+        )
         if can_convert and rule in WITH_STEPS:
             return f"Run manage.py syzygysplit {migration}, which writes online steps. Without them: {by_hand}"
         return by_hand
@@ -415,12 +425,14 @@ def _released_wording(message: str) -> str:
     return message
 
 
-def _avoided_by(steps: Optional[StepsFile], finding: Dict[str, Any]) -> bool:
+def _avoided_by(steps: Optional[StepsFile], finding: Dict[str, Any], stage: str) -> bool:
     """Findings are about the migration as it is written. Its steps were linted for locks when they were generated."""
     if steps is None:
         return False
     if finding["group"] in LOCK_GROUPS:
         return finding["rule"] not in steps.locks
+    if finding["rule"] == "narrow-type" and stage == "post_deploy":  # the copy is verified, and old code has stopped
+        return "rewrite-type" not in steps.locks
     is_divided = any(step.deferred for step in steps.steps)
     return is_divided and (finding["group"] in ("breaks old code", "breaks new code") or finding["rule"] == "stage-ambiguous")
 

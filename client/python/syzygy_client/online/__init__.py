@@ -2,7 +2,7 @@
 
 Writing them needs the ``syzygy`` program:
 
-- ``planning`` sends the statements from ``django_sql`` through ``engine``, and ``recipes`` turns the resulting files into steps.
+- ``planning`` sends the statements from ``django_sql`` and ``live`` through ``engine``, and ``recipes`` turns the resulting files into steps.
 - ``drafts`` does so for ``makemigrations``, and ``conversion`` for an existing migration. Both write through ``saving``.
 
 Applying them does not:

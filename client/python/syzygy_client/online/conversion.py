@@ -1,14 +1,16 @@
 """Gives steps to an existing migration, whose operations stay as they are."""
 
 import os
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
 
-from django.db import migrations, transaction
+from django.db import DatabaseError, migrations, transaction
 from django.db.migrations.autodetector import MigrationAutodetector
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 from django.db.migrations.writer import MigrationWriter
 
+from ..errors import SyzygyError
+from ..fence import words_of
 from ..lint.source import shown_path
 from ..plan import POST_DEPLOY, PRE_DEPLOY
 from ..stages.config import ENABLED, Key, enabled
@@ -32,20 +34,22 @@ _STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.EITH
 class Conversion:
     """Of one migration. Its methods yield what they did, and raise :class:`Refused` before they write anything."""
 
-    def __init__(self, loader: MigrationLoader, key: Key, connection: Any, program: str) -> None:
+    def __init__(self, loader: MigrationLoader, key: Key, connection: Any, program: str, flags: Sequence[str]) -> None:
         self._key, self._migration, self._connection = key, loader.graph.nodes[key], connection
-        self._inference, self._engine = Inference(loader, connection, program), Engine(program)
+        self._inference, self._engine = Inference(loader, connection, program), Engine(program, flags)
         self._later = set(loader.graph.backwards_plan(key)) - {key}
         self._path = source_path(self._migration)
         self._finished_by: str = getattr(self._migration, "finished_by", "")
         self.warnings: List[str] = []
 
-    def write(self, answer: str) -> Iterator[str]:
-        """`answer` is the stage that the user chose, if any."""
+    def write(self, answer: str, inspects: bool) -> Iterator[str]:
+        """`answer` is the stage that the user chose, if any. `inspects`: read the database's own triggers and indexes."""
+        if inspects and self._key in MigrationLoader(self._connection).applied_migrations:
+            raise Refused("that database has applied it, so its tables are no longer those that the steps will find")
         state = self._state_before()
-        planned = self._plan(state, answer)
+        planned = self._plan(Planner(self._migration, state, self._connection, self._engine, inspects), state, answer)
         attributes: Dict[str, Optional[str]] = {}
-        if planned.stage:
+        if planned.stage and enabled():
             attributes = {"stage": planned.stage, QUESTION: None}
             if getattr(self._migration, GENERATED, planned.stage) != planned.stage:
                 attributes[GENERATED] = None
@@ -75,8 +79,7 @@ class Conversion:
                 migration.mutate_state(state, preserve=False)
         return state
 
-    def _plan(self, state: ProjectState, answer: str) -> Planned:
-        planner = Planner(self._migration, state, self._connection, self._engine)
+    def _plan(self, planner: Planner, state: ProjectState, answer: str) -> Planned:
         verdict = self._inference.verdict(self._key)
         of_operations = [(operation, one) for operation, found in self._verdicts(state) for one in found]
         rules = {one.rule for _, one in of_operations}
@@ -102,7 +105,7 @@ class Conversion:
             raise Refused(f"it no longer needs {self._finished_by}. Remove finished_by here, and finishes there")
         return planned
 
-    def _verdicts(self, state: ProjectState) -> Iterator["tuple[Any, List[Verdict]]"]:
+    def _verdicts(self, state: ProjectState) -> Iterator[Tuple[Any, List[Verdict]]]:
         reviewer = Reviewer(state.clone(), self._migration.mutate_state(state), self._connection)
         reviewer.begin(self._migration)
         for operation in self._migration.operations:
@@ -143,8 +146,11 @@ def abandon(migration: Any, connection: Any) -> str:
     runner = Runner(migration, connection) if getattr(migration, "steps", "") else None
     if runner is None or runner.reached is None:
         return f"no step of {migration} has run in this database"
-    with transaction.atomic(using=connection.alias), connection.cursor() as cursor:
-        settings = [ABANDON_LOCK_TIMEOUT, f"abandoning {migration}"]
-        cursor.execute("SELECT set_config('lock_timeout', %s, true), set_config('syzygy.reason', %s, true)", settings)
-        runner.undo(0)
+    try:
+        with transaction.atomic(using=connection.alias), connection.cursor() as cursor:
+            settings = [ABANDON_LOCK_TIMEOUT, f"abandoning {migration}"]
+            cursor.execute("SELECT set_config('lock_timeout', %s, true), set_config('syzygy.reason', %s, true)", settings)
+            runner.undo(0)
+    except DatabaseError as error:
+        raise SyzygyError(f"nothing was undone: {words_of(error)}\nhint: Remove the cause, then rerun this command.") from None
     return f"undid the steps of {migration}"

@@ -2,7 +2,7 @@
 
 import re
 from dataclasses import dataclass, field
-from typing import Any, Dict, Iterator, List, Optional, Sequence
+from typing import Any, Dict, Iterable, Iterator, List, Optional, Sequence
 
 from django.db import router
 from django.db.backends.utils import names_digest, strip_quotes
@@ -16,6 +16,8 @@ from .names import AssumedName
 
 PLACEHOLDER = "syzygy_default_"  # begins the text that stands for the value of a callable default
 _NAME_BYTES = 63
+_CREATE_INDEX = re.compile(r'^CREATE (?:UNIQUE )?INDEX ("[^"]+")')
+_DROP_INDEX = re.compile(r'^DROP INDEX IF EXISTS ("[^"]+")')
 _SET_CONSTRAINTS = re.compile(r"^SET CONSTRAINTS \S+ IMMEDIATE; |; SET CONSTRAINTS \S+ IMMEDIATE(?=;$)")
 
 
@@ -33,8 +35,25 @@ def as_written(parts: Sequence[OperationSql]) -> List[str]:
     return [*(sql for part in parts for sql in part.now), *(sql for part in parts for sql in part.late)]
 
 
+def replaced_indexes(parts: Sequence[OperationSql]) -> Dict[str, str]:
+    """The indexes that Django drops and builds again under the same name, each with a name for building it beside the old one."""
+    dropped: List[str] = []
+    found: Dict[str, str] = {}
+    for sql in as_written(parts):
+        dropped += _DROP_INDEX.findall(sql)
+        found.update((name, f"syzygy_new_{names_digest(name, length=8)}") for name in _CREATE_INDEX.findall(sql) if name in dropped)
+    return found
+
+
+def _renamed(statements: Iterable[str], pattern: "re.Pattern[str]", names: Dict[str, str]) -> List[str]:
+    return [pattern.sub(lambda match: match[0].replace(match[1], names.get(match[1], match[1])), sql) for sql in statements]
+
+
 def simplified(parts: Sequence[OperationSql]) -> List[str]:
-    """Without the statements that only serve Django's single transaction, or that the next one undoes."""
+    """Without the statements that only serve Django's single transaction, or that the next one undoes.
+
+    An index that replaces another has its name from :func:`replaced_indexes`. One for LIKE outlasts the change of its type.
+    """
     needless = {sql for part in parts for sql in part.needless}
     result: List[str] = []
     for sql in (_SET_CONSTRAINTS.sub("", sql) for sql in as_written(parts) if sql not in needless):
@@ -44,13 +63,17 @@ def simplified(parts: Sequence[OperationSql]) -> List[str]:
             if result and " ADD COLUMN " in result[-1] and f" DEFAULT {default.rstrip(';')} " in result[-1]:
                 continue
         result.append(sql)
-    return result
+    new_indexes = replaced_indexes(parts)
+    result.sort(key=lambda sql: any(name in new_indexes and name.endswith('_like"') for name in _DROP_INDEX.findall(sql)))
+    return _renamed(result, _CREATE_INDEX, new_indexes)
 
 
-def down_of(parts: Sequence[OperationSql]) -> Optional[str]:
+def down_of(parts: Sequence[OperationSql], new_indexes: Dict[str, str]) -> Optional[str]:
+    """`new_indexes`: the names under which indexes were built, where those differ from Django's."""
     if any(part.down is None for part in parts):
         return None
-    return "\n".join(_SET_CONSTRAINTS.sub("", sql) for part in reversed(parts) for sql in part.down or ())
+    statements = (_SET_CONSTRAINTS.sub("", sql) for part in reversed(parts) for sql in part.down or ())
+    return "\n".join(_renamed(statements, _DROP_INDEX, new_indexes))
 
 
 def default_literals(migration: Any, state: ProjectState, connection: Any) -> Dict[str, str]:
@@ -115,7 +138,7 @@ class DjangoSql:
 
     def placeholder(self, editor: Any, field: Any, value: Any) -> str:
         """`value` computes the default."""
-        text = PLACEHOLDER + names_digest(field.model._meta.db_table, field.column, length=8)
+        text: str = PLACEHOLDER + names_digest(field.model._meta.db_table, field.column, length=8)
         if self._calls_defaults:
             self.literals[text] = editor._literal(value())
         return text

@@ -3,6 +3,8 @@
 from typing import Any, Dict, Iterator, List, Mapping, Sequence
 
 from django.db import migrations
+from django.db.migrations.operations.fields import FieldOperation
+from django.db.migrations.operations.models import IndexOperation, ModelOptionOperation
 from django.db.migrations.state import ProjectState
 
 from ..database_defaults import unique_default_sql
@@ -16,6 +18,7 @@ from .planning import Planned, Planner, obstacle, supports_steps
 from .saving import save, warnings
 from .steps_file import steps_path
 
+_ALTERING = (FieldOperation, IndexOperation, ModelOptionOperation, migrations.RenameModel)  # the others scan no existing table
 _ANSWERABLE = {"change-type", "rename-column"}  # the questions for which steps exist
 
 
@@ -37,11 +40,11 @@ class Drafts:
         for migration in new if self._is_supported else ():
             renames = [one for one in migration.operations if one in bridged]
             fills = online and any(isinstance(one, migrations.AddField) and unique_default_sql(one.field) for one in migration.operations)
-            if not getattr(migration, QUESTION, "") and not migration.initial:
+            if not getattr(migration, QUESTION, ""):
                 self._plan(migration, state, renames)
             planned = self._planned.get(str(migration), Planned())
             self.lacks_needed_steps |= bool(renames) and not planned.is_deferred
-            self.lacks_needed_steps |= bool(fills) and not migration.initial and (not planned.file.steps or bool(planned.refusals))
+            self.lacks_needed_steps |= fills and (not planned.file.steps or bool(planned.refusals))
             migration.mutate_state(state, preserve=False)
 
     @staticmethod
@@ -86,6 +89,8 @@ class Drafts:
 
     def _plan(self, migration: Any, state: ProjectState, renames: List[Any]) -> None:
         stage = getattr(migration, "stage", None)
+        if not any(isinstance(one, _ALTERING) for one in migration.operations):
+            return
         try:
             planner = Planner(migration, state, self._connection, Engine())
             if renames or planner.may_block():

@@ -16,7 +16,7 @@ _FIRST = "0002_change.sql"
 
 
 class Refused(Exception):
-    """There are no steps for this SQL. The message continues "because ..."."""
+    """There are no steps for this SQL."""
 
 
 class SqlFile(NamedTuple):
@@ -37,8 +37,10 @@ class Lock(NamedTuple):
 
 
 class Engine:
-    def __init__(self, program: str = "") -> None:
-        self._program = program or os.environ.get("SYZYGY") or "syzygy"
+    """`flags` are for ``syzygy split``."""
+
+    def __init__(self, program: str = "", flags: Sequence[str] = ()) -> None:
+        self._program, self._flags = program or os.environ.get("SYZYGY") or "syzygy", flags
 
     def is_available(self) -> bool:
         try:
@@ -55,7 +57,7 @@ class Engine:
 
     def split(self, schema: str, up: str, down: Optional[str], stage: str, bridges: bool) -> Split:
         """`stage` is the answer to the program's questions, if there is one."""
-        flags = [*(["--stage", stage] if stage else []), *(["--bridge-renames"] if bridges else [])]
+        flags = [*(["--stage", stage] if stage else []), *(["--bridge-renames"] if bridges else []), *self._flags]
         with _directory(schema, [up if down is None else f"{up}\n-- syzygy:down\n{down}"]) as directory:
             done = start(self._program, ["split", _FIRST, *_FORMAT, *flags], directory, without_settings())
             if done.returncode == EXIT_PLAN:

@@ -8,6 +8,7 @@ from django.db import migrations, router, transaction
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
+from ..database_defaults import unique_default_sql
 from ..stages.operations import model_of
 from .django_sql import PLACEHOLDER, default_literals
 from .position import ALL_DONE, Position, Reached
@@ -26,8 +27,10 @@ class Online(migrations.Migration):
     finishes = ""  # the migration whose deferred steps this one runs first
 
     atomic = False  # the operations still run in one transaction
-    is_first_deployment = False  # set by the executor, like the next
+    # Set by the executor.
+    is_first_deployment = False
     resumable = False
+    is_reverted_with_finished = False
 
     def apply(self, project_state: ProjectState, schema_editor: Any, collect_sql: bool = False) -> ProjectState:
         connection = schema_editor.connection
@@ -63,7 +66,7 @@ class Online(migrations.Migration):
                 return project_state
             position.move(reached, None)
             super().unapply(project_state, schema_editor)
-            if self.finishes and self.finished()._is_routed_to(project_state, connection):
+            if self.finishes and not self.is_reverted_with_finished and self.finished()._is_routed_to(project_state, connection):
                 _run_deferred_sql(schema_editor)
                 earlier = Runner(self.finished(), connection)
                 if earlier.can_undo(earlier.file.immediate):  # both releases work again
@@ -85,8 +88,10 @@ class Online(migrations.Migration):
         return Position(connection, self.app_label, name or self.name)
 
     def _uses_steps(self, state: ProjectState, connection: Any) -> bool:
-        """Steps cannot run in the caller's transaction."""
-        return bool(self.steps and not self.is_first_deployment and connection.get_autocommit()) and self._is_routed_to(state, connection)
+        """Steps cannot run in the caller's transaction. A new database needs them only where they do more than avoid locks."""
+        fills = any(isinstance(one, migrations.AddField) and unique_default_sql(one.field) for one in self.operations)
+        is_useful = bool(self.finished_by) or fills or not self.is_first_deployment
+        return bool(self.steps and is_useful and connection.get_autocommit()) and self._is_routed_to(state, connection)
 
     def _is_routed_to(self, state: ProjectState, connection: Any) -> bool:
         """Whether the routers allow all of its operations in this database."""
@@ -157,7 +162,6 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool) -> Type[Mig
                 return plan
             if WithOnlineSteps.was_empty is None:
                 WithOnlineSteps.was_empty = not self.loader.applied_migrations
-            self.implied = [migration for migration, backward in plan if not backward and self._is_implied(migration)]
             for migration, backward in plan:
                 if isinstance(migration, Online):
                     migration.is_first_deployment = bool(WithOnlineSteps.was_empty)
@@ -165,7 +169,7 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool) -> Type[Mig
                     migration.atomic = not migration.resumable
                     if verifies and migration.resumable:
                         verify(migration)
-            return [(migration, backward) for migration, backward in plan if migration not in self.implied]
+            return [(migration, backward) for migration, backward in plan if backward or not self._is_implied(migration)]
 
         def _is_implied(self, migration: Any) -> bool:
             """Whether it only finishes a migration that this database has applied as written."""
@@ -176,11 +180,15 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool) -> Type[Mig
                 return False
             return self.connection.vendor != "postgresql" or migration.position(self.connection, migration.finishes).read() is None
 
-        def migrate(self, *args: Any, **named: Any) -> ProjectState:
-            for migration in getattr(self, "implied", ()):
-                if (migration.app_label, migration.name) not in self.recorder.applied_migrations():
-                    self.recorder.record_applied(migration.app_label, migration.name)
-            return super().migrate(*args, **named)
+        def migrate(self, targets: Any, plan: Any = None, *args: Any, **named: Any) -> ProjectState:
+            reverted = {(migration.app_label, migration.name): migration for migration, backward in plan or () if backward}
+            for migration in (one for one in reverted.values() if isinstance(one, Online)):
+                migration.is_reverted_with_finished = (migration.app_label, migration.finishes) in reverted
+            for key, migration in () if reverted else self.loader.graph.nodes.items():
+                is_due = key not in self.loader.applied_migrations and self._is_implied(migration)
+                if is_due and key not in self.recorder.applied_migrations():  # another process may have finished it
+                    self.recorder.record_applied(*key)
+            return super().migrate(targets, plan, *args, **named)
 
         def record_migration(self, migration: Any) -> None:
             if not isinstance(migration, Online) or self.connection.vendor != "postgresql":

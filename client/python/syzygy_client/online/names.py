@@ -29,15 +29,16 @@ def with_live_names(sql: str, names: Iterable[AssumedName], connection: Any, all
             continue
         with connection.cursor() as cursor:
             live = connection.introspection.get_constraints(cursor, assumed.table)
-        candidates = [
-            name
-            for name, about in live.items()
-            if (_kind(name, about), about["columns"]) == (assumed.kind, assumed.columns)
-            and not (name in assumed.declared or name.startswith("syzygy_") or mentions(all_steps, name))
-        ]
+        candidates = [name for name, about in live.items() if could_be(assumed, name, about) and not mentions(all_steps, name)]
         if assumed.name not in live and len(candidates) == 1 and _fits(candidates[0], assumed.name):
             sql = _word(assumed.name).sub(candidates[0], sql)
     return sql
+
+
+def could_be(assumed: AssumedName, name: str, about: Dict[str, Any]) -> bool:
+    """`about` is from Django's introspection."""
+    is_other = name in assumed.declared or name.startswith("syzygy_")
+    return not is_other and (_kind(name, about), about["columns"]) == (assumed.kind, assumed.columns)
 
 
 def _kind(name: str, about: Dict[str, Any]) -> str:

@@ -1,8 +1,9 @@
 """Decides the steps of one migration. Nothing is written."""
 
+import itertools
 import re
 from dataclasses import dataclass, field, replace
-from typing import Any, List, Sequence
+from typing import Any, Callable, List, Optional, Sequence
 
 from django.db import migrations
 from django.db.migrations.state import ProjectState
@@ -12,12 +13,13 @@ from ..lint.sql import flat
 from ..plan import POST_DEPLOY, PRE_DEPLOY
 from ..statements import statements
 from ..table_locks import may_scan, table_locks
-from .django_sql import PLACEHOLDER, DjangoSql, OperationSql, as_written, down_of, simplified
+from .django_sql import PLACEHOLDER, DjangoSql, OperationSql, as_written, down_of, replaced_indexes, simplified
 from .engine import Engine, Lock, Refused, Split, SqlFile
+from .live import undeclared
 from .migration import is_written_atomic
 from .names import mentions
 from .recipes import steps_of
-from .steps_file import Step, StepsFile
+from .steps_file import Kind, StepsFile
 
 _REMOVALS = (migrations.RemoveConstraint, migrations.RemoveIndex, migrations.AlterUniqueTogether)
 
@@ -43,19 +45,22 @@ def supports_steps(connection: Any) -> bool:
 
 
 def obstacle(migration: Any) -> str:
-    """Why the migration cannot have steps, and what to do; continues "because ...". Empty if it can."""
+    """Why the migration cannot have steps, and what to do. Empty if it can."""
     if not is_written_atomic(migration):
         return "it sets atomic = False, and so manages its own transactions"
     for _, operation in flat(migration.operations):
-        if not is_plain_sql(operation):
+        if not is_plain_sql(operation) or any(base.__name__ == "CreateExtension" for base in type(operation).__mro__):
             return f"{type(operation).__name__} runs its own code or transactions. Move that operation to a migration of its own"
     return ""
 
 
 class Planner:
-    """For one migration, and the state before it. Raises :class:`Refused`, or :class:`Failed` if the program cannot be run."""
+    """For one migration, and the state before it. Raises :class:`Refused`, or :class:`Failed` if the program cannot be run.
 
-    def __init__(self, migration: Any, state: ProjectState, connection: Any, engine: Engine) -> None:
+    The database is read only with `inspects`.
+    """
+
+    def __init__(self, migration: Any, state: ProjectState, connection: Any, engine: Engine, inspects: bool = False) -> None:
         if why := obstacle(migration):
             raise Refused(why)
         self._state, self._engine, self._sql = state, engine, DjangoSql(connection)
@@ -63,6 +68,7 @@ class Planner:
             self._parts = self._sql.of(migration.app_label, migration.operations, state)
         except Exception as error:  # of any field or operation
             raise Refused(f"its SQL cannot be generated ({type(error).__name__}: {error})") from None
+        self._inspected = connection if inspects else None
         self._schema = ""
         self._planned = Planned()
 
@@ -82,13 +88,15 @@ class Planner:
         locks = self._engine.locks(self._schema, ["\n".join(simplified(others))]) if others else []
         if not (renaming or needless or any(lock.is_error for lock in locks)):
             return Planned()
+        # The program offers some recipes for only one answer. The order of its files is right for either.
+        answers = (POST_DEPLOY, PRE_DEPLOY) if stage == POST_DEPLOY else (PRE_DEPLOY, POST_DEPLOY)
         try:
-            self._add(others, self._flattened(others, stage))
+            self._add(others, self._together(others, answers))
         except Refused:
             for group in _independent(others):
-                self._add_or_keep(group, stage)
+                self._add_or_keep(group, answers)
         for group in renaming:
-            self._add(group, self._split(group, PRE_DEPLOY, bridges=True), defers=True)
+            self._add(group, self._together(group, [PRE_DEPLOY], bridges=True), defers=True)
         if not (renaming or needless) and self._planned.locks == locks:
             self._planned.file.steps = []
         return self._end()
@@ -96,7 +104,7 @@ class Planner:
     def across(self, answer: str) -> Planned:
         """The program chooses the stage of each step. `answer` is the stage for what it asks about."""
         self._begin()
-        split = self._split(self._parts, answer, bridges=True)
+        split = self._together(self._parts, [answer], bridges=True)
         stages = {file.stage for file in split.files}
         if not stages <= {PRE_DEPLOY, POST_DEPLOY}:
             raise Refused("its stage cannot be inferred; choose one with --stage pre_deploy or --stage post_deploy")
@@ -105,13 +113,15 @@ class Planner:
         return self._end()
 
     def _begin(self) -> None:
-        written = "\n".join([*as_written(self._parts), down_of(self._parts) or ""])
+        written = "\n".join([*as_written(self._parts), down_of(self._parts, {}) or ""])
         if "\r" in written or re.search(r"--\s*syzygy:(?!ignore)", written):
             raise Refused("its SQL contains a carriage return or a marker of SQL files")
         try:
             self._schema = self._sql.schema(self._state)
         except Exception as error:  # of any field
             raise Refused(f"the SQL of the existing tables cannot be generated ({type(error).__name__}: {error})") from None
+        if self._inspected:
+            self._schema += "\n" + undeclared(self._inspected, self._sql.names.values())
 
     def _end(self) -> Planned:
         file = self._planned.file
@@ -123,43 +133,63 @@ class Planner:
         file.locks = sorted({lock.rule for lock in self._planned.locks})
         return self._planned
 
-    def _flattened(self, parts: Sequence[OperationSql], stage: str) -> Split:
-        """The program offers some recipes for only one answer. The order of its files is right for either."""
-        try:
-            return self._split(parts, stage or PRE_DEPLOY)
-        except Refused:
-            return self._split(parts, PRE_DEPLOY if stage == POST_DEPLOY else POST_DEPLOY)
+    def _together(self, parts: Sequence[OperationSql], answers: Sequence[str], bridges: bool = False) -> Split:
+        up, down = "\n".join(simplified(parts)), down_of(parts, replaced_indexes(parts))
+        return _with_index_names(self._split(self._schema, up, down, answers, bridges), parts) if up else Split([], [])
 
-    def _split(self, parts: Sequence[OperationSql], stage: str, bridges: bool = False) -> Split:
-        up, down = "\n".join(simplified(parts)), down_of(parts)
-        if not up:
-            return Split([], [])
-        try:
-            return self._engine.split(self._schema, up, down, stage, bridges)
-        except Refused:
-            if down is None:
-                raise
-            return self._engine.split(self._schema, up, None, stage, bridges)  # only the down migration may be in the way
+    def _one_by_one(self, parts: Sequence[OperationSql], answers: Sequence[str]) -> Split:
+        """Keeps Django's order. The program refuses some sequences only because it would order them by stage."""
+        result, earlier = Split([], []), [self._schema]
+        for sql in simplified(parts):
+            split = self._split("\n".join(earlier), sql, None, answers, False)
+            result = Split(result.files + split.files, result.notes + split.notes)
+            earlier.append(sql)
+        return _with_index_names(result, parts)
 
-    def _add_or_keep(self, parts: Sequence[OperationSql], stage: str) -> None:
-        try:
-            self._add(parts, self._flattened(parts, stage))
-        except Refused as refusal:
-            down = down_of(parts)
-            text = "\n".join([*as_written(parts), *([] if down is None else ["-- syzygy:down", down])])
-            self._planned.refusals.append(str(refusal))
-            self._add(parts, Split([SqlFile(text, stage, True)], []))
+    def _split(self, schema: str, up: str, down: Optional[str], answers: Sequence[str], bridges: bool) -> Split:
+        """Tries each answer, and also without the down migration, which may be the only obstacle."""
+        refusals = []
+        for answer, undo in itertools.product(answers, dict.fromkeys([down, None])):
+            try:
+                return self._engine.split(schema, up, undo, answer, bridges)
+            except Refused as refusal:
+                refusals.append(refusal)
+        raise refusals[-1]
+
+    def _add_or_keep(self, parts: Sequence[OperationSql], answers: Sequence[str]) -> None:
+        needs_transaction = any(" DROP CONSTRAINT " in sql for sql in as_written(parts)) or not all(
+            part.footprint.changes for part in parts
+        )
+        ways: List[Callable[..., Split]] = [self._together] if needs_transaction else [self._together, self._one_by_one]
+        for way in ways:
+            try:
+                return self._add(parts, way(parts, answers))
+            except Refused as refusal:
+                why = str(refusal)
+        down = down_of(parts, {})
+        text = "\n".join([*as_written(parts), *([] if down is None else ["-- syzygy:down", down])])
+        self._planned.refusals.append(why)
+        self._add(parts, Split([SqlFile(text, "", True)], []))
 
     def _add(self, parts: Sequence[OperationSql], split: Split, defers: bool = False) -> None:
         """Changes nothing if it raises."""
         title = " ".join("; ".join(part.operation.describe() for part in parts).split())
-        steps: List[Step] = []
-        for file in split.files:
-            steps += (replace(step, deferred=defers and file.stage == POST_DEPLOY) for step in steps_of(file, title))
-        self._planned.file.steps += steps
+        files = [(file, steps_of(file, title)) for file in split.files]
+        for file, steps in files:
+            self._planned.file.steps += (replace(step, deferred=defers and file.stage == POST_DEPLOY) for step in steps)
+        unbatched = [file.text for file, steps in files if not all(step.kind is Kind.BACKFILL for step in steps)]
         self._planned.notes += split.notes
-        self._planned.locks += self._engine.locks(self._schema, [file.text for file in split.files]) if split.files else []
-        self._schema = "\n".join([self._schema, *simplified(parts)]) if not defers else self._schema
+        self._planned.locks += self._engine.locks(self._schema, unbatched) if unbatched else []
+        if not defers:
+            self._schema = "\n".join([self._schema, *simplified(parts)])
+
+
+def _with_index_names(split: Split, parts: Sequence[OperationSql]) -> Split:
+    renames = [
+        SqlFile(f"ALTER INDEX {temporary} RENAME TO {name};\n-- syzygy:down\nALTER INDEX {name} RENAME TO {temporary};", POST_DEPLOY, True)
+        for name, temporary in replaced_indexes(parts).items()
+    ]
+    return Split(split.files + renames, split.notes)
 
 
 def _independent(parts: Sequence[OperationSql]) -> List[List[OperationSql]]:

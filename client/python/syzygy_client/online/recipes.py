@@ -16,7 +16,9 @@ _UPGRADE = "this version of syzygy-client cannot run; use the same version of th
 # The blocks that commit. They are run from Python, which can size batches and wait for locks outside the queue.
 _BACKFILL = re.compile(
     r"DO \$syzygy\$\s+(?:#variable_conflict use_column\s+)?DECLARE\s+\w+ CONSTANT bigint := \d+;  -- pages\s+\w+ bigint := 0;\s+\w+ bigint;\s+"
-    r"BEGIN\s+SELECT coalesce\(max\(pg_relation_size[^;]*;\s+WHILE \w+ <= \w+ LOOP\s+(?P<update>UPDATE .*?)\s+"
+    r"BEGIN\s+SELECT coalesce\(max\(pg_relation_size[^;]*;\s+WHILE \w+ <= \w+ LOOP\s+"
+    r"(?P<setting>BEGIN\s+SET LOCAL session_replication_role = replica;[^\n]*\s+EXCEPTION WHEN insufficient_privilege THEN\s+[^\n]*;\s+END;)?\s*"
+    r"(?P<update>UPDATE .*?)\s+"
     r"WHERE ctid >= format\('\(%s,0\)', \w+\)::tid AND ctid < format\('\(%s,0\)', \w+ \+ \w+\)::tid AND (?P<where>.*?);\s+"
     r"COMMIT;\s+\w+ := \w+ \+ \w+;\s+END LOOP;\s+(?:--[^\n]*\s+(?P=update) WHERE (?P=where);\s+COMMIT;\s+)?END\s+\$syzygy\$",
     re.DOTALL,
@@ -51,7 +53,9 @@ def steps_of(file: SqlFile, title: str) -> List[Step]:
 def _step(title: str, sql: str, down: Optional[str]) -> Step:
     if found := (_BACKFILL.fullmatch(sql) or _FILL.fullmatch(sql)):
         if UPDATED_TABLE.match(found["update"]):
-            return Step(Kind.BACKFILL, title, f"{found['update']} WHERE ({found['where']});", down)
+            setting = found.groupdict().get("setting")
+            first = f"DO $syzygy$\n    {setting}\n$syzygy$;\n" if setting else ""
+            return Step(Kind.BACKFILL, title, f"{first}{found['update']} WHERE ({found['where']});", down)
     if found := _VERIFY.fullmatch(sql):
         return Step(Kind.VERIFY, title, "\n".join(found.group("drop", "add", "validate")), down, hint=found["hint"])
     if NEW_INDEX.match(sql) or OLD_INDEX.match(sql):

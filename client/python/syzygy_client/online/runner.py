@@ -28,6 +28,7 @@ ROW_WAIT = "100ms"  # below deadlock_timeout, so that the batch gives way and no
 ROW_WAITS_MAX = 1500  # for one batch, which is five minutes with the pauses; then the migration fails
 ROW_PAUSE_SECONDS = 0.1
 
+_RAISED = "P0001"  # by a precondition in the generated SQL
 _PAGES = """
 SELECT coalesce(max(pg_relation_size(part)), 0) / current_setting('block_size')::bigint
 FROM (SELECT %(table)s::regclass AS part UNION SELECT relid FROM pg_partition_tree(%(table)s::regclass)) AS parts
@@ -128,7 +129,7 @@ class Runner:
 
     def _backfill(self, sql: str) -> None:
         """A resumed backfill reads the table from its start, and writes only the remaining rows."""
-        update, table = sql.rstrip(";"), UPDATED_TABLE.findall(sql)[0]
+        update, table = sql.rstrip(";"), UPDATED_TABLE.findall(statement_texts(sql)[-1])[0]
         with self._connection.cursor() as cursor:
             cursor.execute(_PAGES, {"table": table})
             (pages,) = cursor.fetchone()
@@ -183,14 +184,23 @@ class Runner:
         try:
             yield
         except DatabaseError as error:
-            command = f"manage.py syzygysplit {self._migration}"
-            hints = [step.hint] * bool(step.hint) + ["Remove the cause and rerun migrate, which resumes at this step."]
-            if self.reached and not step.deferred:
-                hints.append(f"To undo the earlier steps, run: {command} --abandon")
-            elif not self.reached:
-                hints.append(f"To apply the migration as written, with its locks, first run: {command} --remove")
-            error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *(f"hint: {one}" for one in hints)]),)
+            hints = (f"hint: {one}" for one in self._hints(step, state_of(error) == _RAISED))
+            error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *hints]),)
             raise
+
+    def _hints(self, step: Step, is_refused: bool) -> Iterator[str]:
+        command = f"manage.py syzygysplit {self._migration}"
+        if step.hint:
+            yield step.hint
+        yield "Remove the cause and rerun migrate, which resumes at this step."
+        if step.deferred:
+            return
+        if self.reached:
+            yield f"To undo the earlier steps, run: {command} --abandon"
+        if is_refused:
+            yield f"To write steps for the table's own triggers and indexes, run: {command} --inspect (with --flag=… for a flag of split)"
+        if is_refused and not self._migration.finished_by:
+            yield f"To apply the migration as written, with its locks, run: {command} --remove"
 
     def _named(self, sql: str) -> str:
         return with_live_names(sql, self.file.names, self._connection, "\n".join(step.sql for step in self.file.steps))

@@ -35,7 +35,9 @@ class StepsError(SyzygyError):
 class Kind(enum.Enum):
     TRANSACTION = "transaction"
     INDEX = "index"  # one CREATE or DROP INDEX CONCURRENTLY
-    BACKFILL = "backfill"  # one UPDATE that ends with a condition in parentheses, which a filled row does not meet
+    BACKFILL = (
+        "backfill"  # any settings for a batch, and an UPDATE that ends with a condition in parentheses, which a filled row does not meet
+    )
     VERIFY = "verify"  # drops a constraint if it exists, adds it NOT VALID, and validates it
 
 

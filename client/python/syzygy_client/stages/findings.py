@@ -112,7 +112,7 @@ def _objections(inference: Inference, ordered: List[Any], stages: Mapping[Key, K
             if not migration.initial:  # an app with circular dependencies has several initial migrations
                 reviewer.new_models.clear()
         reviewer.begin(migration)
-        if key not in stages or getattr(migration, "finished_by", ""):  # its steps are divided between the stages
+        if key not in stages or getattr(migration, "finished_by", False):  # its steps are divided between the stages
             _apply(migration, reviewer.state)
             continue
         for number, verdict in (*_of_operations(reviewer, migration, stages[key]), *_of_whole(inference, migration, stages[key])):

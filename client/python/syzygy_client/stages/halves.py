@@ -96,7 +96,7 @@ class Halves:
         """Old code omits the column, so the database supplies the default until the post-deploy stage."""
         operation, field = whole.operation, whole.operation.field
         is_fillable = has_shareable_default(field) or (self._online and unique_default_sql(field))
-        if field.many_to_many or db_default(field) is not NOT_PROVIDED or not is_fillable:
+        if field.many_to_many or getattr(field, "generated", False) or db_default(field) is not NOT_PROVIDED or not is_fillable:
             return [whole]
         table, name, default = operation.model_name, operation.name, implicit_default(field)
         adds, drops = pre(f"adds field {table}.{name}", "late-addition"), post(f"drops the default of {table}.{name}", "drop-default")

@@ -58,7 +58,9 @@ def split(changes: Changes, inference: Inference, ask_default: AskDefault, name:
     """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified. See Halves for `online`."""
     waiting, ordered = Waiting(inference), _in_order(renames_first(changes))
     final = _after(waiting.state, ordered)
-    steps = _steps(ordered, Reviewer(waiting.state.clone(), final, inference.connection), waiting, ask_default, inference.connection, online)
+    steps = _steps(
+        ordered, Reviewer(waiting.state.clone(), final, inference.connection), waiting, ask_default, inference.connection, online
+    )
     _assign_groups(steps)
     result = _Assembly(waiting, name).of(ordered, steps)
     if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):

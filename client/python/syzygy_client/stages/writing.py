@@ -151,7 +151,11 @@ def _refuse_mixed_update(changes: Changes, inference: Inference, leaves: Dict[st
             kinds.add(inference.verdict(leaves[app]).kind)
         has_question = any(verdict.kind is Kind.AMBIGUOUS and verdict.rule != UNKNOWN_EFFECT for verdict in verdicts)
         is_paired = getattr(migration, "finishes", "") or getattr(migration, "finished_by", "")
-        if is_paired or kinds >= {Kind.PRE_DEPLOY, Kind.POST_DEPLOY} or (has_question and inference.origin(leaves[app]) is not Origin.AUTHOR):
+        if (
+            is_paired
+            or kinds >= {Kind.PRE_DEPLOY, Kind.POST_DEPLOY}
+            or (has_question and inference.origin(leaves[app]) is not Origin.AUTHOR)
+        ):
             raise CommandError(
                 f"the changes do not fit the stage of the last migration of {app}; nothing was written. Run makemigrations without --update."
             )

@@ -22,7 +22,11 @@ class Command(BaseCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("labels", nargs="+", metavar="APP.MIGRATION", help="The migrations, such as shop.0007.")
-        parser.add_argument("--database", default=DEFAULT_DB_ALIAS, help="The alias of a PostgreSQL database. Only --abandon connects.")
+        parser.add_argument("--database", default=DEFAULT_DB_ALIAS, help="The alias of a PostgreSQL database, for --inspect and --abandon.")
+        parser.add_argument(
+            "--inspect", action="store_true", help="Read the triggers and indexes that the models do not declare from the database."
+        )
+        parser.add_argument("--flag", action="append", default=[], help="Pass a flag to syzygy split, as in --flag=--allow-triggers.")
         parser.add_argument("--syzygy", default="", metavar="PROGRAM", help="The syzygy program [$SYZYGY, or syzygy on the PATH].")
         mode = parser.add_mutually_exclusive_group()
         mode.add_argument("--stage", choices=(PRE_DEPLOY, POST_DEPLOY), default="", help="The stage of a change that needs a decision.")
@@ -31,7 +35,9 @@ class Command(BaseCommand):
 
     def handle(self, *args: str, **options: Any) -> None:
         if options["database"] not in connections or not supports_steps(connections[options["database"]]):
-            raise CommandError(f"steps need Django's PostgreSQL backend; choose another alias than {options['database']} with --database", returncode=2)
+            raise CommandError(
+                f"steps need Django's PostgreSQL backend; choose another alias than {options['database']} with --database", returncode=2
+            )
         connection = connections[options["database"]]
         loader = MigrationLoader(None)
         for key in [_find(loader, label) for label in options["labels"]]:
@@ -39,9 +45,9 @@ class Command(BaseCommand):
                 self.stdout.write(abandon(loader.graph.nodes[key], connection))
                 continue
             invalidate_caches()  # the previous conversion may have added a migration
-            conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"])
+            conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"], options["flag"])
             try:
-                for line in conversion.remove() if options["remove"] else conversion.write(options["stage"]):
+                for line in conversion.remove() if options["remove"] else conversion.write(options["stage"], options["inspect"]):
                     self.stdout.write(line)
             except Refused as refusal:
                 raise CommandError(f"{'.'.join(key)} was left unchanged.\ndetail: {refusal}", returncode=EXIT_PLAN) from None
