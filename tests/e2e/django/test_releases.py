@@ -1,5 +1,7 @@
 """Generated releases through makemigrations, check and both stages, while the old and the new models create, read, update and delete.
 
+On PostgreSQL, each release must also pass the linter, and scan no table while it blocks writes.
+
 SYZYGY_RELEASES is the number of releases on PostgreSQL, and SYZYGY_SEED the seed of the first project. SQLite gets a fifth as many.
 """
 
@@ -22,6 +24,7 @@ from .releases.application import Application, nullable_columns
 from .releases.catalog import PORTABLE, TYPES
 from .releases.deletes import check_deletes
 from .releases.design import APPS, Design, Developer
+from .releases.ordinary import CHANGES, Change, first_design
 from .releases.project import Project, constant_defaults
 from .shop import CLIENT
 
@@ -41,9 +44,10 @@ class History:
         self._nullable: set[tuple[str, str]] = set()  # in any version of the models since the last post-deploy stage
         self._waits = False  # the previous release's post-deploy stage
 
-    def begin(self) -> None:
+    def begin(self, design: Design | None = None) -> None:
+        self._design = design or self._design
         developer = Developer(self._design, self._rng)
-        for _ in range(3):
+        for _ in range(0 if design else 3):
             developer.create_model()
         self.project.make_migrations(self._design, [], {})
         self.project.manage("migrate", "--pre-deploy")
@@ -68,6 +72,18 @@ class History:
         was_warned = "old code cannot delete" in self.project.log.getvalue()[began:]
         self._deploy(self._running, Application(design, self._numbers, self._cells), was_warned)
         return "shipped"
+
+    def ship(self, change: Change) -> None:
+        """A release that needs no decision, and is finished before the next."""
+        files, self._nullable = self.project.files(), nullable_columns()
+        defaults = constant_defaults(self._design)
+        self.project.make_migrations(self._design, change(self._design) or [], defaults)
+        self._nullable |= nullable_columns()
+        self.project.manage("check")
+        self.project.lint(self.project.files() - files)
+        self._deploy(self._running, Application(self._design, self._numbers, self._cells), False)
+        if self._waits:
+            self.finish()
 
     def _develop(self, design: Design) -> bool:
         """One run of makemigrations. Returns whether it may ask."""
@@ -125,14 +141,46 @@ class ReleasesTest(unittest.TestCase):
         db.connections["default"] = db.connections.create_connection("default")
         self.addCleanup(db.connections["default"].close)
 
-    def test_postgresql(self) -> None:
+    def use_postgresql(self) -> None:
         postgres = Postgres()
         self.addCleanup(postgres.close)
         with postgres.connect("postgres") as setup:
             setup.execute("CREATE SCHEMA extensions; CREATE EXTENSION hstore SCHEMA extensions")
             setup.execute("ALTER DATABASE postgres SET search_path = public, extensions")
         self.use(ENGINE="django.db.backends.postgresql", NAME="postgres", USER="postgres", HOST="127.0.0.1", PORT=postgres.port)
+
+    def test_postgresql(self) -> None:
+        self.use_postgresql()
         self.deploy(RELEASES)
+
+    def test_fifteen_ordinary_changes_ship_as_generated(self) -> None:
+        self.use_postgresql()
+        history = History(self.directory, SEED)
+        history.begin(first_design(list(TYPES)))
+        for name, change in CHANGES.items():
+            try:
+                history.ship(change)
+            except BaseException as error:
+                error.add_note(f"{name}\n{history.project.log.getvalue()}")
+                raise
+        self.assertEqual(*history.project.schemas())
+        names = [path.name for path in history.project.files() if path.suffix == ".py" and not path.name.startswith("0001")]
+        self.assertEqual(len([name for name in names if "_merge_" not in name]), 21, f"six changes need both stages: {names}")
+        history.project.manage("flush", "--noinput")  # the rows no longer fit the first schema
+        history.project.manage("migrate", "depot", "zero")
+        history.project.manage("migrate")
+        self.assertEqual(*history.project.schemas())
+
+    def test_a_scan_under_a_lock_is_noticed(self) -> None:
+        self.use_postgresql()
+        history = History(self.directory, SEED)
+        history.begin(first_design(list(TYPES)))
+        design = first_design(list(TYPES))
+        CHANGES["an index"](design)
+        history.project.install(design)
+        history.project.manage("makemigrations", "--no-split")
+        with self.assertRaisesRegex(AssertionError, r"writes to fleet_m2 \(ShareLock\) are blocked"):
+            history.project.migrate(after_each=lambda: None)
 
     def test_sqlite(self) -> None:
         self.use(ENGINE="django.db.backends.sqlite3", NAME=str(self.directory / "db.sqlite"))

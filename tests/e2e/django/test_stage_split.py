@@ -125,6 +125,11 @@ class SplitTest(unittest.TestCase):
         found = staged([array, model("shop.A", a=f.IntegerField(default=1))], [array, model("shop.A")])
         self.assertEqual([stage for stage, _ in found["shop"]], [PRE, POST])
 
+    @unittest.skipIf(django.VERSION < (5, 0), "GeneratedField needs Django 5.0")
+    def test_a_generated_field_gets_no_default(self) -> None:
+        double = f.GeneratedField(expression=f.F("id") * 2, output_field=f.BigIntegerField(), db_persist=True)
+        self.assertEqual(staged([model("shop.A")], [model("shop.A", double=double)]), {"shop": [(PRE, ["AddField"])]})
+
     def test_a_check_is_replaced_in_the_stage_that_suits_both_releases(self) -> None:
         replace = ["RemoveConstraint", "AddConstraint"]
         for old, new, stages in (

@@ -1,7 +1,9 @@
 """What makemigrations, check, migrate and the linter say about a release that needs a decision or breaks. $SYZYGYD and $SYZYGY name the binaries."""
 
+import os
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from .shop import SETTINGS
 from .staged import REMOVE, STAGES, StagedTest
@@ -111,11 +113,12 @@ class VerdictTest(StagedTest):
         self.manage("migrate", "shop", "0003", "--pre-deploy")
         self.assertEqual(self.shop.query("INSERT INTO shop_order DEFAULT VALUES RETURNING key IS NOT NULL"), [(True,)])
 
-    def test_a_rename_is_advised_to_keep_its_column(self) -> None:
+    def test_without_online_steps_a_rename_is_advised_to_keep_its_column(self) -> None:
         self.develop("weight = IntegerField(null=True)")
         self.manage("migrate")
         advice = "set the field's db_column to the old column name"
-        self.assertIn(advice, self.develop("mass = IntegerField(null=True)", answers="y\n"))
+        with mock.patch.dict(os.environ, SYZYGY="/nonexistent/syzygy"):
+            self.assertIn(advice, self.develop("mass = IntegerField(null=True)", answers="y\n"))
         self.assertIn(advice, self.manage("check", code=1))
         self.newest().unlink()
         self.assertNotIn("warning", self.develop("mass = IntegerField(null=True, db_column='weight')", answers="y\n"))

@@ -10,7 +10,7 @@ from django.db.migrations.state import ProjectState
 from .catalog import TYPES
 from .design import Design, Field, Model
 
-Cell = tuple[str, int, str]  # table, primary key, column
+Cell = tuple[str, int, str]  # table, primary key, the first name of the field
 
 
 class Application:
@@ -34,7 +34,7 @@ class Application:
             if one.type == "many" and everything:
                 getattr(row, name).add(self._value(one))
             elif name in values and one.target is None:
-                self._cells[row._meta.db_table, row.pk, row._meta.get_field(name).column] = values[name]
+                self._cells[row._meta.db_table, row.pk, one.first_name or name] = values[name]
         return row
 
     def _value(self, field: Field) -> Any:
@@ -44,12 +44,13 @@ class Application:
 
     def read(self, nullable: set[tuple[str, str]]) -> None:
         """Reads all rows, and saves the newest. `nullable`: the columns that another version of the models allows to be NULL."""
-        for one in self._classes.values():
+        for model, one in self._classes.items():
             rows, table = list(one.objects.order_by("pk")), one._meta.db_table
             for row, field in itertools.product(rows, one._meta.concrete_fields):
                 found, where = getattr(row, field.attname), f"{table}.{field.column} of row {row.pk}"
                 assert found is not None or field.null or (table, field.column) in nullable, f"{where} is NULL"
-                written = self._cells.get((table, row.pk, field.column), found)
+                name = getattr(model.fields.get(field.name), "first_name", "") or field.name
+                written = self._cells.get((table, row.pk, name), found)
                 assert found == written, f"{where} is {found!r}, and {written!r} was written"
             for row in rows[-2:]:
                 row.save()

@@ -32,6 +32,7 @@ class Field:
     target: "Model | None" = None
     distinct: bool = False
     allowed: list[str] = field(default_factory=list)  # the values of its CHECK; the application writes the last one
+    first_name: str = ""  # if it was renamed
 
     def source(self) -> str:
         start = TYPES[self.type].source if self.target is None else f"{RELATIONS[self.type]}('{self.target.app}.{self.target.name}', "
@@ -221,7 +222,8 @@ class Developer:
         if not name or name in keyed:
             return False
         one = model.fields.pop(name)
-        if self._rng.random() < 0.85:
+        one.first_name = one.first_name or name
+        if self._rng.random() < (0.5 if connection.vendor == "postgresql" else 0.85):
             one.options.setdefault("db_column", repr(name))
         self.may_ask |= "db_column" not in one.options
         self._put(model, one)

@@ -72,9 +72,9 @@ class Project:
             nonlocal asked_from
             said = self.log.getvalue()[asked_from:]
             prompt, names = said.splitlines()[-1], re.findall(r"\b[fM]\d+\b", said)
-            if "2) Rename the column" in said:
+            if choice := re.search(r"(\d)\) (?:Rename the column|Continue making this migration)", said):
                 asked_from = self.log.tell()
-                return "2"
+                return choice[1]
             if prompt.startswith("Select an option") and names[-1] in defaults:
                 return "1"
             asked_from = self.log.tell()

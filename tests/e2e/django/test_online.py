@@ -1,0 +1,353 @@
+"""Online steps: what makemigrations and syzygysplit write, and how migrate applies, resumes and reverts them."""
+
+import signal
+import unittest
+from pathlib import Path
+
+from ..support.processes import wait_until
+from .forked import ForkedProcess
+from .staged import STAGES, StagedTest
+
+MODELS = "from django.db.models import *\nclass Order(Model):\n"
+NOTE = "note = TextField(null=True)"
+INDEX = 'migrations.AddIndex("Order", models.Index(fields=["note"], name="by_note"))'
+RENAME = 'migrations.RenameField("Order", "note", "remark")'
+SIZE = 'migrations.AddField("Order", "size", models.IntegerField(null=True))'
+UNIQUE = 'migrations.AddConstraint("Order", models.UniqueConstraint(fields=["note"], name="one_note"))'
+WITHOUT_PROGRAM = {"SYZYGY": "/nonexistent/syzygy"}
+
+
+class OnlineTest(StagedTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.directory = Path(self.shop.scratch.path, "shop", "migrations")
+        self.execute("INSERT INTO shop_order (note) SELECT n FROM generate_series(1, 3000) n")
+
+    def manage(self, *words: str, code: int = 0, answers: str = "", **environment: str) -> str:
+        """Starts faster if there is no prompt to answer."""
+        if answers:
+            return super().manage(*words, code=code, answers=answers, **environment)
+        root = Path(self.shop.scratch.path)
+        process = ForkedProcess("eu", [str(root / "manage.py"), *words], str(root / "log"), {**self.shop.environment("eu"), **environment})
+        self.assertEqual(process.wait(), code, process.output())
+        return process.output()
+
+    def models(self, *lines: str) -> None:
+        lines = ("id = BigAutoField(primary_key=True)", *lines)
+        self.shop.write("shop/models.py", MODELS + "".join(f"    {line}\n" for line in lines))
+
+    def converted(self, operations: str, *flags: str) -> str:
+        self.shop.step("0002_change", operations, "0001_initial")
+        return self.manage("syzygysplit", "shop.0002", *flags)
+
+    def files(self) -> list[str]:
+        return sorted(path.name for path in self.directory.glob("000[2-9]*"))
+
+    def execute(self, sql: str) -> None:
+        with self.postgres.connect(self.shop.database) as connection:
+            connection.execute(sql)
+
+    def columns(self) -> list[str]:
+        sql = "SELECT column_name FROM information_schema.columns WHERE table_name = 'shop_order' AND column_name <> 'id' ORDER BY 1"
+        return [name for (name,) in self.shop.query(sql)]
+
+    def indexes(self) -> dict[str, bool]:
+        sql = "SELECT indexrelid::regclass::text, indisvalid FROM pg_index WHERE indrelid = 'shop_order'::regclass AND NOT indisprimary"
+        return dict(self.shop.query(sql))
+
+    def assert_nothing_is_left(self) -> None:
+        left = "SELECT relname::text FROM pg_class UNION ALL SELECT proname FROM pg_proc UNION ALL SELECT conname FROM pg_constraint"
+        self.assertEqual(self.shop.query(f"SELECT * FROM ({left}) AS names WHERE relname ~ '^syzygy_'"), [])
+
+
+class WritingTest(OnlineTest):
+    def test_a_renamed_column_serves_both_releases_and_every_command(self) -> None:
+        self.models("remark = TextField(null=True)", "size = IntegerField(null=True, db_index=True)")
+        self.assertIn("set its db_column", self.manage("makemigrations", "-n", "change", answers="y\n1\n", code=3))
+        self.assertEqual(self.files(), [])
+        self.manage("makemigrations", "-n", "change", answers="y\n2\n")
+        self.assertEqual(self.files(), ["0002_change.py", "0002_change.steps.sql", "0003_change.py"])
+        self.assertIn("migrations.RenameField(", (self.directory / "0002_change.py").read_text())
+        self.manage("check")
+        self.manage("syzygylint", "--no-cache")
+        self.assertIn("CREATE INDEX CONCURRENTLY", self.manage("sqlmigrate", "shop", "0002"))
+        self.assertIn("RENAME COLUMN", self.manage("sqlmigrate", "shop", "0003"))
+
+        self.manage("migrate", "--pre-deploy", **WITHOUT_PROGRAM)
+        self.execute("UPDATE shop_order SET note = 'old' WHERE id = 1; UPDATE shop_order SET remark = 'new' WHERE id = 2")
+        self.assertEqual(self.shop.query("SELECT count(*) FROM shop_order WHERE note = remark"), [(3000,)])
+        self.manage("migrate", "shop", "0001")
+        self.assertEqual((self.columns(), self.indexes()), (["note"], {}))
+        self.assert_nothing_is_left()
+
+        self.manage("migrate", **WITHOUT_PROGRAM)
+        self.assertEqual(self.shop.query("SELECT remark FROM shop_order WHERE id <= 3 ORDER BY id"), [("old",), ("new",), ("3",)])
+        self.assertEqual(self.columns(), ["remark", "size"])
+        self.assert_nothing_is_left()
+        self.manage("migrate", "shop", "0002")
+        self.assertEqual(self.columns(), ["note", "remark", "size"])
+        self.manage("migrate")
+        self.manage("migrate", "shop", "zero")
+        self.assert_nothing_is_left()
+
+        sqlite = {"SHOP_DATABASE": str(self.directory / "db.sqlite")}
+        self.manage("migrate", **sqlite)
+        self.manage("migrate", "shop", "zero", **sqlite)
+        self.manage("squashmigrations", "--noinput", "shop", "0003")
+        self.manage("migrate")
+        self.assertEqual(self.columns(), ["remark", "size"])
+        self.manage("makemigrations", "--check")
+
+    def test_a_later_change_of_a_renamed_column_waits_for_its_post_deploy_steps(self) -> None:
+        self.models("remark = TextField(null=True)")
+        self.manage("makemigrations", "-n", "rename", answers="y\n")
+        self.models("remark = TextField(null=True, db_index=True)")
+        self.manage("makemigrations", "-n", "index")
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_rename"])
+        self.manage("migrate")
+        self.assertEqual(list(self.indexes().values()), [True, True])
+
+    def test_without_the_program_one_command_converts_the_migrations_later(self) -> None:
+        self.models("note = TextField(null=True, unique=True)", "size = IntegerField(null=True, db_index=True)")
+        said = self.manage("makemigrations", "-n", "change", **WITHOUT_PROGRAM)
+        self.assertEqual(self.files(), ["0002_change.py", "0003_change.py"])
+        self.assertIn("Run manage.py syzygysplit shop.0002_change", self.manage("syzygylint", "--no-cache", code=1))
+        self.manage(*said.partition("installed: manage.py ")[2].splitlines()[0].split())
+        self.assertEqual(len(self.files()), 4)
+        self.manage("syzygylint", "--no-cache")
+
+    def test_another_type_is_a_question_that_the_printed_command_answers(self) -> None:
+        self.models("note = IntegerField(null=True)")
+        said = self.manage("makemigrations", "-n", "change")
+        self.manage(*said.partition("run: manage.py ")[2].splitlines()[0].replace("STAGE", "post_deploy").split())
+        self.manage("check")
+        file = self.shop.query("SELECT pg_relation_filenode('shop_order')")
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT sum(note), pg_relation_filenode('shop_order') FROM shop_order"), [(4501500, *file[0])])
+
+    def test_an_index_is_replaced_under_its_own_name(self) -> None:
+        def definitions() -> list[str]:
+            sql = "SELECT substring(indexdef from 'INDEX (.*)') FROM pg_indexes WHERE tablename = 'shop_order' AND indexname !~ 'pkey'"
+            return sorted(text.replace("ON public.shop_order USING btree ", "") for (text,) in self.shop.query(sql))
+
+        self.models(NOTE, "code = SlugField(null=True)", 'class Meta: indexes = [Index(fields=["note"], name="i")]')
+        self.manage("makemigrations")
+        self.manage("migrate")
+        code = "code = TextField(null=True, db_index=True)"
+        self.models(NOTE, code, 'class Meta: indexes = [Index(fields=["note", "id"], name="i")]')
+        self.manage("makemigrations")
+        self.manage("migrate")
+        self.models("remark = TextField(null=True)", code, 'class Meta: indexes = [Index(fields=["remark", "id"], name="i")]')
+        said = self.manage("makemigrations", answers="y\n")
+        self.manage(*said.partition("run: manage.py ")[2].splitlines()[0].split())
+        self.manage("syzygylint", "--no-cache")
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.columns(), ["code", "note", "remark"])
+        self.manage("migrate")
+        like = "shop_order_code_15db80c4_like (code text_pattern_ops)"
+        self.assertEqual(definitions(), ["i (remark, id)", "shop_order_code_15db80c4 (code)", like])
+        self.manage("migrate", "shop", self.shop.recorded()[-2])
+        self.assertIn("i (note, id)", definitions())
+        self.manage("migrate")
+        self.models("remark = TextField(null=True)", "code = SlugField(null=True)")
+        self.assertNotIn("still", self.manage("makemigrations"))
+        self.manage("migrate")
+        self.assertEqual(definitions(), ["shop_order_code_15db80c4 (code)", like.replace("text_", "varchar_")])
+        self.manage("migrate", "shop", "0001")
+        self.assert_nothing_is_left()
+
+    def test_a_callable_default_is_called_when_the_migration_is_applied(self) -> None:
+        self.shop.write("secret.py", "import os\ndef token():\n    return os.environ['TOKEN']\n")
+        self.models(NOTE, "token = TextField(default=__import__('secret').token, db_index=True)")
+        self.manage("makemigrations")
+        self.manage("migrate", TOKEN="100% 'production'")
+        self.assertEqual(self.shop.query("SELECT DISTINCT token FROM shop_order"), [("100% 'production'",)])
+
+    def test_update_writes_the_steps_again(self) -> None:
+        self.models(NOTE, "a = IntegerField(null=True, db_index=True)")
+        self.manage("makemigrations")
+        self.models(NOTE, "a = IntegerField(null=True, db_index=True)", "b = IntegerField(null=True, db_index=True)")
+        self.manage("makemigrations", "--update")
+        self.assertEqual(len(self.files()), 2)
+        self.manage("migrate")
+        self.assertEqual(len(self.indexes()), 2)
+
+    def test_steps_are_bound_to_their_migration(self) -> None:
+        self.converted(INDEX)
+        source, steps = self.directory / "0002_change.py", self.directory / "0002_change.steps.sql"
+        source.write_text(source.read_text().replace('"by_note"', "'by_note',  # reformatted\n"))
+        self.manage("check")
+        for damage, message in (
+            (lambda: source.write_text(source.read_text().replace("by_note", "by_text")), "has changed since its steps were written"),
+            (lambda: steps.write_text(steps.read_text().replace("CONCURRENTLY", "")), "was edited"),
+            (steps.unlink, "cannot be read"),
+        ):
+            damage()
+            self.assertIn("syzygy_client.E105", self.manage("check", code=1))
+            self.assertIn(message, self.manage("migrate", code=65))
+            self.manage("syzygysplit", "shop.0002_change")
+        self.manage("migrate")
+        self.assertEqual(self.indexes(), {"by_text": True})
+
+    def test_conversion_changes_three_lines_and_can_be_taken_back(self) -> None:
+        self.converted(INDEX, "--remove")
+        original = (self.directory / "0002_change.py").read_text()
+        self.manage("syzygysplit", "shop.0002")
+        self.assertEqual(len(set((self.directory / "0002_change.py").read_text().splitlines()) - set(original.splitlines())), 3)
+        self.manage("syzygysplit", "shop.0002", "--remove")
+        self.assertEqual(((self.directory / "0002_change.py").read_text(), self.files()), (original, ["0002_change.py"]))
+
+    def test_where_the_original_was_applied_all_parts_count_as_applied(self) -> None:
+        self.shop.step("0002_change", RENAME, "0001_initial")
+        self.shop.step("0003_size", SIZE, "0002_change")
+        self.manage("migrate")
+        self.manage("syzygysplit", "shop.0002")
+        self.manage("migrate", "--check")
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual((self.shop.recorded()[-1], self.columns()), ("0004_finish_change", ["remark", "size"]))
+
+    def test_a_handwritten_migration_is_divided_between_the_stages(self) -> None:
+        self.converted('migrations.AddField("Order", "size", models.IntegerField(default=3)), migrations.RemoveField("Order", "note")')
+        self.manage("syzygylint", "--no-cache")
+        self.manage("migrate", "--pre-deploy")
+        self.execute("INSERT INTO shop_order (note) VALUES ('old code')")
+        self.manage("migrate")
+        self.assertEqual((self.columns(), self.shop.query("SELECT DISTINCT size FROM shop_order")), (["size"], [(3,)]))
+
+    def test_what_cannot_be_converted_is_left_unchanged(self) -> None:
+        self.shop.step("0003_later", 'migrations.RemoveField("Order", "remark")', "0002_change")
+        for operations, message in (
+            (f"{RENAME}, migrations.RunPython(fill)", "RunPython runs its own code"),
+            (RENAME, "would run before its post-deploy steps"),
+        ):
+            self.shop.step("0002_change", operations, "0001_initial")
+            self.assertIn(message, self.manage("syzygysplit", "shop.0002", code=65))
+            self.assertEqual(self.files(), ["0002_change.py", "0003_later.py"])
+
+
+class ApplyingTest(OnlineTest):
+    def stalled_in_index(self, **regions: int) -> dict:
+        """Starts migrate in these regions, with these quorums, and returns once the index build waits for a snapshot."""
+        self.reader = self.postgres.connect(self.shop.database)
+        self.addCleanup(self.reader.close)
+        self.reader.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+        processes = {region: self.shop.migrate(region, quorum=quorum) for region, quorum in regions.items()}
+        wait_until("the index is begun", lambda: self.indexes() == {"by_note": False})
+        return processes
+
+    def test_another_region_resumes_after_the_applier_is_stopped(self) -> None:
+        self.converted(f"{SIZE}, {INDEX}")
+        processes = self.stalled_in_index(eu=2, us=2)
+        processes.pop(self.shop.applier(processes, "CONCURRENTLY")).stop(signal.SIGTERM)
+        self.reader.execute("COMMIT")
+        (other,) = processes.values()
+        self.assertEqual(other.wait(), 0, self.shop.said())
+        self.assertEqual((self.indexes(), self.shop.recorded()), ({"by_note": True}, ["0001_initial", "0002_change"]))
+        self.assert_nothing_is_left()
+
+    def test_a_waiting_process_resumes_after_a_kill(self) -> None:
+        self.converted(f"{SIZE}, {INDEX}")
+        first = self.stalled_in_index(eu=0)["eu"]
+        second = self.shop.migrate("us", quorum=0)
+        self.shop.waits(second, "waiting for another process")
+        first.stop(signal.SIGKILL)
+        self.reader.execute("COMMIT")
+        self.assertEqual(second.wait(), 0, self.shop.said())
+        self.assertEqual((self.indexes(), self.shop.recorded()), ({"by_note": True}, ["0001_initial", "0002_change"]))
+
+    def test_the_applier_resumes_after_a_lost_connection(self) -> None:
+        self.converted(f"{SIZE}, {INDEX}")
+        process = self.stalled_in_index(eu=0)["eu"]
+        self.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'CREATE INDEX%'")
+        self.reader.execute("COMMIT")
+        self.assertEqual(process.wait(), 0, self.shop.said())
+        self.assertEqual(self.indexes(), {"by_note": True})
+
+    def test_a_failed_step_rejects_no_write_and_is_resumed_or_abandoned(self) -> None:
+        required = 'migrations.AlterField("Order", "note", models.TextField())'
+        self.shop.step("0002_change", f"{SIZE}, {UNIQUE}, {required}", "0001_initial", more='stage = "post_deploy"')
+        self.manage("syzygysplit", "shop.0002")
+        self.execute("UPDATE shop_order SET note = CASE id WHEN 1 THEN '2' END WHERE id IN (1, 3)")
+        process = self.shop.migrate("eu", quorum=0)
+        self.assertEqual(process.wait(), 1, process.output())
+        self.assertIn("run: manage.py syzygysplit shop.0002_change --abandon", process.output())
+        self.assertEqual((self.columns(), self.indexes()), (["note", "size"], {}))
+        self.manage("syzygysplit", "shop.0002_change", "--abandon")
+        self.assertEqual(self.columns(), ["note"])
+        self.assert_nothing_is_left()
+
+        self.execute("DELETE FROM shop_order WHERE id = 1")
+        self.assertEqual(self.shop.migrate("eu", quorum=0).wait(), 1)
+        self.execute("INSERT INTO shop_order (note) VALUES (NULL); DELETE FROM shop_order WHERE note IS NULL")
+        self.manage("migrate")
+        self.assertEqual(self.indexes(), {"one_note": True})
+        self.assert_nothing_is_left()
+
+    def test_a_generated_block_waits_outside_the_lock_queue(self) -> None:
+        self.converted(RENAME)
+        with self.postgres.connect(self.shop.database) as report:
+            report.execute("BEGIN; SELECT FROM shop_order")
+            process = self.shop.migrate("eu", quorum=0)
+            self.shop.waits(process, "waiting for a lock on shop_order, held by session")
+            report.execute("COMMIT")
+        self.assertEqual(process.wait(), 0, process.output())
+
+    def test_a_key_is_widened_under_the_names_that_the_database_has(self) -> None:
+        line = '[("id", models.AutoField(primary_key=True)), ("parent", models.ForeignKey("Item", models.CASCADE, null=True))]'
+        self.shop.step("0002_line", f'migrations.CreateModel("Item", {line})', "0001_initial")
+        self.shop.step("0003_rename", 'migrations.RenameModel("Item", "Line")', "0002_line")
+        self.manage("migrate")
+        self.execute(  # as Django created it before version 4.1
+            "ALTER TABLE shop_line ALTER id DROP IDENTITY; CREATE SEQUENCE numbers AS integer OWNED BY shop_line.id; "
+            "ALTER TABLE shop_line ALTER id SET DEFAULT nextval('numbers'); INSERT INTO shop_line (parent_id) VALUES (NULL), (1)"
+        )
+        self.shop.step("0004_wide", 'migrations.AlterField("Line", "id", models.BigAutoField(primary_key=True))', "0003_rename")
+        self.manage("syzygysplit", "shop.0004")
+        self.manage("migrate")
+        self.execute("SELECT setval('numbers', 4000000000); INSERT INTO shop_line (parent_id) VALUES (2)")
+        self.assertEqual(self.shop.query("SELECT * FROM shop_line ORDER BY id"), [(1, None), (2, 1), (4000000001, 2)])
+        constraints = (
+            "SELECT contype::text, convalidated FROM pg_constraint WHERE conrelid = 'shop_line'::regclass AND contype <> 'n' ORDER BY 1"
+        )
+        self.assertEqual(self.shop.query(constraints), [("f", True), ("p", True)])
+        self.assert_nothing_is_left()
+
+    def test_the_steps_can_be_told_of_undeclared_triggers_and_indexes(self) -> None:
+        self.execute(
+            "CREATE INDEX by_hand ON shop_order (note, id); CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';"
+            "CREATE TRIGGER audit AFTER UPDATE ON shop_order FOR EACH ROW EXECUTE FUNCTION pass()"
+        )
+        self.converted('migrations.AlterField("Order", "note", models.IntegerField(null=True))', "--stage", "post_deploy")
+        self.assertIn("run: manage.py syzygysplit shop.0002_change --inspect", self.manage("migrate", code=1))
+        self.manage("syzygysplit", "shop.0002_change", "--inspect", "--flag=--allow-triggers")
+        self.manage("syzygylint", "--no-cache")
+        self.manage("migrate")
+        self.assertEqual((self.shop.query("SELECT sum(note) FROM shop_order"), self.indexes()), ([(4501500,)], {"by_hand": True}))
+
+    def test_a_foreign_key_is_renamed(self) -> None:
+        self.models(NOTE, 'parent = ForeignKey("self", CASCADE, null=True)')
+        self.manage("makemigrations")
+        self.manage("migrate")
+        self.models(NOTE, 'origin = ForeignKey("self", CASCADE, null=True)')
+        self.manage("makemigrations", answers="y\n")
+        self.manage("migrate", "--pre-deploy")
+        self.execute("UPDATE shop_order SET origin_id = 1 WHERE id = 2")
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT origin_id FROM shop_order WHERE id = 2"), [(1,)])
+        self.assertEqual(self.shop.query("SELECT count(*) FROM pg_constraint WHERE confrelid = 'shop_order'::regclass"), [(1,)])
+        self.assert_nothing_is_left()
+
+    def test_a_database_that_the_router_excludes_runs_no_step(self) -> None:
+        self.converted(f"{RENAME}, {SIZE}")
+        router = "class Router:\n    def allow_migrate(self, db, app, **hints):\n        return False\nDATABASE_ROUTERS = [Router()]\n"
+        self.shop.write("settings.py", STAGES + router)
+        self.manage("migrate", "--pre-deploy")
+        self.manage("migrate")
+        self.manage("migrate", "shop", "0001")
+        self.assertEqual(self.columns(), ["note"])
+        self.assert_nothing_is_left()
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,44 @@
+"""What the client accepts from ``syzygy split``, and from a steps file. No database is needed."""
+
+import unittest
+
+from . import in_process  # noqa: F401
+
+# isort: split
+from syzygy_client.online.engine import Refused, SqlFile
+from syzygy_client.online.names import AssumedName
+from syzygy_client.online.recipes import steps_of
+from syzygy_client.online.steps_file import Kind, Step, StepsFile, parse
+
+
+class RecipesTest(unittest.TestCase):
+    def test_what_may_not_be_resumable_is_refused(self) -> None:
+        for sql in (
+            "-- syzygy:backfill\nUPDATE t SET a = 1;",
+            "UPDATE t SET a = 1;  -- syzygy:without-triggers",
+            "DO $syzygy$\nBEGIN\n  UPDATE t SET a = a + 1;\n  COMMIT;\nEND\n$syzygy$;",
+            "REINDEX INDEX CONCURRENTLY i;",
+            "CREATE INDEX CONCURRENTLY ON t (a);",
+        ):
+            with self.subTest(sql), self.assertRaises(Refused):
+                steps_of(SqlFile(sql, "pre_deploy", False), "")
+
+    def test_only_the_fill_of_a_constant_becomes_a_backfill(self) -> None:
+        for value, kind in (("'a;''b'", Kind.BACKFILL), (" -3", Kind.BACKFILL), ("(SELECT max(a) FROM t)", Kind.TRANSACTION)):
+            (step,) = steps_of(SqlFile(f'UPDATE "t" SET "a" = {value} WHERE "a" IS NULL;', "post_deploy", True), "")
+            self.assertEqual(step.kind, kind, value)
+
+    def test_a_steps_file_is_read_as_it_was_written(self) -> None:
+        steps = [
+            Step(Kind.TRANSACTION, "Add a", "SELECT 1;", ""),
+            Step(Kind.VERIFY, "Verify a", "SELECT 2;\nSELECT 3;", None, True, "a\nb"),
+        ]
+        file = StepsFile(steps, [AssumedName("t_a_key", "t", ["a"], "unique", [])], ["rewrite-type"], "0123")
+        text = file.text("0002_a", ["a note"])
+        self.assertEqual(parse(text), file)
+        for later in (text + "-- syzygy:pause\n", text + "-- syzygy:step vacuum Clean\n"):
+            self.assertRaises(ValueError, parse, later)
+
+
+if __name__ == "__main__":
+    unittest.main()
