@@ -325,17 +325,22 @@ class ApplyingTest(OnlineTest):
         self.manage("migrate")
         self.assertEqual((self.shop.query("SELECT sum(note) FROM shop_order"), self.indexes()), ([(4501500,)], {"by_hand": True}))
 
-    def test_a_foreign_key_is_renamed(self) -> None:
+    def test_a_foreign_key_is_altered_and_renamed_without_being_validated_again(self) -> None:
         self.models(NOTE, 'parent = ForeignKey("self", CASCADE, null=True)')
         self.manage("makemigrations")
         self.manage("migrate")
-        self.models(NOTE, 'origin = ForeignKey("self", CASCADE, null=True)')
+        key = "SELECT oid FROM pg_constraint WHERE confrelid = 'shop_order'::regclass"
+        before = self.shop.query(key)
+        self.models(NOTE, 'parent = ForeignKey("self", CASCADE, null=True, default=1)')
+        self.manage("makemigrations")
+        self.manage("migrate")
+        self.models(NOTE, 'origin = ForeignKey("self", CASCADE, null=True, default=1)')
         self.manage("makemigrations", answers="y\n")
         self.manage("migrate", "--pre-deploy")
         self.execute("UPDATE shop_order SET origin_id = 1 WHERE id = 2")
         self.manage("migrate")
         self.assertEqual(self.shop.query("SELECT origin_id FROM shop_order WHERE id = 2"), [(1,)])
-        self.assertEqual(self.shop.query("SELECT count(*) FROM pg_constraint WHERE confrelid = 'shop_order'::regclass"), [(1,)])
+        self.assertEqual(self.shop.query(key), before)
         self.assert_nothing_is_left()
 
     def test_a_database_that_the_router_excludes_runs_no_step(self) -> None:

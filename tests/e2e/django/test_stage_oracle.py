@@ -129,7 +129,9 @@ class OracleTest(unittest.TestCase):
         return names
 
     def files(self, shop: Shop) -> List[str]:
-        return sorted(name for name in os.listdir(os.path.join(shop.scratch.path, "shop", "migrations")) if name[0].isdigit())
+        return sorted(
+            name for name in os.listdir(os.path.join(shop.scratch.path, "shop", "migrations")) if name[0].isdigit() and name.endswith(".py")
+        )
 
     def release(self, shop: Shop, staged: bool = True) -> Dict[str, List[str]]:
         """Deploys the old models, then the new ones. Returns the models that fail in each phase."""
@@ -161,7 +163,7 @@ class OracleTest(unittest.TestCase):
             rows = f"SELECT * FROM shop_{table} ORDER BY id"
             self.assertEqual(ours.query(rows), theirs.query(rows))
 
-        findings = json.loads(self.manage(ours, "syzygylint", "--output", "json", code=1))["findings"]
+        findings = json.loads(self.manage(ours, "syzygylint", "--output", "json"))["findings"]
         breaks = [one for one in findings if one["group"].startswith("breaks") and one["severity"] != "note"]
         self.assertEqual([(one["rule"], "shop_widen" in one["message"]) for one in breaks], [("prepared-result-type", True)])
 

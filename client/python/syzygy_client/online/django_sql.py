@@ -198,6 +198,10 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
         def _constraint_names(self, model: Any, column_names: Optional[List[str]] = None, **wanted: Any) -> List[str]:
             table, columns = model._meta.db_table, list(column_names or [model._meta.pk.column])
             kind = next(one for one in ("primary_key", "foreign_key", "check", "unique", "index") if wanted.get(one))
+            if kind == "foreign_key" and not any(
+                getattr(one, "db_constraint", False) for one in model._meta.local_fields if one.column in columns
+            ):
+                return []
             names = [strip_quotes(name) for name in super()._constraint_names(model, column_names, **wanted)]
             if kind in ("primary_key", "check") or (kind == "unique" and len(columns) == 1):
                 parts = [table] if kind == "primary_key" else [table, columns[0]]

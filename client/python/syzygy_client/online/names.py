@@ -29,8 +29,13 @@ def with_live_names(sql: str, names: Iterable[AssumedName], connection: Any, all
             continue
         with connection.cursor() as cursor:
             live = connection.introspection.get_constraints(cursor, assumed.table)
-        candidates = [name for name, about in live.items() if could_be(assumed, name, about) and not mentions(all_steps, name)]
-        if assumed.name not in live and len(candidates) == 1 and _fits(candidates[0], assumed.name):
+        if assumed.name in live:
+            continue
+        similar = [name for name, about in live.items() if could_be(assumed, name, about)]
+        candidates = [name for name in similar if not mentions(all_steps, name)]
+        if not similar:  # Django drops only what it finds
+            sql = sql.replace(f'DROP CONSTRAINT "{assumed.name}"', f'DROP CONSTRAINT IF EXISTS "{assumed.name}"')
+        elif len(candidates) == 1 and _fits(candidates[0], assumed.name):
             sql = _word(assumed.name).sub(candidates[0], sql)
     return sql
 

@@ -19,7 +19,7 @@ from .live import undeclared
 from .migration import is_written_atomic
 from .names import mentions
 from .recipes import steps_of
-from .steps_file import Kind, StepsFile
+from .steps_file import Kind, Step, StepsFile
 
 _REMOVALS = (migrations.RemoveConstraint, migrations.RemoveIndex, migrations.AlterUniqueTogether)
 
@@ -99,6 +99,8 @@ class Planner:
             self._add(group, self._together(group, [PRE_DEPLOY], bridges=True), defers=True)
         if not (renaming or needless) and self._planned.locks == locks:
             self._planned.file.steps = []
+        elif not self._planned.file.steps:
+            self._planned.file.steps = [Step(Kind.TRANSACTION, "Keep the foreign keys that Django would drop and validate again", "", "")]
         return self._end()
 
     def across(self, answer: str) -> Planned:
