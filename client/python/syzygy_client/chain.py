@@ -15,7 +15,18 @@ from .settings import ROUNDS
 
 APP = "syzygy_client"
 _BUILT_ON = ("syzygy", "django_migration_linter")  # our commands extend or replace theirs
-_OUR_OPTIONS = ("--quorum", "--quorum-timeout", "--vote", "--vote-for", "--hold", "--release", "--pre-deploy", "--wait", "--ignore-gate")
+_OUR_OPTIONS = (
+    "--quorum",
+    "--quorum-timeout",
+    "--vote",
+    "--vote-for",
+    "--hold",
+    "--release",
+    "--pre-deploy",
+    "--wait",
+    "--ignore-gate",
+    "--deployed",
+)
 
 
 def command_class(app: str, name: str) -> Any:

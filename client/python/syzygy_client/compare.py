@@ -58,6 +58,7 @@ class Begun:
     step: str
     round: str
     ended: str
+    direction: str = UP
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,7 @@ transaction, the step lock for one outside.
 import hashlib
 import os
 from contextlib import contextmanager, suppress
-from typing import Any, Callable, Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
 
 from django.db import transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
@@ -64,6 +64,7 @@ class Database:
     """Of one connection. Nothing is held open between two calls, save for the step lock, which ends with the session."""
 
     vendor = ""
+    transactional_ddl = True
     key: str  # what stands for a step lock's owner
 
     def __init__(self, connection: BaseDatabaseWrapper, application: str) -> None:
@@ -92,6 +93,13 @@ class Database:
     def _alive(self) -> bool:
         return True
 
+    def is_lock_timeout(self, error: BaseException) -> bool:
+        return is_lock_timeout(error)
+
+    def dialect(self, statements: Dict[str, str]) -> Dict[str, str]:
+        """The statements of ledger.sql, as this database needs them."""
+        return statements
+
     def transaction_state(self) -> int:
         raise NotImplementedError
 
@@ -118,6 +126,11 @@ class Database:
 
     def describe(self) -> str:
         raise NotImplementedError
+
+    def address(self) -> str:
+        settings = self.connection.settings_dict
+        port = f":{settings['PORT']}" if settings.get("PORT") else ""
+        return f"{settings.get('NAME') or '(the default database)'} at {settings.get('HOST') or 'the local socket'}{port}"
 
     def identity(self) -> Identity:
         raise NotImplementedError
@@ -266,9 +279,7 @@ class Postgres(Database):
         }
 
     def describe(self) -> str:
-        settings = self.connection.settings_dict
-        port = f":{settings['PORT']}" if settings.get("PORT") else ""
-        return f"PostgreSQL {settings.get('NAME') or '(the default database)'} at {settings.get('HOST') or 'the local socket'}{port}"
+        return f"PostgreSQL {self.address()}"
 
     def identity(self) -> Identity:
         ((name, number),) = self.execute(
@@ -547,15 +558,6 @@ class Sqlite(Database):
             os.close(handle)
             return None
         return handle
-
-
-def database_of(connection: BaseDatabaseWrapper, application: str) -> Optional[Database]:
-    """None where no fence can stand: another kind of database, or one in memory, which is this process's own."""
-    if connection.vendor == "postgresql":
-        return Postgres(connection, application)
-    if connection.vendor == "sqlite" and not connection.is_in_memory_db():
-        return Sqlite(connection, application)
-    return None
 
 
 def _lock_key(name: str) -> int:

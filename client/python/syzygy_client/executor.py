@@ -3,10 +3,14 @@
 Both are subclasses of whichever executor the command uses (django-syzygy's for ``--pre-deploy``), and change nothing of what it does.
 """
 
+import getpass
+import os
+import socket
 import sys
 import time
-from typing import Any, Callable, List, Mapping, Optional, Tuple, Type
+from typing import Any, Callable, Iterable, List, Mapping, Optional, Tuple, Type
 
+import django
 from django.db import connections
 from django.db.migrations import Migration
 from django.db.migrations.executor import MigrationExecutor
@@ -17,7 +21,7 @@ from django.db.utils import DatabaseError, InterfaceError
 from .coded import coded
 from .compare import Claim
 from .daemon import Message
-from .databases import Postgres, is_lock_timeout, state_of
+from .databases import Postgres, state_of
 from .fence import Busy, Changed, Footing, Name, Target, Unfinished, words_of
 from .forecast import expected_locks, is_repeatable, uses_transaction
 from .lock_wait import LockNotGranted, LockWait, StartOver
@@ -73,9 +77,9 @@ def idle(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
     return Idle
 
 
-def limited(base: Type[MigrationExecutor], prefix: Plan) -> Type[MigrationExecutor]:
-    """An executor that plans only these steps. The signals get that plan too, and post_migrate gets the models as it leaves them."""
-    ids = {step.id for step in prefix.steps}
+def limited(base: Type[MigrationExecutor], steps: Iterable[str]) -> Type[MigrationExecutor]:
+    """An executor that plans only the steps with these IDs. The signals get that plan too, and post_migrate gets the models as it leaves them."""
+    ids = set(steps)
 
     class Limited(base):
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
@@ -108,6 +112,26 @@ def files_of(disk: Mapping[Name, Migration]) -> List[MigrationFile]:
         MigrationFile(str(migration), content_of(_source(migration)), tuple(f"{app}.{name}" for app, name in migration.replaces or ()))
         for migration in disk.values()
     ]
+
+
+def names_of(disk: Mapping[Name, Migration], step: str) -> Tuple[Name, Tuple[Name, ...]]:
+    """What Django records for a step: its own name, and those that it replaces."""
+    app, _, name = step.partition(".")
+    return (app, name), _replaced(disk, (app, name))
+
+
+def _replaced(disk: Mapping[Name, Migration], name: Name) -> Tuple[Name, ...]:
+    """Since Django 6.0 a squashed migration can be squashed again, and the innermost migrations count."""
+    parts = tuple((str(a), str(n)) for a, n in getattr(disk.get(name), "replaces", None) or ())
+    return parts if django.VERSION < (6, 0) else tuple(one for part in parts for one in _replaced(disk, part) or (part,))
+
+
+def user_and_host() -> str:
+    try:
+        user = getpass.getuser()
+    except (KeyError, OSError):  # a container's user without a name
+        user = str(os.getuid()) if hasattr(os, "getuid") else "?"
+    return f"{user}@{socket.gethostname()}"
 
 
 def _source(migration: Migration) -> bytes:
@@ -229,7 +253,7 @@ class Run:
                     if committed:
                         state = skip(_without_apps(before))
                         break
-                elif is_lock_timeout(error) and (not guard.started or (repeatable and not guard.marked)):
+                elif self._target.database.is_lock_timeout(error) and (not guard.started or (repeatable and not guard.marked)):
                     self._timed_out(locks, error, began)
                 else:
                     raise

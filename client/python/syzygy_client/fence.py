@@ -7,9 +7,9 @@ with short transactions, and keeps none open.
 
 import random
 import time
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from typing import AbstractSet, Callable, Iterator, Optional, Tuple, Union
+from typing import AbstractSet, Callable, Iterator, List, Optional, Tuple, Union
 
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.migrations.recorder import MigrationRecorder
@@ -18,9 +18,10 @@ from django.db.utils import DatabaseError, InterfaceError
 from .coded import coded
 from .compare import Begun, Claim, Snapshot
 from .daemon import Message, printable
-from .databases import BREAK_GLASS_RUN, SERIALIZATION_FAILURE, Database, database_of, is_lock_timeout, is_made_already, state_of
+from .databases import BREAK_GLASS_RUN, SERIALIZATION_FAILURE, Database, Postgres, Sqlite, is_made_already, state_of
 from .errors import RoundEnded, SyzygyError
-from .ledger import LAYOUT, Ledger
+from .ledger import LAYOUT, Ledger, new_id
+from .mysql import MySql
 from .plan import UP, Step
 from .progress import LOCK_WAIT, Progress
 from .rules import EXIT_DATABASE, EXIT_DISAGREE
@@ -78,6 +79,21 @@ class Refused:
     token: int  # of the row: not below ours
 
 
+class NameDiffers(RoundEnded):
+    """The database belongs to a target with another name."""
+
+
+def database_of(connection: BaseDatabaseWrapper, application: str) -> Optional[Database]:
+    """None for another kind of database, and for one in memory, which is private to this process."""
+    if connection.vendor == "postgresql":
+        return Postgres(connection, application)
+    if connection.vendor == "mysql":
+        return MySql(connection, application)
+    if connection.vendor == "sqlite" and not connection.is_in_memory_db():
+        return Sqlite(connection, application)
+    return None
+
+
 class Target:
     """One database, behind one of Django's connections. `names` says what Django records for a step (several, if it is squashed)."""
 
@@ -120,7 +136,7 @@ class Target:
                         continue
             except DatabaseError as error:
                 # An object that another process has just made, or a lock that it holds: retry.
-                if time.monotonic() > until or not (is_lock_timeout(error) or is_made_already(error)):
+                if time.monotonic() > until or not (self._db.is_lock_timeout(error) or is_made_already(error)):
                     raise RoundEnded(
                         f"{self.describe()}: could not create or upgrade Syzygy's tables: {words_of(error)}"
                         + (self._db.grant(error) or ". Fix the error, then rerun this command"),
@@ -147,12 +163,12 @@ class Target:
                 if fence is not None and not fence.target:
                     self._ledger.write_target(self._target)
         except DatabaseError as error:
-            if not is_lock_timeout(error):  # the lock's holder is binding or claiming, and writes the name too
+            if not self._db.is_lock_timeout(error):  # the lock's holder is binding or claiming, and writes the name too
                 raise
 
     def refuse_other_name(self, bears: str) -> None:
         if bears and bears != self._target:
-            raise RoundEnded(
+            raise NameDiffers(
                 f"{self.describe()} is the target {bears}, and not {self._target}: a second name would allow two appliers at once. Set "
                 f'SYZYGY = {{"target": "{bears}"}}. For another application\'s migrations, set a different "application". If the target '
                 f'was renamed or this database is a copy, run: syzygy target rebind {self._target} --database URL --reason "..."',
@@ -245,7 +261,7 @@ class Target:
         if self._db.is_lost(error):
             self._db.connection.close()
             return 1
-        if not is_lock_timeout(error):
+        if not self._db.is_lock_timeout(error):
             raise error
         return 0
 
@@ -318,6 +334,18 @@ class Target:
             self._tell_blocked(False)
             time.sleep(POLL_SECONDS)
 
+    @contextmanager
+    def run_lock(self, wait: bool = True) -> Iterator[None]:
+        """Where DDL is not transactional, a run keeps the step lock until its end. Without `wait`, raises :class:`Busy`."""
+        with ExitStack() as stack:
+            if not self._db.transactional_ddl and not self._db.why_no_step_lock():
+                if wait:
+                    self.take_step_lock()
+                elif not self._db.try_step_lock():
+                    raise Busy
+                stack.callback(self.release_step_lock)
+            yield
+
     def release_step_lock(self) -> None:
         if self._db.connection.connection is not None:
             try:
@@ -378,6 +406,54 @@ class Target:
             return False
         return mark is not None and not mark.ended
 
+    def open_marks(self) -> List[Begun]:
+        """The steps that were begun and have no known end."""
+        marks = [mark for mark in self._ledger.begun().values() if not mark.ended]
+        recorded = set(MigrationRecorder(self._db.connection).applied_migrations()) if marks else set()
+        return [mark for mark in marks if _stands(self._names(mark.step), recorded) != (mark.direction == UP)]
+
+    def interrupted(self) -> Optional[Begun]:
+        """A step that was begun and has no known end, if no other process is running it."""
+        before = self.open_marks()
+        if not before or not self._db.step_lock_free(exclusive=True):
+            return None
+        return next((mark for mark in self.open_marks() if mark in before), None)  # it may have ended before the lock was seen free
+
+    def settle(self, mark: Begun, completed: Optional[Step], who: str, reason: str) -> None:
+        """Records an operator's decision. `completed`: the step, if it took full effect. Raises :class:`Busy` while it may be running."""
+        with self._db.writing():
+            held = self._hold(None)
+            if not self._db.step_lock_free(exclusive=True) or self._ledger.begun_step(mark.step) != mark:
+                raise Busy
+            if completed is None:
+                self._ledger.write_begun_ended(mark.step, printable(f"resolved as failed by {who}: {reason}"))
+            else:
+                self._record_in_django(completed)
+                self._ledger.correct_history(completed, who)
+                self._ledger.write_history(completed, Claim(held.token, held.incarnation, mark.round), who, 0)
+            self._ledger.audit("resolve", mark.step, "succeeded" if completed else "failed", who, reason, held.token)
+
+    def _record_in_django(self, step: Step) -> None:
+        recorder = MigrationRecorder(self._db.connection)
+        own, replaced = self._names(step.id)
+        for app, name in (*replaced, own):
+            if step.direction != UP:  # the ORM would begin a transaction, unaware of SQLite's
+                self._db.execute("delete from django_migrations where app = %s and name = %s", [app, name])
+            elif not recorder.migration_qs.filter(app=app, name=name).exists():
+                recorder.record_applied(app, name)
+
+    def rebind(self, tell_daemon: Callable[[Message], object], who: str, reason: str) -> None:
+        """Makes this database a new one under the target's name. Raises :class:`Busy` during a run."""
+        minted = new_id(self._db.identity())
+        with self.run_lock(wait=False), self._db.writing():
+            held = self._hold(None)
+            if not self._db.step_lock_free(exclusive=True):
+                raise Busy
+            tell_daemon(self.binding(Snapshot(id=minted)))
+            self._ledger.begin_anew(minted)
+            self._ledger.write_target(self._target)
+            self._ledger.audit("rebind", "", f"to the target {self._target}; new id {minted}", who, reason, held.token)
+
     def make_recorder(self, claim: Optional[Claim]) -> None:
         """Django would create its history table outside the fence: in several processes at once, and without a token."""
         recorder = MigrationRecorder(self._db.connection)
@@ -391,7 +467,13 @@ class Target:
 
     @contextmanager
     def holding(self, claim: Optional[Claim], lock_timeout: float) -> Iterator[None]:
-        """A transaction under the fence, for schema changes that are not migrations. Raises :class:`Busy`."""
+        """Holds the fence, for schema changes that are not migrations. Raises :class:`Busy`."""
+        if not self._db.transactional_ddl:
+            with self.run_lock(wait=False):
+                with self._db.writing():
+                    self._hold(claim)
+                yield
+            return
         features = self._db.connection.features
         # A backend may turn this off so that migrations commit each statement. Django would then refuse DDL in a transaction.
         declared, features.can_rollback_ddl = features.can_rollback_ddl, True
@@ -408,7 +490,7 @@ class Target:
             fence = self._ledger.fence(self._db.row_lock(True))
             self._ledger.touch()
         except DatabaseError as error:
-            if is_lock_timeout(error) or state_of(error) == SERIALIZATION_FAILURE:
+            if self._db.is_lock_timeout(error) or state_of(error) == SERIALIZATION_FAILURE:
                 raise Busy from error
             raise
         if fence is None:

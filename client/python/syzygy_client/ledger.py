@@ -19,10 +19,11 @@ _SQL = {**read_statements("ledger.sql"), **read_statements("steps.sql")}
 class Ledger:
     def __init__(self, database: Database) -> None:
         self._db = database
+        self._sql = database.dialect(_SQL)
 
     def _run(self, name: str, *params: object, suffix: str = "") -> List[Row]:
         """Parameters after the application."""
-        return self._query(_SQL[name] + suffix, [self._db.application, *params])
+        return self._query(self._sql[name] + suffix, [self._db.application, *params])
 
     def _query(self, sql: str, params: List[object]) -> List[Row]:
         order = [params[int(n) - 1] for n in re.findall(r"\$([0-9]+)", sql)]
@@ -38,7 +39,7 @@ class Ledger:
         """0: nothing of ours is here."""
         if not self._db.has_ledger():
             return 0
-        rows = self._query(_SQL["version"], [])
+        rows = self._query(self._sql["version"], [])
         version = int(rows[0][0]) if rows else 0
         if version > LAYOUT:
             raise SyzygyError(
@@ -53,24 +54,31 @@ class Ledger:
         stands = self.version()
         if stands == 0 and self._db.has_ledger():  # a schema-only copy has the tables without their rows
             stands = 2 if self._db.has_target_column() else 1
-            self._query(_SQL["restore version"], [str(stands)])
+            self._query(self._sql["restore version"], [str(stands)])
         elif stands == 0:
             self._db.create_schema()
         for version in range(stands + 1, LAYOUT + 1):
-            for statement in _SQL[f"layout {version}"].split(";"):
+            for statement in self._sql[f"layout {version}"].split(";"):
                 if statement.strip():
                     self._query(statement, [])
         if stands != LAYOUT:
-            self._query(_SQL["write version"], [str(LAYOUT)])
-        minted = uuid.uuid4().hex + (f"@{here.place}" if here.place else "")
+            self._query(self._sql["write version"], [str(LAYOUT)])
+        minted = new_id(here)
         self._run("write row", minted)
         fence = self.fence(self._db.row_lock(True))
         if fence is not None and here.copied(fence.id):
-            self._run("begin anew", minted)
-            self.write_claim(Claim(), Claim())  # nobody can have claimed here
-            self._run("forget tokens")
+            self.begin_anew(minted)
             detail = f"copied, restored or moved from the target {fence.target or 'without a name'}, id {fence.id}; new id {minted}"
-            self._run("audit", "copied", "", detail, "syzygy", "detected while preparing the fence", str(fence.claim.token))
+            self.audit("copied", "", detail, "syzygy", "detected while preparing the fence", fence.claim.token)
+
+    def begin_anew(self, minted: str) -> None:
+        """Gives the row another id, no target and no claim."""
+        self._run("begin anew", minted)
+        self.write_claim(Claim(), Claim())
+        self._run("forget tokens")
+
+    def audit(self, what: str, step: str, detail: str, who: str, reason: str, token: int) -> None:
+        self._run("audit", what, step, detail, who, reason, str(token))
 
     def id(self) -> str:
         """ "" where the row of this application is missing."""
@@ -101,11 +109,11 @@ class Ledger:
 
     def begun(self) -> Dict[str, Begun]:
         """By step_key()."""
-        return {step_key(str(row[0])): Begun(str(row[0]), str(row[2]), str(row[5])) for row in self._run("begun")}
+        return {step_key(str(row[0])): _begun(row) for row in self._run("begun")}
 
     def begun_step(self, step: str) -> Optional[Begun]:
         rows = self._run("begun step", step_key(step))
-        return Begun(str(rows[0][0]), str(rows[0][2]), str(rows[0][5])) if rows else None
+        return _begun(rows[0]) if rows else None
 
     def last_outcome(self) -> Optional[Tuple[str, int, str]]:
         return _outcome(self._run("last outcome"))
@@ -157,7 +165,7 @@ class Ledger:
             str(claim.token),
             "1" if adopted else "0",
         )
-        ((seq,),) = self._run("history", *row)
+        ((seq,),) = self._run("history", *row) or self._run("last seq")  # MySQL has no RETURNING
         if step.direction == DOWN:
             self._run("revert", key, str(seq))
         return int(seq)
@@ -171,6 +179,14 @@ class Ledger:
 
     def write_succeeded(self, claim: Claim) -> None:
         self._run("write outcome", claim.round, str(claim.token), "succeeded")
+
+
+def new_id(here: Identity) -> str:
+    return uuid.uuid4().hex + (f"@{here.place}" if here.place else "")
+
+
+def _begun(row: Row) -> Begun:
+    return Begun(str(row[0]), str(row[2]), str(row[5]), str(row[1]))
 
 
 def _claim(row: Row) -> Claim:

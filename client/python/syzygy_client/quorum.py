@@ -182,7 +182,7 @@ def _database(alias: str) -> str:
         from django.db import connections
         from django.db.utils import ConnectionDoesNotExist
 
-        from .databases import database_of
+        from .fence import database_of
 
         connection = connections[alias]
     except ImportError:
@@ -190,7 +190,7 @@ def _database(alias: str) -> str:
     except (ImproperlyConfigured, ConnectionDoesNotExist):  # called by something else than django-syzygy
         return ""
     database = database_of(connection, "")
-    if database is None:  # each cluster may know its server by another address
+    if database is None or connection.vendor == "mysql":  # each cluster may know its server by another address
         return f"{connection.vendor} {connection.settings_dict.get('NAME')}"
     here = database.identity()
     if connection.vendor == "sqlite" and os.path.exists(here.database):  # containers share a file, and not their host's name

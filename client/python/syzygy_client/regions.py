@@ -1,11 +1,15 @@
 """What ``SYZYGY["regions"]`` implies for ``migrate``, as ``regions`` in syzygy.toml does for the ``syzygy`` command."""
 
+import os
+import socket
 import time
-from typing import Any, Dict, Mapping, NamedTuple
+from typing import Any, Dict, Mapping, Optional, Tuple
 
 from . import rules
 from .daemon import Daemon, Message, printable, segment
 from .errors import ConfigurationError, Refused, RoundEnded
+from .optional_fields import OF_JOIN, OptionalFields
+from .region_vote import Rollout, rollout_of
 from .release_check import INCOMPATIBLE
 from .settings import RoundSettings, Settings
 
@@ -14,11 +18,6 @@ ROLLOUT_POLL_SECONDS = 1.0
 
 class Default(int):
     """The default of an option, which the command line has not replaced."""
-
-
-class Rollout(NamedTuple):
-    has_reports: bool = False  # an instance of the target has reported at some time
-    obstacle: str = ""  # why the region may not vote for its release
 
 
 def implied_options(rounds: RoundSettings, options: Mapping[str, Any], pre_deploy: bool) -> Dict[str, Any]:
@@ -42,42 +41,54 @@ def implied_options(rounds: RoundSettings, options: Mapping[str, Any], pre_deplo
     return implied
 
 
-def rollout_of(view: Message, region: str, release: str) -> Rollout:
-    running = view.get("running", [])
-    if not running and not any(one.get("hasReported") for one in view.get("regions", [])):
-        return Rollout()
-    releases = [str(one.get("release")) for one in running if one.get("party") == region and rules.number(one, "live")]
-    if releases:
-        return Rollout(True, "" if release in releases else f"{region} is running {printable(', '.join(releases))}, not {release}")
-    exempt = any(one.get("party") == region for one in view.get("exempt", []))
-    if exempt or view.get("gateMode") in ("GATE_MODE_WARN", "GATE_MODE_OFF"):
-        return Rollout(True)
-    return Rollout(True, f"no instance in {region} is reporting (if it has none on purpose, see syzygy presence exempt --help)")
+def checked_rollout(link: Settings, view: Message, release: str, deployed: bool) -> Rollout:
+    rollout = rollout_of(view, link.party or "", release, deployed)
+    if rollout.obstacle and not release:
+        raise ConfigurationError(f"{link.named('release')} is missing: the instances of this target report theirs, so a vote needs one")
+    return rollout
 
 
-def await_rollout(link: Settings, target: str, release: str, timeout: float) -> Rollout:
+def await_rollout(link: Settings, target: str, release: str, deployed: bool, timeout: float) -> Rollout:
     """Returns as soon as there is no obstacle, or after `timeout`. Raises SyzygyError if no daemon answers."""
     deadline = time.monotonic() + timeout
-    daemon = Daemon(link)
     while True:
-        rollout = rollout_of(_view_of(daemon, target), link.party or "", release)
-        if rollout.obstacle and not release:
-            raise ConfigurationError(f"{link.named('release')} is missing: the instances of this target report theirs, so a vote needs one")
+        rollout = checked_rollout(link, view_of(link, target), release, deployed)
         if not rollout.obstacle or time.monotonic() >= deadline:
             return rollout
         time.sleep(ROLLOUT_POLL_SECONDS)
 
 
-def _view_of(daemon: Daemon, target: str) -> Message:
-    patience = daemon.settings.connect_timeout
-    until = (daemon.clock() + patience, patience)
+def view_of(link: Settings, target: str) -> Message:
+    """Empty if the daemon does not know the target."""
     try:
-        _, answer = daemon.insist(f"/v1/targets/{segment(target)}", None, "could not ask which release is running", lambda: until)
+        return dict(_insist(link, f"/v1/targets/{segment(target)}", None, "could not ask which release is running")[1].get("target") or {})
     except Refused as refused:
         if refused.reason == "TARGET_UNKNOWN":
             return {}
         raise
-    return dict(answer.get("target") or {})
+
+
+def end_vote_for_others(link: Settings, target: str, manifest: Message) -> None:
+    """Ends the region's vote for the migrations that `manifest` lacks. It names no release, or it would count as the latest pipeline."""
+    path = f"/v1/targets/{segment(target)}/join"
+    body = {**visit(link), "manifest": manifest, "preDeploy": True}
+    OptionalFields(OF_JOIN).send(body, lambda known: _insist(link, path, known, "could not end the region's vote"))
+
+
+def visit(link: Settings) -> Message:
+    """A join without a plan. It does not stay, so it must not be elected to settle a lost run."""
+    return {
+        "request": {"incarnation": os.urandom(16).hex(), "sequence": "1"},
+        "party": link.party,
+        "host": socket.gethostname(),
+        "voterOnly": True,
+    }
+
+
+def _insist(link: Settings, path: str, body: Optional[Message], what: str) -> Tuple[object, Message]:
+    daemon = Daemon(link)
+    until = (daemon.clock() + link.connect_timeout, link.connect_timeout)
+    return daemon.insist(path, body, what, lambda: until)
 
 
 def refuse_incompatible(link: Settings, target: str, release: str, manifest: Message) -> None:

@@ -9,7 +9,7 @@ import random
 import threading
 import time
 import uuid
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Callable, List, Optional, Tuple
 from urllib.parse import quote
 
@@ -63,6 +63,7 @@ class Elected:
     round: str
     plan: Plan
     recovery: bool
+    view: Message = field(default_factory=dict)  # of the target, at the election
 
 
 @dataclass(frozen=True)
@@ -336,7 +337,8 @@ class Session:
             self._renew_at = 0.0  # the next renewal names the token
             self._lock.notify_all()
         self._say("elected to determine the outcome of the lost run" if claim.settle else "elected: this process applies")
-        return Elected(claim.token, claim.settle, claim.round, Plan.from_json(one.get("plan") or {}), one.get("recovery", False) is True)
+        plan = Plan.from_json(one.get("plan") or {})
+        return Elected(claim.token, claim.settle, claim.round, plan, one.get("recovery", False) is True, view)
 
     def _finish(self, view: Message, finish: rules.Finish) -> Applied:
         one = rules.find_round(view, finish.round) or {}

@@ -16,6 +16,7 @@ from .databases import ABORTED, IDLE
 from .fence import Busy, Changed, Footing, Target
 from .heartbeat import Heartbeat
 from .lock_wait import LockWait
+from .mysql import Commits
 from .patching import replaced
 from .plan import Step
 from .statements import ending, is_plain_query, sets_isolation, statements
@@ -45,6 +46,7 @@ class StepGuard:
         self._own = False  # the current statement is ours
         self._prelude: Optional[List[Tuple[str, Any]]] = None  # the operations' statements, as long as all of them are SET
         self._began = 0.0
+        self._commits = None if self._db.transactional_ddl else Commits()
         self.started = False  # the migration's code has been called
         self.marked = False  # part of the migration may be committed
         self.recorded: Optional[Footing] = None  # its history row; committed if the guard ends without an error
@@ -82,7 +84,8 @@ class StepGuard:
             yield
         except BaseException as error:
             # Otherwise the mark stays open: a restarted pod must not run the migration from its beginning.
-            if self.marked and not self._db.is_lost(error) and not isinstance(error, KeyboardInterrupt):
+            is_known = not isinstance(error, KeyboardInterrupt) and not (self._commits and self._commits.has_changed)
+            if self.marked and is_known and not self._db.is_lost(error):
                 self._target.mark_failed(self._step, error)
             raise
         finally:
@@ -97,6 +100,8 @@ class StepGuard:
 
         def end(how: str, call: Callable[[], None]) -> None:
             with heartbeat.quiet:  # a beat just after the end would begin another transaction
+                if self._commits:
+                    self._commits.ended(how)
                 if self.marked or self._own or connection.in_atomic_block or not how:
                     call()
                 else:
@@ -141,6 +146,9 @@ class StepGuard:
             return run()
         if not self.marked and self._db.transaction_state() == IDLE:  # ended through the driver, past Django
             self._mark_afterwards()
+        if self._commits:
+            with self._commits.running(self._text(sql), self._db.transaction_state() != IDLE):
+                return run()
         if self._db.vendor != "postgresql":
             return run()
         text = self._text(sql)

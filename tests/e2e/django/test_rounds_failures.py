@@ -1,8 +1,10 @@
 """Rounds of `manage.py migrate` in which a migration fails, or a process is killed, stopped or blocked."""
 
 import os
+import re
 import signal
 import subprocess
+import sys
 import time
 
 from ..support.daemon import Daemon
@@ -154,6 +156,17 @@ class FailuresTest(RoundsCase):
         self.assertEqual(resolve.returncode, 0, resolve.stdout + resolve.stderr)
         self.ended(shop, shop.together())
         self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill"], 1))
+
+    def test_outside_a_transaction_resolved_as_the_round_advises(self) -> None:
+        shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL, "0003_size": STEPS["0003_size"]})
+        clusters = shop.together(SHOP_SQL=HOLD)
+        clusters.pop(shop.applier(clusters)).stop(signal.SIGKILL)
+        shop.release()
+        self.ended(shop, clusters, 84)
+        (advice,) = re.findall(r"If it is complete: +python (.*)", clusters.popitem()[1].output())
+        subprocess.run([sys.executable, *advice.split()], cwd=shop.scratch.path, env=shop.environment("eu-west"), check=True, timeout=60)
+        self.ended(shop, shop.together())
+        self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill", "0003_size"], 1))
 
     def test_outside_a_transaction_stopped(self) -> None:
         """A pod that is evicted and starts again does not run the first half a second time, until an operator allows it."""

@@ -172,8 +172,12 @@ class PackageTest(StagedTest):
         self.shop.step("0002_convert", FILL, "0001_initial")
         self.report("v1")
         self.manage("migrate", "--release", "v2", "--quorum-timeout", "1", code=86)
-        self.assertEqual(self.shop.fills(), 0)
+        for way in ("--quorum=2", "--vote"):
+            said = self.manage("migrate", "--release", "v2", way, code=65)
+            self.assertRegex(said, r'(?s)release v1 is running.*"shop.0002_convert": STAGE')
         self.report("v1", ended=True)
+        self.assertIn("the hold allows a rollback", self.manage("migrate", "--release", "v2", "--hold=1h", code=65))
+        self.assertEqual(self.shop.fills(), 0)
         self.manage("migrate", "--release", "v2")
         self.shop.step("0003_convert", FILL, "0002_convert")
         self.shop.waits(self.shop.migrate("eu-west"))

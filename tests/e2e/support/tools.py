@@ -59,6 +59,8 @@ _PGROLL = GoProgram("github.com/xataio/pgroll@v0.14.0", cgo=True, optimized=True
 _ALEMBIC = ("alembic==1.20.1", "SQLAlchemy[asyncio]==2.1.10", "psycopg[binary]==3.3.11", "asyncpg==0.32.0")
 _NODE_ORMS = ("knex@3.3.0", "typeorm@1.1.4", "pg@8.16.3")
 _APP_SERVERS = ("gunicorn==27.0.1", "pyuwsgi==2.0.31", "celery==5.7.0", "uvicorn==0.58.0")
+_MYSQL = ("mysql-server=8.4.2",)
+_MYSQL_DRIVERS = ("mysqlclient==2.3.1", "PyMySQL==1.2.4")
 
 
 def tools() -> str:
@@ -142,6 +144,25 @@ def alembic() -> str:
 def node_orms() -> str:
     """A node_modules directory that contains Knex and TypeORM."""
     return str(_npm_packages("node-orms", _NODE_ORMS))
+
+
+def mysqld() -> str:
+    """The path of MySQL's server. Needs micromamba."""
+    return str(_cached("mysql", _MYSQL, functools.partial(_conda_install, _MYSQL)) / "env" / "bin" / "mysqld")
+
+
+def mysql_drivers() -> str:
+    """A directory for PYTHONPATH that contains mysqlclient and PyMySQL. Needs the section [mysql] of packages.txt."""
+    return python_packages("mysql-drivers", _MYSQL_DRIVERS)
+
+
+def python_packages(name: str, pins: tuple[str, ...], *options: str) -> str:
+    """A directory for PYTHONPATH that contains these packages for the running Python. Its name marks them as installed packages."""
+
+    def install(directory: Path) -> None:
+        _pip_install(Path(sys.executable), "--target", str(directory / "site-packages"), *options, *pins)
+
+    return str(_cached(name, (sysconfig.get_config_var("SOABI"), pins, options), install) / "site-packages")
 
 
 def _cached(name: str, pins: object, install: Callable[[Path], None]) -> Path:

@@ -8,7 +8,8 @@
 """
 
 import itertools
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple, Type
+from contextlib import suppress
+from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, NoReturn, Optional, Set, Tuple, Type
 
 from django.apps import apps
 from django.core.management.base import BaseCommand, CommandParser
@@ -18,6 +19,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.loader import MigrationLoader
 
 from ..errors import SyzygyError
+from ..first_deployment import applied_by_siblings
 from ..kept import keeping
 from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
 from .config import OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
@@ -28,6 +30,7 @@ from .sql import EXIT_NO_PLAN
 from .verdict import Kind, Verdict, pre
 
 DjangoPlan = List[Tuple[Any, bool]]  # migrations, each with whether it is reverted
+Lacked = Callable[[Iterable[Any]], Iterable[Tuple[str, str]]]  # of these migrations, the IDs that a running release lacks, with its name
 
 STEP_STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.EITHER: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.AMBIGUOUS: UNKNOWN}
 
@@ -78,6 +81,16 @@ def guessed_steps(connection: Any, plan: DjangoPlan) -> List[str]:
     return [".".join(key) for key in _guesses(Inference(loader, connection), pending, _unused(loader, connection))]
 
 
+def refuse_guesses(connection: Any, plan: DjangoPlan, why: str) -> NoReturn:
+    """For a plan with :func:`guessed_steps`. `why`: how old code may still run."""
+    loader = _loader_for(connection, plan)
+    inference, unused = Inference(loader, connection), _unused(loader, connection)
+    guesses = _guesses(inference, {_key(migration) for migration, _ in plan} & set(loader.graph.nodes), unused)
+    raise AmbiguousPlan(
+        f"{why}, and the release gate would not hold these migrations; nothing was applied\n{_not_guessing(inference, guesses, unused)}"
+    )
+
+
 def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
     """By step ID, for every unapplied migration in the loader's graph.
 
@@ -97,7 +110,9 @@ def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
     return {".".join(key): stage for key, stage in stages.items()}
 
 
-def pre_deploy_executor(base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]]) -> Type[MigrationExecutor]:
+def pre_deploy_executor(
+    base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]], lacked: Optional[Lacked] = None
+) -> Type[MigrationExecutor]:
     """An executor that plans only the pre-deploy steps, or raises :class:`AmbiguousPlan`. Without `warn`, it does not judge the release.
 
     Use one class for a whole command. It judges the release, and notes which apps are new, only when it first plans. A party that takes over
@@ -106,17 +121,23 @@ def pre_deploy_executor(base: Type[MigrationExecutor], warn: Optional[Callable[[
 
     class PreDeployExecutor(keeping(base, warn)):  # type: ignore[misc]
         unused: Optional[_Unused] = None
+        deferred: Set[Key] = set()  # by a first deployment
 
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
             plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
             if clean_start or not plan:
                 return plan
             unused = PreDeployExecutor.unused or _unused(self.loader, self.connection)
+            inference, is_first = Inference(self.loader, self.connection), PreDeployExecutor.unused is None
             if not unused.database:
-                is_first = PreDeployExecutor.unused is None
-                plan = _pre_deploy_plan(Inference(self.loader, self.connection), self.loader, plan, unused, warn if is_first else None)
+                plan = _pre_deploy_plan(inference, self.loader, plan, unused, warn if is_first else None)
+            elif warn and is_first:
+                PreDeployExecutor.deferred = _deferred_at_first(inference, [migration for migration, _ in plan], lacked, warn)
+            elif not warn and not is_first:  # the process that applies a first deployment may have deferred the rest
+                with suppress(AmbiguousPlan):
+                    plan = plan if _pre_deploy_plan(inference, self.loader, plan, _unused(self.loader, self.connection), None) else []
             PreDeployExecutor.unused = unused
-            return plan
+            return [step for step in plan if _key(step[0]) not in PreDeployExecutor.deferred]
 
     return PreDeployExecutor
 
@@ -226,6 +247,36 @@ def _pre_deploy_plan(
                 f"hint: To choose another stage, add the migration to {OVERRIDE}."
             )
     return steps
+
+
+def _deferred_at_first(inference: Inference, pending: List[Any], lacked: Optional[Lacked], warn: Callable[[str], None]) -> Set[Key]:
+    """A first deployment applies both stages, except for the migrations that old code may lack and those that depend on them."""
+
+    def gated() -> Iterator[Any]:  # judging a whole history is slow, and rarely needed
+        return (one for one in pending if STEP_STAGES[inference.verdict(_key(one)).kind] != PRE_DEPLOY)
+
+    own = next((one for one in pending if not is_third_party(one.app_label)), pending[0])
+    siblings = applied_by_siblings(inference.connection, own)
+    why = {step: f"the running release {release} lacks it" for step, release in lacked(gated())} if lacked else {}
+    for one in gated() if siblings else ():
+        if siblings and _key(one) not in siblings and not (one.replaces and siblings.issuperset(map(tuple, one.replaces))):
+            why[str(one)] = "no other schema of this database has applied it"
+    if not why:
+        return set()
+    later: Set[Key] = set()
+    for one in pending:
+        if str(one) in why or any(parent.key in later for parent in inference.graph.node_map[_key(one)].parents):
+            later.add(_key(one))
+    plan = [(one, False) for one in pending if _key(one) in later]
+    problems = _pre_deploy_part(inference.graph, plan, [inference.verdict(_key(one)) for one, _ in plan])[1]
+    reasons = [f"this first deployment defers {step}, because {reason}" for step, reason in why.items()]
+    if problems:
+        hint = "hint: If old code never uses this schema, apply both stages with migrate --ignore-gate."
+        details = (f"detail: {reason}." for reason in reasons)
+        raise AmbiguousPlan("\n".join(["the pre-deploy migrations cannot be determined; nothing was applied", *details, *problems, hint]))
+    for reason in reasons:
+        warn(reason)
+    return later
 
 
 def _runs_as_new(inference: Inference, key: Key, unused: _Unused) -> bool:

@@ -3,13 +3,12 @@
 Without the setting ``SYZYGY`` (or the variable ``SYZYGY_TARGET``) it runs that command without a round or a fence.
 """
 
-import getpass
 import os
 import socket
 import sys
 import time
-from contextlib import nullcontext
-from typing import Any, Dict, Mapping, Optional, Sequence, Set, Tuple, Type, Union
+from contextlib import contextmanager, nullcontext, suppress
+from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Set, Tuple, Type, Union
 
 import django
 from django.apps import apps
@@ -22,7 +21,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
-from syzygy_client import __version__, chain, regions, rules
+from syzygy_client import __version__, chain, recovery, regions, rules
 from syzygy_client.backfills import refusing_backfills
 from syzygy_client.coded import coded
 from syzygy_client.compare import Claim, Snapshot, compare
@@ -41,25 +40,32 @@ from syzygy_client.executor import (
     files_of,
     idle,
     limited,
+    names_of,
     plan_of,
     planning,
+    step_of,
+    user_and_host,
 )
-from syzygy_client.fence import Busy, Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
+from syzygy_client.fence import Busy, Changed, Claimed, FencedOut, Name, NameDiffers, Target, Unfinished, words_of
+from syzygy_client.first_deployment import lacked_by_running
 from syzygy_client.forecast import uses_transaction
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.kept import drop_kept, has_kept, keeping
 from syzygy_client.large_tables import warning_about_large_tables
 from syzygy_client.manifest import manifest_of
+from syzygy_client.mysql import MySql
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.patching import replaced
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from syzygy_client.progress import Progress
+from syzygy_client.recovery import interruption_text
+from syzygy_client.region_vote import Ready, has_same_vote, has_voted, may_be_unseen_rollback, other_releases, ready_migrations
 from syzygy_client.release_check import record_release
-from syzygy_client.session import VOTES_UNKNOWN, Elected, GateClosed, Pending, RunRevoked, Session
+from syzygy_client.session import VOTES_UNKNOWN, Applied, Elected, GateClosed, Pending, RunRevoked, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
 from syzygy_client.stages.checks import without_verdicts
-from syzygy_client.stages.planning import PreDeployOption, guessed_steps, pending_stages, pre_deploy_executor, step_stages
+from syzygy_client.stages.planning import PreDeployOption, guessed_steps, pending_stages, pre_deploy_executor, refuse_guesses, step_stages
 from syzygy_client.step_guard import is_guarded
 
 _STAGED = apps.is_installed("syzygy")
@@ -118,6 +124,11 @@ class Command(_Base):
             action="store_true",
             help="Record that this region's rollout is complete, and exit immediately if other regions have not voted yet.",
         )
+        parser.add_argument(
+            "--deployed",
+            action="store_true",
+            help="This pipeline has deployed the release, so vote even if no instance is running. Never pass it to a scheduled run.",
+        )
         parser.add_argument("--vote-for", default="7d", help="How long the vote remains valid [7d].")
         parser.add_argument(
             "--hold",
@@ -145,14 +156,18 @@ class Command(_Base):
             raise ConfigurationError(
                 f'--quorum {quorum} needs a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
             )
+        if options.get("deployed"):
+            if _is_pre_deploy(options):
+                raise ConfigurationError("--deployed is for the run after the deployment; remove it or --pre-deploy")
+            options["vote"] = True
         about = voting(options)
         if rounds is None and (about or options.get("wait")):
             raise ConfigurationError(
-                f'--vote, --hold and --wait need a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
+                f'--deployed, --vote, --hold and --wait need a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
             )
         if (quorum > 1 or about) and (options.get("wait") or options.get("ignore_gate")):
             raise ConfigurationError(
-                "--wait and --ignore-gate cannot be combined with --quorum, --vote or --hold; remove one of the conflicting options"
+                "--wait and --ignore-gate cannot be combined with --quorum, --deployed, --vote or --hold; remove one of the conflicting options"
             )
         # Django's test runner creates its databases with this command. A test with a quorum backend keeps using it.
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
@@ -172,9 +187,10 @@ class Command(_Base):
             if isinstance(way, _Alone) and way.needs_gate():
                 stages, way = way.stages, _Round(self, options, rounds, 1)
                 way.stages = stages
-            if isinstance(way, _Round) and options.get("checks_rollout") and not way.may_vote():
-                return
-            way.migrate()
+            with way.advising():
+                if isinstance(way, _Round) and options.get("checks_rollout") and not way.may_vote():
+                    return
+                way.migrate()
             if options.get("checks_release"):
                 way.refuse_incompatible()
             if _has_kept_to_drop(options):
@@ -218,12 +234,12 @@ class _Migrate:
         self.executor = _watching(PreDeployMigrationExecutor if _STAGED and self.pre_deploy else self.executor, command, options)
         if self.pre_deploy and not _STAGED:
             warn = None if options.get("wait") else self.warn  # the process that applies the release judges it
-            self.executor = pre_deploy_executor(self.executor, warn)
+            self.executor = pre_deploy_executor(self.executor, warn, self.lacked)
         elif self.guards_old_code() and not _STAGED:
             self.executor = keeping(self.executor, self.warn)
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
-        self.who = f"{self.party or 'migrate'} ({_user()}@{socket.gethostname()})"
+        self.who = f"{self.party or 'migrate'} ({user_and_host()})"
         self.release = str(options.get("release") or rounds.release or "")
         self.loader: Any = None  # of the latest plan
         self.disk: Dict[Name, Any] = {}
@@ -269,13 +285,41 @@ class _Migrate:
         return why_unfinished(instances, self.release, self.options.get("quorum") or 1, "hold" in voting(self.options), self.passed_gate)
 
     def names(self, step: str) -> Tuple[Name, Tuple[Name, ...]]:
-        app, _, name = step.partition(".")
-        return (app, name), self._replaced((app, name))
+        return names_of(self.disk, step)
 
-    def _replaced(self, name: Name) -> Tuple[Name, ...]:
-        """Since Django 6.0 a squashed migration can be squashed again, and the innermost migrations count."""
-        parts = tuple((str(a), str(n)) for a, n in getattr(self.disk.get(name), "replaces", None) or ())
-        return parts if django.VERSION < (6, 0) else tuple(one for part in parts for one in self._replaced(part) or (part,))
+    def lacked(self, migrations: Iterable[Any]) -> Iterable[Tuple[str, str]]:
+        steps = (step_of(migration, False, False, False, POST_DEPLOY) for migration in migrations)
+        return lacked_by_running(self.rounds.link, self.target_name, self.release, steps) if self.party and self.release else ()
+
+    @property
+    def commits_ddl(self) -> bool:
+        return self.target is not None and not self.target.database.transactional_ddl
+
+    def refuse_interrupted(self) -> None:
+        """Without transactional DDL, any migration can leave a schema that no plan expects. REQUIRES: Syzygy's tables exist."""
+        if self.target and self.commits_ddl and (mark := self.target.interrupted()):
+            raise RoundEnded(interruption_text(mark, self.options), rules.EXIT_INDETERMINATE)
+
+    @contextmanager
+    def advising(self) -> Iterator[None]:
+        """Names the repair that an error calls for. The daemon's advice is for the ``syzygy`` command."""
+        try:
+            yield
+        except SyzygyError as error:
+            is_misbound = isinstance(error, NameDiffers) or (isinstance(error, Refused) and error.reason == "TARGET_MISMATCH")
+            if is_misbound and self.commits_ddl:
+                hint = f"On MySQL and MariaDB, rebind with this instead: {recovery.command(self.options, 'syzygyrebind')}"
+                raise RoundEnded(f"{error}\nhint: {hint}", error.code) from None
+            if error.code == rules.EXIT_INDETERMINATE and self.target and (self.commits_ddl or isinstance(self, _Round)):
+                with suppress(DatabaseError, InterfaceError):
+                    self.target.wake()
+                    raise RoundEnded(interruption_text(next(iter(self.target.open_marks()), None), self.options), error.code) from None
+            raise
+        except (Exception, SystemExit):
+            with suppress(DatabaseError, InterfaceError):
+                if self.target and self.commits_ddl and (mark := self.target.interrupted()):
+                    self.warn(interruption_text(mark, self.options))
+            raise
 
     def plan(self) -> Optional[Plan]:
         """What the command would apply now, or None if nothing is pending."""
@@ -347,6 +391,8 @@ class _Migrate:
 
     def cancel(self) -> None:
         """Stops the statement that the main thread waits for. Called by another thread."""
+        if self.target and isinstance(self.target.database, MySql):
+            return self.target.database.cancel()
         raw = self.connection.connection
         for name in ("cancel", "interrupt"):  # psycopg's, sqlite3's
             if hasattr(raw, name):
@@ -427,7 +473,7 @@ class _Alone(_Migrate):
         if self.target is None:
             if self.connection.vendor != "sqlite":  # an in-memory database is private to this process
                 self.warn(
-                    f"these migrations run unfenced: the fence needs PostgreSQL or SQLite, not {self.connection.vendor}. Make sure that only one process runs migrate at a time"
+                    f"these migrations run unfenced: the fence does not support {self.connection.vendor}. Make sure that only one process runs migrate at a time"
                 )
             return self.django(self.executor)
         try:
@@ -437,7 +483,8 @@ class _Alone(_Migrate):
             return self.django(self.executor)
         with Interrupts(self.cancel) as interrupts:
             try:
-                self._apply(self.target)
+                with self.target.run_lock():
+                    self._apply(self.target)
             except Interrupted as stopped:
                 with interrupts.hold():
                     self.connection.close()
@@ -445,8 +492,12 @@ class _Alone(_Migrate):
 
     def _apply(self, target: Target) -> None:
         changes, fewest = 0, sys.maxsize
+        announces = self.pre_deploy and bool(self.release or self.rounds.regions)
         while changes < CHANGES_MAX:
             plan = self.plan()
+            self.refuse_interrupted()
+            if plan and announces and self.party and not changes:  # no drop that this release lacks may start during its migrations
+                self._tell_daemon(target, is_done=False)
             if plan:  # with an unknown stage in the ledger, the daemon would report the running release as incompatible
                 plan = plan.with_stages(PRE_DEPLOY if step.id in self.ungated else step.stage for step in plan.steps)
             steps = plan.steps if plan else ()
@@ -468,8 +519,8 @@ class _Alone(_Migrate):
                 continue
             except Lost as lost:
                 raise RoundEnded(f"{lost}. Inspect the database before you rerun this command", rules.EXIT_INDETERMINATE) from lost
-            if plan or (self.pre_deploy and (self.release or self.rounds.regions)):
-                self._tell_daemon(target)
+            if plan or announces:
+                self._tell_daemon(target, is_done=True)
             return
         raise RoundEnded("another process keeps applying and reverting migrations; stop it, then rerun this command", rules.EXIT_DISAGREE)
 
@@ -479,8 +530,9 @@ class _Alone(_Migrate):
             self.told = step
             self.say(f"{step}: {progress.note}")
 
-    def _tell_daemon(self, target: Target) -> None:
-        """The daemon learns the release's migrations, and parties that wait for these steps check the database at once."""
+    def _tell_daemon(self, target: Target, is_done: bool) -> None:
+        """The daemon learns the release's migrations, and parties that wait for these steps check the database at once. After --pre-deploy
+        it also ends the region's vote for the migrations that the release lacks."""
         manifest = self.manifest() if self.own_command else None
         if not self.party:
             return self.record_release(manifest)
@@ -488,14 +540,7 @@ class _Alone(_Migrate):
         # A manifest is sent even before the first round has bound the database to the target.
         if snapshot.target != self.target_name and (snapshot.target or manifest is None):
             return
-        body: Message = {
-            "request": {"incarnation": os.urandom(16).hex(), "sequence": "1"},
-            "party": self.party,
-            "binding": target.binding(snapshot),
-            "snapshot": self.snapshot_json(snapshot),
-            "host": socket.gethostname(),
-            "voterOnly": True,  # it does not stay, so it must not be elected to settle a lost run
-        }
+        body = {**regions.visit(self.rounds.link), "binding": target.binding(snapshot), "snapshot": self.snapshot_json(snapshot)}
         if manifest is not None:
             body.update(release=self.release, manifest=manifest, preDeploy=self.pre_deploy)
         try:
@@ -503,9 +548,10 @@ class _Alone(_Migrate):
             OptionalFields(OF_JOIN).send(body, lambda known: daemon.ask(path, known, patience=2.0))
             target.bind()
         except Exception as error:  # waiting parties also poll the database
-            self.warn(
-                f"could not report the result to the daemon: {error}. The migrations are applied, and waiting regions will see that in the database"
-            )
+            if is_done:
+                self.warn(
+                    f"could not report the result to the daemon: {error}. The migrations are applied, and waiting regions will see that in the database"
+                )
 
 
 class _Unasked(Exception):
@@ -527,38 +573,82 @@ class _Round(_Migrate):
             )
         if self.target is None:
             raise ConfigurationError(
-                f"--quorum needs a database that several processes share: PostgreSQL, or SQLite in a file, and not {self.connection.vendor}. Remove --quorum"
+                f"--quorum needs a database that several processes share: PostgreSQL, MySQL, MariaDB, or SQLite in a file, and not {self.connection.vendor}. Remove --quorum"
             )
         self.database: Target = self.target
         self.quorum = quorum
         self.regional: Message = {"quorum": {"roster": list(options["roster"])}} if options.get("roster") else {}  # of the join
         self.bound = False
+        self.guesses: Optional[DjangoPlan] = None
         self.session: Optional[Session] = None
         self.failure: Optional[BaseException] = None  # raised by a migration that this process ran
         self.interrupts = Interrupts(self.cancel)
 
     def may_vote(self) -> bool:
-        """Whether the region is running this release, so that a scheduled run cannot vote for one that was never deployed."""
-        pending = self.plan() is not None
-        # A vote exits 0 with migrations pending, which a pipeline must not take for the step before its deployment.
-        if pending and step_stages(self.connection, self.planned)[0] == PRE_DEPLOY:
+        """Whether the region runs this release or has deployed it. If not, applies the migrations that are ready without its vote."""
+        link, deployed = self.rounds.link, bool(self.options.get("deployed"))
+        self.plan()
+        with self.reporting_database_errors():
+            self.database.prepare()
+            self.refuse_interrupted()
+        view = regions.view_of(link, self.target_name)
+        rollout = regions.checked_rollout(link, view, self.release, deployed)
+        if rollout.obstacle:
+            self._act_without_vote(view, deployed)
+        pending = [str(migration) for migration, _ in self.planned]
+        waits = bool(pending) and not self.options["exits_when_pending"]
+        may_be_schedule = rollout.obstacle and not deployed and not waits and has_voted(view, self.party)
+        # This command exits 0 with migrations pending, which a pipeline must not take for the step before its deployment.
+        if pending and not may_be_schedule and step_stages(self.connection, self.planned)[0] == PRE_DEPLOY:
             raise RoundEnded(
-                f"{self.planned[0][0]} is pre-deploy and pending. Run migrate --pre-deploy, deploy the release, then rerun this command",
+                f"{pending[0]} is pre-deploy and pending. Run migrate --pre-deploy, deploy the release, then rerun this command. "
+                "If no old code is running, migrate --ignore-gate applies both stages",
                 rules.EXIT_PLAN,
             )
-        timeout = self.options["quorum_timeout"] if pending and not self.options["exits_when_pending"] else 0
-        rollout = regions.await_rollout(self.rounds.link, self.target_name, self.release, timeout)
+        if rollout.obstacle and waits:
+            rollout = regions.await_rollout(link, self.target_name, self.release, deployed, self.options["quorum_timeout"])
         if not rollout.obstacle:
             self.regional.update({"unattended": True} if rollout.has_reports else {})
             return True
-        text = f"not voting, because {rollout.obstacle}. A later run votes once {self.party} is running {self.release}"
-        if timeout:
-            raise RoundEnded(f"timed out after {timeout} s: {text}", rules.EXIT_GATE)
+        text = f"not voting, because {rollout.obstacle}" + (f". Still pending: {', '.join(pending)}" if pending else "")
+        if waits:
+            raise RoundEnded(f"timed out after {self.options['quorum_timeout']} s: {text}", rules.EXIT_GATE)
         self.say(text)
         return False
 
+    def _act_without_vote(self, view: Message, deployed: bool) -> None:
+        link = self.rounds.link
+        if deployed and may_be_unseen_rollback(view, self.party, self.release) and (manifest := self.manifest()):
+            regions.end_vote_for_others(link, self.target_name, manifest)
+            view = regions.view_of(link, self.target_name)
+        ready = ready_migrations(view, self.party, {file.id: file.content for file in files_of(self.disk)}, self.rounds.regions)
+        if ready and (steps := self._applicable(set(ready.steps))):
+            _Unvoted(self.command, self.options, self.rounds, ready._replace(steps=steps)).migrate()
+            self.plan()
+
+    def _applicable(self, ready: Set[str]) -> List[str]:
+        """Those that are pending and depend on no other pending migration."""
+        steps: List[str] = []
+        left: Set[Name] = set()
+        for migration, _ in self.planned:
+            node = self.loader.graph.node_map[migration.app_label, migration.name]
+            if str(migration) in ready and not any(parent.key in left for parent in node.parents):
+                steps.append(str(migration))
+            else:
+                left.add(node.key)
+        return steps
+
+    @contextmanager
+    def reporting_database_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except (DatabaseError, InterfaceError) as error:
+            if error is self.failure:
+                raise
+            raise RoundEnded(f"{self.database.describe()}: {words_of(error)}", rules.EXIT_DATABASE) from error
+
     def migrate(self) -> None:
-        with self.interrupts:
+        with self.interrupts, self.reporting_database_errors():
             try:
                 self.database.prepare()
                 self.session = session = Session(
@@ -595,10 +685,6 @@ class _Round(_Migrate):
                     + ("the vote is recorded, and the next migrate of this target continues" if vote else "the other regions continue")
                 )
                 sys.exit(128 + stopped.signal)
-            except (DatabaseError, InterfaceError) as error:
-                if error is self.failure:
-                    raise
-                raise RoundEnded(f"{self.database.describe()}: {words_of(error)}", rules.EXIT_DATABASE) from error
             finally:
                 if self.session is not None:
                     with self.interrupts.hold():
@@ -608,7 +694,26 @@ class _Round(_Migrate):
         plan = self.plan()
         snapshot = self.database.snapshot()
         self.database.refuse_other_name(snapshot.target)
+        if self.guesses is None:  # a later join may be needed to settle the round that was interrupted
+            self.refuse_interrupted()
+            self.guesses = self._ungated_guesses(plan)
+        if self.guesses:
+            self._refuse_guesses(regions.view_of(self.rounds.link, self.target_name))
         return Pending(plan, self.database.binding(snapshot), self.snapshot_json(snapshot), self.manifest())
+
+    def _ungated_guesses(self, plan: Optional[Plan]) -> DjangoPlan:
+        """A package's code without a stage counts as pre-deploy in the plan hash, so the daemon would not hold it."""
+        ungated = {step.id for step in plan.steps if step.stage == PRE_DEPLOY} if plan else set()
+        if not ungated or self.pre_deploy or self.options.get("fake"):
+            return []
+        guessed = ungated.intersection(guessed_steps(self.connection, self.planned))
+        return [step for step in self.planned if str(step[0]) in guessed]
+
+    def _refuse_guesses(self, view: Message) -> None:
+        if self.guesses and (others := other_releases(view, self.release)):
+            refuse_guesses(self.connection, self.guesses, f"release {', '.join(others)} is running")
+        if self.guesses and "hold" in voting(self.options):
+            refuse_guesses(self.connection, self.guesses, "the hold allows a rollback")
 
     def own_plan(self, session: Session) -> Optional[Plan]:
         """The steps that this process joined with and that are still pending."""
@@ -655,7 +760,7 @@ class _Round(_Migrate):
             self.say(f"{now.text}, but this database has since been restored or recreated; joining again")
             session.join_again(now)
             return True
-        self.say(now.text)
+        self.announce(now)
         if session.prefix and not now.voted:
             session.join_with_rest()
             self.interrupts.raise_held()
@@ -664,8 +769,13 @@ class _Round(_Migrate):
             self.django(idle(self.executor))
         return False
 
+    def announce(self, end: Applied) -> None:
+        self.say(end.text)
+
     def _apply(self, session: Session, elected: Elected) -> None:
         self.database.wake()
+        if not elected.settle:
+            self._refuse_guesses(elected.view)
         why_not = self.database.fences_outside()
         fenced = not why_not or self.all_atomic(elected.plan.steps)
         if not fenced:
@@ -685,6 +795,8 @@ class _Round(_Migrate):
             return
         finding = compare(elected.plan, elected.round, claimed.snapshot, claimed.previous)
         plan = self.own_plan(session) or Plan()
+        if finding["kind"] != "KIND_BEGUN":
+            self.refuse_interrupted()
         if not elected.recovery and finding["kind"] == "KIND_WHOLE" and plan != elected.plan:
             finding["kind"] = "KIND_OTHER"
         if finding["kind"] == "KIND_NOTHING":
@@ -721,8 +833,10 @@ class _Round(_Migrate):
         self.database.limit_idle(session.lease)
         own_session = self.database.session()
         try:
-            self.django(run.guarding(limited(self.executor, session.prefix) if session.prefix else self.executor))
-            run.finish()
+            executor = limited(self.executor, (step.id for step in session.prefix.steps)) if session.prefix else self.executor
+            with self.database.run_lock():
+                self.django(run.guarding(executor))
+                run.finish()
         except Interrupted as stopped:
             with self.interrupts.hold():
                 self._leave(session, elected, claim, own_session, stopped)
@@ -807,12 +921,36 @@ class _Round(_Migrate):
         self.say("left the round; the other regions continue")
 
 
+class _VoteChanged(Exception):
+    pass
+
+
+class _Unvoted(_Round):
+    """Applies migrations that are ready, on behalf of the vote that the region already has."""
+
+    def __init__(self, command: Command, options: Dict[str, Any], rounds: RoundSettings, ready: Ready) -> None:
+        changes = {"vote": False, "release": ready.region["voteRelease"], "exits_when_pending": True}
+        super().__init__(command, {**options, **changes}, rounds, 1)
+        self.executor = limited(self.executor, ready.steps)
+        self.regional = {"quorum": ready.quorum}
+        self.vote = ready.region
+
+    def manifest(self) -> None:
+        """These are not the files of the release that it names."""
+
+    def migrate(self) -> None:
+        with suppress(_VoteChanged):
+            super().migrate()
+
+    def announce(self, end: Applied) -> None:
+        if not end.voted:
+            super().announce(end)
+
+    def _apply(self, session: Session, elected: Elected) -> None:
+        if not has_same_vote(elected.view, self.vote):
+            raise _VoteChanged
+        super()._apply(session, elected)
+
+
 def _last(recent: Tuple[Any, ...]) -> str:
     return str(recent[0].id) if recent else ""
-
-
-def _user() -> str:
-    try:
-        return getpass.getuser()
-    except (KeyError, OSError):  # a container's user without a name
-        return str(os.getuid()) if hasattr(os, "getuid") else "?"

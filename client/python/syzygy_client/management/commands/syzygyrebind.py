@@ -1,0 +1,15 @@
+"""``manage.py syzygyrebind``: ``syzygy target rebind`` over Django's connection."""
+
+from typing import Any
+
+from syzygy_client.management.repair import OperatorCommand
+from syzygy_client.recovery import Operator
+
+
+class Command(OperatorCommand):
+    help = (
+        "Binds the configured target to this database, after the database was recreated or copied, or the target renamed. Ends all votes."
+    )
+
+    def repair(self, operator: Operator, options: Any) -> None:
+        operator.rebind()

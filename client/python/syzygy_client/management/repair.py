@@ -1,0 +1,35 @@
+"""The base of the commands that repair a target."""
+
+import os
+from typing import Any
+
+from django.core.management.base import BaseCommand, CommandParser
+from django.db import DEFAULT_DB_ALIAS
+from django.db.utils import DatabaseError, InterfaceError
+
+from ..errors import ConfigurationError, RoundEnded
+from ..fence import words_of
+from ..recovery import Operator
+from ..rules import EXIT_DATABASE
+from ..settings import ROUNDS
+from .commands.migrate import configured
+
+
+class OperatorCommand(BaseCommand):
+    requires_system_checks = ()  # a repair must not depend on them
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("--database", default=DEFAULT_DB_ALIAS, help="The database alias [default].")
+        parser.add_argument("--reason", default="no reason given", help="For the audit log.")
+
+    def handle(self, *args: Any, **options: Any) -> None:
+        rounds = configured(os.environ)
+        if rounds is None:
+            raise ConfigurationError(f"this command needs the target that migrate uses: set {ROUNDS}, or SYZYGY_TARGET")
+        try:
+            self.repair(Operator(rounds, options, lambda text: self.stdout.write(f"syzygy: {text}")), options)
+        except (DatabaseError, InterfaceError) as error:
+            raise RoundEnded(f"the database {options['database']}: {words_of(error)}", EXIT_DATABASE) from error
+
+    def repair(self, operator: Operator, options: Any) -> None:
+        raise NotImplementedError
