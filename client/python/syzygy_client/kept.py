@@ -1,4 +1,4 @@
-"""What ``migrate`` keeps in the database while two releases run: column defaults and ON DELETE actions. No migration file contains them."""
+"""What ``migrate`` keeps in the database while two releases run: column defaults, removed columns and ON DELETE actions. No migration file contains them."""
 
 from typing import Any, Callable, Optional, Type
 
@@ -6,15 +6,16 @@ from django.db.migrations.executor import MigrationExecutor
 
 from .kept_actions import drop_kept_actions, has_kept_actions, keeping_actions
 from .kept_defaults import drop_kept_defaults, keeping_defaults, kept_columns
+from .kept_removals import drop_kept_removals, keeping_removals, kept_removals
 
 
 def keeping(base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]]) -> Type[MigrationExecutor]:
     """An executor for migrations that are applied while old code may be running."""
-    return keeping_actions(keeping_defaults(base), warn)
+    return keeping_removals(keeping_actions(keeping_defaults(base), warn), warn)
 
 
 def has_kept(connection: Any) -> bool:
-    return bool(kept_columns(connection)) or has_kept_actions(connection)
+    return bool(kept_columns(connection) or kept_removals(connection)) or has_kept_actions(connection)
 
 
 def drop_kept(connection: Any) -> None:
@@ -23,3 +24,5 @@ def drop_kept(connection: Any) -> None:
         drop_kept_defaults(connection)
     if has_kept_actions(connection):
         drop_kept_actions(connection)
+    if kept_removals(connection):
+        drop_kept_removals(connection)

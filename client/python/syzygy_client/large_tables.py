@@ -1,5 +1,6 @@
 """Warns before a migration of an installed package blocks writes to a large table. The project's own migrations have the linter for that."""
 
+import re
 from contextlib import nullcontext
 from typing import Any, Callable, Set, Type
 
@@ -37,21 +38,25 @@ class _Watch:
     def __call__(self, execute: Callable[..., Any], sql: Any, *more: Any) -> Any:
         for statement in statements(sql) if isinstance(sql, str) and not is_plain_query(sql) else ():
             self._look_at(statement)
+        if isinstance(sql, str) and re.match(r"(?i)\s*(?:SELECT|UPDATE|DELETE|WITH)\b", sql):  # as in a RunPython after an AddField
+            for table in self._exclusive - self._checked:
+                if re.search(r"\b" + re.escape(table.strip('"')) + r"\b", sql):
+                    self._check(table, ACCESS_EXCLUSIVE)
         return execute(sql, *more)
 
     def _look_at(self, statement: str) -> None:
         locks = table_locks([statement])
         if self._connection.in_atomic_block:
             self._exclusive.update(lock.table for lock in locks if lock.mode == ACCESS_EXCLUSIVE)
-        if not locks or locks[0].table in self._checked or not may_scan(statement):
-            return
-        table = locks[0].table
+        if locks and locks[0].table not in self._checked and may_scan(statement):
+            self._check(locks[0].table, ACCESS_EXCLUSIVE if locks[0].table in self._exclusive else locks[0].mode)
+
+    def _check(self, table: str, mode: str) -> None:
         self._checked.add(table)
         with self._connection.cursor() as cursor:
             cursor.execute(_ROWS, [table])
             (rows,) = cursor.fetchone() or (0,)
         if rows >= LARGE_ROWS:
-            mode = ACCESS_EXCLUSIVE if table in self._exclusive else locks[0].mode
             self._warn(
                 f"{self._migration} may scan or rewrite table {table} (about {rows:,} rows) under a lock in {mode} mode, which blocks "
                 f"{'reads and writes' if mode == ACCESS_EXCLUSIVE else 'writes'} meanwhile.\n"

@@ -44,6 +44,7 @@ class PackageTest(unittest.TestCase):
             "py.typed",
             "ledger.sql",
             "locks.sql",
+            "mysql.sql",
             "steps.sql",
             "management/commands/migrate.py",
             "management/commands/syzygylint.py",

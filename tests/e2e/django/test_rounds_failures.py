@@ -164,7 +164,9 @@ class FailuresTest(RoundsCase):
         shop.release()
         self.ended(shop, clusters, 84)
         (advice,) = re.findall(r"If it is complete: +python (.*)", clusters.popitem()[1].output())
-        subprocess.run([sys.executable, *advice.split()], cwd=shop.scratch.path, env=shop.environment("eu-west"), check=True, timeout=60)
+        subprocess.run(
+            [sys.executable, *advice.split()], cwd=shop.scratch.path, env=shop.environment("eu-west"), check=True, capture_output=True
+        )
         self.ended(shop, shop.together())
         self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill", "0003_size"], 1))
 

@@ -144,14 +144,43 @@ class PackageTest(StagedTest):
         self.assertEqual(self.shop.query(INSERT), [(None,)])
         self.manage("migrate")
 
+    def test_a_removed_column_is_kept_if_an_addition_must_follow(self) -> None:
+        self.shop.step("0002_sealed", SEALED, "0001_initial")
+        self.manage("migrate")
+        self.shop.query("INSERT INTO shop_order (sealed) VALUES (false) RETURNING id")
+        self.shop.step("0003_less", 'migrations.RemoveField("Order", "sealed")', "0002_sealed")
+        self.shop.step("0004_size", 'migrations.AddField("Order", "size", models.IntegerField(null=True))', "0003_less")
+        self.assertIn('shop.0003_less without downtime, give it "pre_deploy"', self.manage("migrate", "--pre-deploy", code=65))
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0003_less": "pre_deploy"}\n')
+        self.assertNotIn("breaks a release", self.manage("migrate", "--pre-deploy"))
+        self.assertEqual(self.shop.query(INSERT), [(None,)])
+        self.manage("migrate", "shop", "0002")
+        self.assertEqual(self.shop.query("SELECT sealed FROM shop_order ORDER BY id"), [(False,), (True,)])
+        self.manage("migrate", "--pre-deploy")
+
+        files = Path(self.shop.scratch.path) / "shop/migrations"
+        newer = {path: path.read_text() for path in files.glob("000[34]*.py")}
+        for path in newer:
+            path.unlink()
+        self.manage("migrate")  # the old release, after a rollback
+        self.assertEqual(self.shop.query(INSERT), [(None,)])
+        for path, text in newer.items():
+            path.write_text(text)
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT 1 FROM information_schema.columns WHERE column_name = 'sealed'"), [])
+
     def test_a_lock_on_a_large_table_is_named(self) -> None:
         with self.postgres.connect(self.shop.database) as connection:
             connection.execute("INSERT INTO shop_order SELECT generate_series(1, 110000); ANALYZE shop_order")
         self.shop.step("0002_size", 'migrations.AddField("Order", "size", models.IntegerField(null=True))', "0001_initial")
         self.shop.step("0003_index", 'migrations.AddIndex("Order", models.Index(fields=["size"], name="i"))', "0002_size")
         self.shop.step("0004_key", 'migrations.AddField("Order", "key", models.IntegerField(null=True, db_index=True))', "0003_index")
+        filled = 'migrations.AddField("Order", "a", models.IntegerField(null=True)), migrations.RunSQL("UPDATE shop_order SET a = 1 WHERE id = 1")'
+        self.shop.step("0005_filled", filled, "0004_key", more='stage = "pre_deploy"')
         warned = re.findall(r'warning: (\S+) may scan .* "shop_order" .* in (.*) mode', self.manage("migrate", "--pre-deploy"))
-        self.assertEqual(warned, [("shop.0003_index", "SHARE"), ("shop.0004_key", "ACCESS EXCLUSIVE")])
+        self.assertEqual(
+            warned, [("shop.0003_index", "SHARE"), ("shop.0004_key", "ACCESS EXCLUSIVE"), ("shop.0005_filled", "ACCESS EXCLUSIVE")]
+        )
 
     def test_code_that_does_nothing_is_not_refused(self) -> None:
         self.shop.step(

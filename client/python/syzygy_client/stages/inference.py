@@ -11,6 +11,7 @@ from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple, 
 
 from django.db.migrations.state import ProjectState
 
+from ..lint.advice import INSTEAD
 from ..lint.program import Failed
 from .config import OVERRIDE, Config, Key, is_third_party, parse_stage
 from .operations import Judge
@@ -57,8 +58,9 @@ def remedy(key: Key, verdict: Verdict) -> str:
     entry = f'"{".".join(key)}": "pre_deploy" (or "post_deploy") to {OVERRIDE}'
     if is_third_party(key[0]):
         return f"Add {entry}."
+    column = f"{INSTEAD[verdict.rule]} Otherwise: " if verdict.rule == "add-not-null-column" else ""  # either stage breaks a release
     return (
-        f"{keeping_names([verdict.rule])}"
+        f"{keeping_names([verdict.rule])}{column}"
         f'Split the migration so that each part has one stage, set stage = "pre_deploy" (or "post_deploy") in its class, or add {entry}.'
     )
 

@@ -25,7 +25,7 @@ from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
 from .config import OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
 from .findings import Finding, review_release
 from .inference import Inference, Origin, remedy
-from .removals import removal_recipes
+from .removals import is_kept, removal_recipes
 from .sql import EXIT_NO_PLAN
 from .verdict import Kind, Verdict, pre
 
@@ -33,6 +33,7 @@ DjangoPlan = List[Tuple[Any, bool]]  # migrations, each with whether it is rever
 Lacked = Callable[[Iterable[Any]], Iterable[Tuple[str, str]]]  # of these migrations, the IDs that a running release lacks, with its name
 
 STEP_STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.EITHER: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.AMBIGUOUS: UNKNOWN}
+_UNDETERMINED = "the pre-deploy migrations cannot be determined; nothing was applied"
 
 
 class AmbiguousPlan(SyzygyError):
@@ -236,10 +237,12 @@ def _pre_deploy_plan(
     if warn and (guesses := _guesses(inference, pending, unused)):
         problems.append(_not_guessing(inference, guesses, unused))
     if problems:
-        raise AmbiguousPlan("\n".join(["the pre-deploy migrations cannot be determined; nothing was applied", *problems]))
+        if not all(is_third_party(app) for app, _ in pending):  # the hints for a package say that themselves
+            problems.append("hint: To accept downtime instead, stop the old release and run migrate without --pre-deploy.")
+        raise AmbiguousPlan("\n".join([_UNDETERMINED, *problems]))
     guessed = [key for key in sorted(pending) if key[0] not in unused.apps and inference.origin(key) is Origin.THIRD_PARTY_FALLBACK]
     if warn:
-        for text in _described(findings):
+        for text in _described([one for one in findings if not is_kept(inference, loader, one)]):
             warn(text)
         if guessed:
             warn(
@@ -271,9 +274,9 @@ def _deferred_at_first(inference: Inference, pending: List[Any], lacked: Optiona
     problems = _pre_deploy_part(inference.graph, plan, [inference.verdict(_key(one)) for one, _ in plan])[1]
     reasons = [f"this first deployment defers {step}, because {reason}" for step, reason in why.items()]
     if problems:
-        hint = "hint: If old code never uses this schema, apply both stages with migrate --ignore-gate."
+        hint = "hint: If old code never uses this schema, run migrate without --pre-deploy."
         details = (f"detail: {reason}." for reason in reasons)
-        raise AmbiguousPlan("\n".join(["the pre-deploy migrations cannot be determined; nothing was applied", *details, *problems, hint]))
+        raise AmbiguousPlan("\n".join([_UNDETERMINED, *details, *problems, hint]))
     for reason in reasons:
         warn(reason)
     return later
@@ -346,8 +349,8 @@ def _remedy(migration: Any, verdict: Verdict) -> str:
 def _wrong_order(migration: Any, verdict: Verdict, blocker: Any, its_verdict: Verdict) -> str:
     if is_third_party(blocker.app_label):
         hint = (
-            f'If old code can live with that migration, add "{blocker}": '
-            f'"pre_deploy" to {OVERRIDE}. Otherwise, stop the old release and run migrate without --pre-deploy.'
+            f'If new code can work without the first, add "{migration}": "post_deploy" to {OVERRIDE}. If old code can live with the second, '
+            f'add "{blocker}": "pre_deploy". Otherwise, stop the old release and run migrate without --pre-deploy.'
         )
     else:
         hint = (

@@ -5,10 +5,12 @@ from typing import Any, Iterator, List
 
 from django.db import migrations
 
+from ..kept_removals import can_keep, is_made_pre_deploy
 from .config import OVERRIDE, Key, is_third_party
 from .fields import column, is_required
 from .findings import Finding
 from .inference import Inference
+from .verdict import Kind
 
 
 def removal_recipes(inference: Inference, loader: Any, findings: List[Finding]) -> Iterator[str]:
@@ -19,9 +21,15 @@ def removal_recipes(inference: Inference, loader: Any, findings: List[Finding]) 
         one for one in findings if one.refuses and one.rule in ("drop-column", "drop-not-null-column") and is_third_party(one.key[0])
     ]
     for key, _ in itertools.groupby(refused, lambda one: one.key):
-        applied = [one for one in loader.graph.forwards_plan(key) if one[0] == key[0] and one in loader.applied_migrations]
+        applied = _applied_before(loader, key)
         statements = list(_loosening(loader, key, applied[-1], inference.connection.ops.quote_name)) if applied else []
-        if statements:
+        if any(inference.verdict(one).kind is Kind.PRE_DEPLOY for one in loader.graph.backwards_plan(key)[:-1]):  # it cannot wait
+            if all(_can_keep(loader, one) for one in refused if one.key == key):
+                yield (
+                    f'hint: To ship {".".join(key)} without downtime, give it "pre_deploy" in {OVERRIDE}. The columns that it removes then '
+                    "stay until the post-deploy stage, and old code reads None from the rows that new code inserts."
+                )
+        elif statements:
             yield (
                 f'hint: To ship {".".join(key)} without downtime, give it "post_deploy" in {OVERRIDE}, and add a migration with these lines to '
                 "one of your apps. Old code then reads None from the rows that new code inserts.\n"
@@ -30,6 +38,23 @@ def removal_recipes(inference: Inference, loader: Any, findings: List[Finding]) 
                 f"    dependencies = [{applied[-1]!r}]  # and the last migration of your app\n"
                 f"    operations = [migrations.RunSQL({statements!r}, migrations.RunSQL.noop)]"
             )
+
+
+def is_kept(inference: Inference, loader: Any, finding: Finding) -> bool:
+    """Whether the finding is about a removal that ``migrate`` postpones."""
+    return finding.rule == "drop-column" and is_made_pre_deploy(inference.connection, finding.key) and _can_keep(loader, finding)
+
+
+def _can_keep(loader: Any, finding: Finding) -> bool:
+    applied = _applied_before(loader, finding.key)
+    if not applied or finding.operation < 0:
+        return False
+    operation = loader.graph.nodes[finding.key].operations[finding.operation]
+    return can_keep(loader.graph, finding.key, operation, loader.project_state(applied[-1]))
+
+
+def _applied_before(loader: Any, key: Key) -> List[Key]:
+    return [one for one in loader.graph.forwards_plan(key) if one[0] == key[0] and one in loader.applied_migrations]
 
 
 def _loosening(loader: Any, key: Key, last_applied: Key, quote: Any) -> Iterator[str]:

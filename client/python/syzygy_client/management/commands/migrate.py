@@ -51,6 +51,7 @@ from syzygy_client.first_deployment import lacked_by_running
 from syzygy_client.forecast import uses_transaction
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.kept import drop_kept, has_kept, keeping
+from syzygy_client.kept_removals import restoring_removals
 from syzygy_client.large_tables import warning_about_large_tables
 from syzygy_client.manifest import manifest_of
 from syzygy_client.mysql import MySql
@@ -65,7 +66,15 @@ from syzygy_client.session import VOTES_UNKNOWN, Applied, Elected, GateClosed, P
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
 from syzygy_client.stages.checks import without_verdicts
-from syzygy_client.stages.planning import PreDeployOption, guessed_steps, pending_stages, pre_deploy_executor, refuse_guesses, step_stages
+from syzygy_client.stages.planning import (
+    AmbiguousPlan,
+    PreDeployOption,
+    guessed_steps,
+    pending_stages,
+    pre_deploy_executor,
+    refuse_guesses,
+    step_stages,
+)
 from syzygy_client.step_guard import is_guarded
 
 _STAGED = apps.is_installed("syzygy")
@@ -214,7 +223,9 @@ def _watching(base: Type[MigrationExecutor], command: Command, options: Mapping[
     """Adds the checks for migrations that would block the application for long."""
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
-    return warning_about_large_tables(refusing_backfills(base), lambda text: command.stderr.write(f"syzygy: warning: {text}"))
+    return warning_about_large_tables(
+        refusing_backfills(restoring_removals(base)), lambda text: command.stderr.write(f"syzygy: warning: {text}")
+    )
 
 
 def _has_kept_to_drop(options: Mapping[str, Any]) -> bool:
@@ -274,7 +285,7 @@ class _Migrate:
         except DatabaseError as error:
             why = words_of(error)
         self.say(
-            f"the database defaults and ON DELETE actions that were kept for old code stay for now: {why}. A later migrate drops them; "
+            f"the defaults, columns and ON DELETE actions that were kept for old code stay for now: {why}. A later migrate drops them; "
             "migrate --ignore-gate does so at once"
         )
 
@@ -305,6 +316,11 @@ class _Migrate:
         """Names the repair that an error calls for. The daemon's advice is for the ``syzygy`` command."""
         try:
             yield
+        except AmbiguousPlan as error:
+            if not self.rounds.regions and "hold" not in voting(self.options):
+                raise
+            downtime = recovery.command(self.options, "migrate", "--ignore-gate")  # plain migrate would wait for votes or the hold
+            raise AmbiguousPlan(f"{error}\nhint: To apply both stages while no old code is running, run: {downtime}") from None
         except SyzygyError as error:
             is_misbound = isinstance(error, NameDiffers) or (isinstance(error, Refused) and error.reason == "TARGET_MISMATCH")
             if is_misbound and self.commits_ddl:
