@@ -34,6 +34,7 @@ faults        | both       | every fault at every round trip between the applier
 formats       | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
 capture       | both       | syzygy capture against Alembic, Rails, Knex and TypeORM themselves
 django        | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
+django-apps   | -          | upgrades of ten Django packages and of Healthchecks, with both releases running (SYZYGY_CORPUS_CLONES)
 mysql         | -          | the Django client's quorum, gate and recovery on MySQL and MariaDB
 compare       | -          | the statements about other tools in docs/comparison.md
 fuzz          | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
@@ -207,6 +208,11 @@ check_django() {
     python=$PWD/build/python/bin/python3
   fi
   SYZYGY_RELEASES=${SYZYGY_RELEASES:-1000} "$python" -B -m tests.e2e.django.versions build/django
+}
+
+check_django_apps() {
+  prepare_programs dev
+  in_venv -m unittest -v tests.e2e.django_packages.test_upgrades
 }
 
 check_mysql() {
