@@ -35,7 +35,7 @@ formats       | both       | each migration format against its own tool (SYZYGY_
 capture       | both       | syzygy capture against Alembic, Rails, Knex and TypeORM themselves
 django        | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
 django-apps   | -          | upgrades of ten Django packages and of Healthchecks, with both releases running (SYZYGY_CORPUS_CLONES)
-mysql         | -          | the Django client's quorum, gate and recovery on MySQL and MariaDB
+mysql         | -          | the quorum, gate and recovery of the Django client on MySQL and MariaDB
 compare       | -          | the statements about other tools in docs/comparison.md
 fuzz          | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
 asan          | -          | the tests under AddressSanitizer and UndefinedBehaviorSanitizer

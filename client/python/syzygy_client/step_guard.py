@@ -41,12 +41,12 @@ class StepGuard:
         self._locks, self._warn = locks, warn
         self._db = target.database
         self._connection = self._db.connection
+        self._commits = None if self._db.transactional_ddl else Commits()
         self._held = Claim()
         self._locked = False  # this session has the step lock
         self._own = False  # the current statement is ours
         self._prelude: Optional[List[Tuple[str, Any]]] = None  # the operations' statements, as long as all of them are SET
         self._began = 0.0
-        self._commits = None if self._db.transactional_ddl else Commits()
         self.started = False  # the migration's code has been called
         self.marked = False  # part of the migration may be committed
         self.recorded: Optional[Footing] = None  # its history row; committed if the guard ends without an error

@@ -21,7 +21,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
-from syzygy_client import __version__, chain, recovery, regions, rules
+from syzygy_client import __version__, chain, mysql, recovery, regions, rules
 from syzygy_client.backfills import refusing_backfills
 from syzygy_client.coded import coded
 from syzygy_client.compare import Claim, Snapshot, compare
@@ -54,7 +54,6 @@ from syzygy_client.kept import drop_kept, has_kept, keeping
 from syzygy_client.kept_removals import restoring_removals
 from syzygy_client.large_tables import warning_about_large_tables
 from syzygy_client.manifest import manifest_of
-from syzygy_client.mysql import MySql
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.patching import replaced
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
@@ -407,7 +406,7 @@ class _Migrate:
 
     def cancel(self) -> None:
         """Stops the statement that the main thread waits for. Called by another thread."""
-        if self.target and isinstance(self.target.database, MySql):
+        if self.target and isinstance(self.target.database, mysql.MySql):
             return self.target.database.cancel()
         raw = self.connection.connection
         for name in ("cancel", "interrupt"):  # psycopg's, sqlite3's
