@@ -141,7 +141,13 @@ class Rounds:
         release()
         said = self.ended(shop, regions, 84)
         older = self.shop({"0001_initial": INITIAL}, database=shop.database, target=shop.target)
-        for image, arguments in ((shop, ["--quorum=3"]), (shop, ["--quorum=3", "--vote"]), (shop, []), (older, ["--pre-deploy"])):
+        for image, arguments in (
+            (shop, ["--quorum=3"]),
+            (shop, ["--quorum=3", "--vote"]),
+            (shop, []),
+            (older, ["--pre-deploy"]),
+            (shop, ["--pre-deploy"]),
+        ):
             self.assertIn("syzygyresolve shop.0002_size", self.alone(image, *arguments, code=84))
         self.assertIn("ADD COLUMN `size`", self.follow(shop, said, "sqlmigrate"))
         self.follow(older, said, "--as succeeded", code=2)

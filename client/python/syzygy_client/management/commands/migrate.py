@@ -316,6 +316,8 @@ class _Migrate:
         try:
             yield
         except AmbiguousPlan as error:
+            with suppress(DatabaseError):  # as after an interrupted first deployment
+                self.refuse_interrupted()
             if not self.rounds.regions and "hold" not in voting(self.options):
                 raise
             downtime = recovery.command(self.options, "migrate", "--ignore-gate")  # plain migrate would wait for votes or the hold
@@ -588,7 +590,8 @@ class _Round(_Migrate):
             )
         if self.target is None:
             raise ConfigurationError(
-                f"--quorum needs a database that several processes share: PostgreSQL, MySQL, MariaDB, or SQLite in a file, and not {self.connection.vendor}. Remove --quorum"
+                f"--quorum needs a database that several processes share: PostgreSQL, MySQL, MariaDB, or SQLite in a file, and not {self.connection.vendor}. "
+                f"Remove --quorum, or use django-syzygy with {BARRIER}"
             )
         self.database: Target = self.target
         self.quorum = quorum
