@@ -28,7 +28,8 @@ syzygy_library(syzygy_cli
   run/default_schema.cpp lint/exposed_down.cpp
   commands/run.cpp output/region_terms.cpp run/instance_reporter.cpp run/regional.cpp run/release_reader.cpp run/start_check.cpp run/supervisor.cpp
   output/target_report.cpp output/check_report.cpp output/migration_summary.cpp run/summaries.cpp run/local_database.cpp lint/findings.cpp
-  run/region_vote.cpp)
+  run/region_vote.cpp
+  run/split_guards.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)

@@ -88,7 +88,7 @@ class Release:
 
     def _answers(self, split: Answer, given: list[str], original: Database) -> list[list[str]]:
         """The ways to add the flags that the message names."""
-        flags = [flag for flag in ("--bridge-renames", "--allow-triggers") if flag in split.err and flag not in given]
+        flags = [flag for flag in ("--bridge-renames", "--allow-triggers", "--allow-published") if flag in split.err and flag not in given]
         for name in dict.fromkeys(re.findall(r"--default (\S+)=(?:EXPRESSION|VALUE)", split.err)):
             if not any(flag.startswith(f"--default={name}=") for flag in given):
                 flags.append(f"--default={name}={original.value_for(name.split('.')[-1], self.migration.sql)}")

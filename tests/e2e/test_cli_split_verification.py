@@ -134,7 +134,7 @@ class VerificationTest(SplitFilesTest):
         self.assertEqual(self.values("sku"), ["a", "b", "mine"])
 
     def test_guard_accepts_only_the_triggers_that_split_named(self) -> None:
-        self.project.write(m0001_base=ITEMS + ROWS + AUDIT, m0002_change=WIDEN)
+        self.project.write(m0001_base=ITEMS + ROWS + AUDIT + "ALTER TABLE items ENABLE ALWAYS TRIGGER known_audit;", m0002_change=WIDEN)
         refused = self.try_split()
         self.assertEqual(refused.code, REFUSED, refused.err)
         for name in ("known_audit", "--allow-triggers"):

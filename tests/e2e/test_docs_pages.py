@@ -90,7 +90,7 @@ psql "$DATABASE_URL" -c 'CREATE PUBLICATION shop FOR TABLE users' -c "SELECT pg_
 psql "$SUBSCRIBER_URL" -f migrations/0001_shop.sql \\
   -c "CREATE SUBSCRIPTION shop CONNECTION '$DATABASE_URL' PUBLICATION shop WITH (create_slot = false)"
 echo 'ALTER TABLE users RENAME COLUMN name TO full_name;' > migrations/0002_full_name.sql
-syzygy split migrations/0002_full_name.sql --bridge-renames
+syzygy split migrations/0002_full_name.sql --bridge-renames --allow-published
 export SYZYGY_LOCAL=true
 """
         catch_up = """\

@@ -249,8 +249,11 @@ TEST(Recipes, FireUpdateTriggersOnlyWithPermission) {
       "CREATE TRIGGER on_id AFTER UPDATE OF id ON t EXECUTE FUNCTION f(); ALTER TRIGGER stamp ON t RENAME TO touch;";
   SplitOptions allowed;
   allowed.allow_triggers = true;
-  for (const char* change : {kWiden, kRename, kVolatileDefault, kDerived}) {
+  for (const char* change : {kVolatileDefault, kDerived})
     EXPECT_THAT(files_of(table, change), AllOf(refusal("fires trigger touch,"), refusal("--allow-triggers")));
+  for (const char* change : {kWiden, kRename})
+    EXPECT_THAT(files_of(table, change), testing::Contains(pre_deploy("session_replication_role = replica")));
+  for (const char* change : {kWiden, kRename, kVolatileDefault, kDerived}) {
     EXPECT_THAT(files_of(table, change, allowed).front(), pre_deploy("<> ALL (ARRAY['touch']::text[])"));
     EXPECT_THAT(files_of(table + "DROP TRIGGER touch ON t", change).front(), pre_deploy("<> ALL (ARRAY[]::text[])"));
   }

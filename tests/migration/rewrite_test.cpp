@@ -64,7 +64,9 @@ TEST(Commute, OnlyWhatIsProvablyHarmless) {
 TEST(Backfills, AreReadAsTheyWereWritten) {
   for (const Backfill& backfill :
        {Backfill{"orders", "total = price\n * 2", "total IS NULL", Filled::kByNobody},
-        Backfill{"\"My App\".\"User's SET Li%t\"", "\"a b\" = 'x; AND '", "a IS NULL AND b", Filled::kByTrigger, 50}}) {
+        Backfill{"\"My App\".\"User's SET Li%t\"", "\"a b\" = 'x; AND '", "a IS NULL AND b", Filled::kByTrigger, 50},
+        Backfill{"t", "a = b", "a IS NULL", Filled::kByTrigger, 200, Triggers::kSkip},
+        Backfill{"t", "a = b", "a IS NULL", Filled::kByTrigger, 200, Triggers::kSkipIfAllowed}}) {
     const std::string text = backfill_sql(backfill);
     EXPECT_EQ(read_backfill(text), backfill) << text;
     std::string windows;
@@ -529,11 +531,121 @@ TEST(Split, ALongerTypeDoesNotCheckItsRowsUnderTheLock) {
               HasSubstr("Recipe: in one migration drop it, change the type, and add it again"));
 }
 
-TEST(Split, AChangeOfTypeThatBuildsIndexesIsRefused) {
+TEST(Split, AChangeOfTypeThatBuildsIndexesUsesACopy) {
   const auto split = split_last({"CREATE TABLE t (a varchar(9));\n", "CREATE INDEX i ON t (a) WHERE a > '';\n",
                                  "ALTER TABLE t ALTER a TYPE text;\n"});
-  ASSERT_FALSE(split);
-  EXPECT_THAT(split.error().message, HasSubstr("Recipe: drop them in an earlier migration"));
+  ASSERT_TRUE(split) << split.error().message;
+  EXPECT_THAT(split->parts.front().up, HasSubstr("ADD COLUMN a_syzygy_new text"));
+}
+
+// Empty if the change is split.
+std::string refusal_after(const std::string& earlier, const std::string& change, SplitOptions options = {}) {
+  options.bridge_renames = true;
+  const auto split =
+      split_last({"CREATE TABLE t (id int, v int); CREATE TABLE u (id int, v int, w int);", earlier, change}, options);
+  return split ? "" : split.error().message;
+}
+
+constexpr const char* kWidenV = "ALTER TABLE t ALTER v TYPE bigint;";
+
+TEST(Attachments, WhatDependsOnAColumnRulesOutItsCopy) {
+  for (const auto& [earlier, user] : std::vector<std::pair<std::string, std::string>>{
+           {"CREATE VIEW x AS SELECT v FROM t", "view x"},
+           {"CREATE VIEW x AS SELECT * FROM public.t", "view x"},
+           {"CREATE VIEW x AS SELECT u.id FROM u JOIN t AS a ON a.v = w", "view x"},
+           {"CREATE VIEW x AS SELECT w FROM u JOIN t USING (v)", "view x"},
+           {"CREATE VIEW x AS WITH c AS (SELECT v FROM t) SELECT 1 FROM c UNION SELECT 2", "view x"},
+           {"CREATE VIEW x AS SELECT (SELECT w FROM u WHERE u.v = t.v) FROM t", "view x"},
+           {"CREATE VIEW x AS SELECT v FROM t; ALTER VIEW x RENAME TO y", "view y"},
+           {"CREATE VIEW x AS SELECT id FROM t; ALTER TABLE t DROP v; ALTER TABLE t RENAME id TO v", "view x"},
+           {"CREATE MATERIALIZED VIEW x AS SELECT sum(v) FROM t", "materialized view x"},
+           {"CREATE POLICY x ON t USING (v > 0)", "policy x"},
+           {"CREATE POLICY x ON u WITH CHECK (EXISTS (SELECT FROM t WHERE v = w))", "policy x"},
+           {"CREATE RULE x AS ON INSERT TO t DO ALSO INSERT INTO u (w) VALUES (NEW.v)", "rule x"},
+           {"CREATE TRIGGER x AFTER INSERT ON t FOR EACH ROW WHEN (NEW.v > 0) EXECUTE FUNCTION f()", "trigger x"},
+           {"CREATE STATISTICS x ON id, v FROM t", "statistics object x"},
+           {"CREATE FUNCTION x() RETURNS int RETURN (SELECT max(v) FROM t)", "function x"},
+           {"ALTER TABLE t ADD x int GENERATED ALWAYS AS (v * 2) STORED", "generated column x"},
+           {"CREATE PUBLICATION x FOR TABLE t (id, v)", "publication x"},
+       }) {
+    EXPECT_THAT(refusal_after(earlier, kWidenV), HasSubstr(user + " depends on the column")) << earlier;
+  }
+  const std::string view = "CREATE VIEW x AS SELECT v FROM t";
+  EXPECT_THAT(refusal_after(view, std::string("DROP VIEW x;") + kWidenV), HasSubstr("DROP waits for the deployment"));
+  EXPECT_EQ(refusal_after(view, std::string("DROP VIEW x;") + kWidenV + view), "");
+}
+
+TEST(Attachments, WhatOnlyLooksLikeADependentRulesOutNothing) {
+  for (const char* earlier : {
+           "CREATE VIEW x AS SELECT id, count(*), to_jsonb(t.*) FROM t GROUP BY 1, 3",
+           "CREATE VIEW x AS SELECT u.v FROM u JOIN t USING (id) ORDER BY v",
+           "CREATE VIEW x AS SELECT u.* FROM u, t",
+           "CREATE VIEW x AS SELECT (SELECT max(v) FROM u) FROM t",
+           "CREATE VIEW x AS SELECT (SELECT max(v) FROM elsewhere) FROM t",
+           "CREATE VIEW x AS WITH t AS (SELECT v FROM u) SELECT v FROM t",
+           "CREATE VIEW x AS SELECT t.v FROM u AS t",
+           "CREATE TABLE other.t (v int); SET search_path = other; CREATE VIEW x AS SELECT v FROM t",
+           "ALTER TABLE t DROP v; CREATE VIEW x AS SELECT * FROM t; ALTER TABLE t ADD v int",
+           "CREATE TABLE x AS SELECT v FROM t",
+           "CREATE VIEW x AS SELECT v FROM t; DROP VIEW x",
+           "CREATE VIEW x AS SELECT v FROM t; CREATE OR REPLACE VIEW x AS SELECT 1 AS v",
+           "CREATE VIEW y AS SELECT 1; CREATE VIEW z AS TABLE y; CREATE VIEW x AS SELECT v FROM t, z; DROP VIEW y "
+           "CASCADE",
+           "CREATE VIEW x AS SELECT v, w FROM t, (SELECT w FROM u) AS s; ALTER TABLE u DROP w CASCADE",
+           "CREATE VIEW x AS SELECT v FROM t; DO $$ BEGIN EXECUTE format('DROP VIEW %I', 'x'); END $$",
+           "CREATE POLICY x ON t USING (v > 0); ALTER POLICY x ON t USING (true)",
+           "CREATE POLICY x ON t USING (v > 0); ALTER POLICY x ON t RENAME TO y; DROP POLICY y ON t",
+           "CREATE STATISTICS x ON id, v FROM t; DROP STATISTICS x",
+           "ALTER TABLE t ADD x int GENERATED ALWAYS AS (v * 2) STORED; ALTER TABLE t ALTER x DROP EXPRESSION",
+           "CREATE PUBLICATION x FOR TABLE u, t (id)",
+           "CREATE PUBLICATION x FOR TABLES IN SCHEMA other",
+           "CREATE PUBLICATION x FOR TABLE t; ALTER PUBLICATION x SET TABLE u",
+           "CREATE PUBLICATION x FOR TABLE t; ALTER PUBLICATION x DROP TABLE t",
+           "CREATE PUBLICATION x FOR ALL TABLES; ALTER PUBLICATION x RENAME TO y; DROP PUBLICATION y",
+       }) {
+    EXPECT_EQ(refusal_after(earlier, kWidenV), "") << earlier;
+  }
+}
+
+TEST(Attachments, AHelperColumnInAPublishedTableNeedsConsent) {
+  SplitOptions allowed;
+  allowed.allow_published = true;
+  for (const char* earlier : {"CREATE PUBLICATION x FOR TABLE u, t", "CREATE PUBLICATION x FOR ALL TABLES",
+                              "CREATE PUBLICATION x; ALTER PUBLICATION x ADD TABLES IN SCHEMA public"}) {
+    for (const char* change : {kWidenV, "ALTER TABLE t RENAME v TO w", "ALTER TABLE t ADD w int; UPDATE t SET w = v"}) {
+      EXPECT_THAT(refusal_after(earlier, change), HasSubstr("publication x, and a subscriber")) << earlier << change;
+      EXPECT_EQ(refusal_after(earlier, change, allowed), "");
+    }
+    EXPECT_EQ(refusal_after(earlier, "ALTER TABLE t ADD w uuid DEFAULT gen_random_uuid()"), "");
+  }
+}
+
+TEST(Attachments, ACopyCannotSkipEveryTrigger) {
+  const std::string trigger = "CREATE TRIGGER x BEFORE UPDATE ON t EXECUTE FUNCTION f(); ALTER TABLE t ENABLE ";
+  for (const char* mode : {"ALWAYS", "REPLICA"})
+    EXPECT_THAT(refusal_after(trigger + mode + " TRIGGER x", kWidenV), HasSubstr("--allow-triggers"));
+  EXPECT_EQ(refusal_after(trigger + "ALWAYS TRIGGER x, ENABLE TRIGGER ALL", kWidenV), "");
+}
+
+TEST(Attachments, ATriggerFunctionMustNotBeAheadOfARename) {
+  const auto trigger_with = [](const std::string& body) {
+    return "CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN " + body +
+           "; RETURN NEW; END $$; CREATE TRIGGER x BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f();";
+  };
+  const std::string rename = "ALTER TABLE t RENAME v TO w";
+  EXPECT_THAT(refusal_after(trigger_with("NEW.w := abs(NEW.w)"), rename), HasSubstr("trigger function f the name w"));
+  EXPECT_EQ(refusal_after(trigger_with("UPDATE u SET w = NEW.id"), rename), "");
+  EXPECT_EQ(refusal_after(trigger_with("IF TG_TABLE_NAME = 'u' THEN NEW.w := 1; END IF") +
+                              "CREATE TRIGGER x BEFORE INSERT ON u FOR EACH ROW EXECUTE FUNCTION f()",
+                          rename),
+            "");
+}
+
+TEST(Attachments, AKeyThatADumpNumbersNeedsNoQuestion) {
+  const std::string key = "ALTER TABLE ONLY public.t ADD CONSTRAINT k PRIMARY KEY (v);";
+  EXPECT_THAT(refusal_after(key, kWidenV), HasSubstr("ON CONFLICT"));
+  EXPECT_EQ(refusal_after(key + "ALTER TABLE ONLY public.t ALTER v SET DEFAULT nextval('s'::regclass)", kWidenV), "");
+  EXPECT_EQ(refusal_after("ALTER TABLE t DROP v, ADD v int DEFAULT nextval('s') NOT NULL;" + key, kWidenV), "");
 }
 
 // The name is free only once the old one is gone.

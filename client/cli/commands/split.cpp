@@ -20,6 +20,7 @@
 #include "client/cli/output/line_diff.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
+#include "client/cli/run/split_guards.h"
 #include "migration/rewrite/layout.h"
 #include "migration/rewrite/refusals.h"
 #include "migration/rewrite/split.h"
@@ -77,6 +78,7 @@ Result<migration::SplitOptions> options_of(const Settings& settings, const Split
   options.organize = args.organize;
   options.bridge_renames = args.bridge_renames;
   options.allow_triggers = args.allow_triggers;
+  options.allow_published = args.allow_published;
   options.drop_defaults = args.drop_defaults;
   options.stages = settings.stages;
   if (!args.unclear_stage.empty()) {
@@ -135,6 +137,7 @@ struct Before {
   migration::Schema directory;
   std::optional<migration::Schema> database;
   std::vector<std::string> definitions;  // of its indexes and constraints
+  bool is_settled = true;                // as for run_split_guards()
 };
 
 Result<Before> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
@@ -178,6 +181,7 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
     const std::vector<migration::Analysis> analyses =
         migration::replay(dialect, migration::statements_of(dialect, one->up), before.directory, one->schema);
     if (!before.database || is_applied(*one)) continue;
+    before.is_settled = before.is_settled && leaves_obstacles(analyses);
     before.database->begin_migration();
     for (const migration::Analysis& analysis : analyses) before.database->apply(analysis);
   }
@@ -269,6 +273,10 @@ class Splits {
     if (!draft) return fail(context_, plan_exit_code(draft.error()), draft.error().message);
     if (!draft->verdict.refusals.empty()) {
       return fail(context_, kExitPlan, fmt::format("{}", fmt::join(draft->verdict.refusals, "\n")));
+    }
+    if (schema->database) {
+      const auto passed = run_split_guards(context_, *migration, draft->split, schema->is_settled);
+      if (!passed) return fail(context_, plan_exit_code(passed.error()), passed.error().message);
     }
     report(*draft, file, migration->up.path);
     for (migration::LaidFile& one : draft->files) keep_file(std::move(one));

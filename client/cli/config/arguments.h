@@ -217,6 +217,7 @@ struct SplitArgs {
   bool organize = false;
   bool bridge_renames = false;
   bool allow_triggers = false;
+  bool allow_published = false;
   bool drop_defaults = false;
   std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
   std::string unclear_stage;                   // "pre_deploy", "post_deploy"

@@ -120,7 +120,10 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
                 {"pre_deploy", "post_deploy"});
   flags->yes("--bridge-renames", args.bridge_renames,
              "Keep both names working until the post-deploy migration drops the old one");
-  flags->yes("--allow-triggers", args.allow_triggers, "Accept that a backfill fires the table's UPDATE triggers");
+  flags->yes("--allow-triggers", args.allow_triggers,
+             "Accept that a backfill fires the UPDATE triggers that it cannot skip");
+  flags->yes("--allow-published", args.allow_published,
+             "Accept that a published table gets a helper column, which its subscribers need first");
   flags->yes("--drop-defaults", args.drop_defaults,
              "Drop the defaults of new columns after the deployment, if the application supplies them");
   flags->text("--finish", args.finish, "Finish an interrupted split of this directory");

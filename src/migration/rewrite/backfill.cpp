@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <utility>
 
 #include "migration/rewrite/deparse.h"
 #include "migration/sql/generated/pattern.h"
@@ -10,9 +11,22 @@
 namespace syzygy::migration {
 namespace {
 
-// Released clients recognise this text byte for byte, including its comments.
-std::string backfill_body(Filled filled, bool prefer_columns) {
-  constexpr std::string_view kBatches = R"(
+// PL/pgSQL, with the placeholder {table}. Its effect lasts until the transaction ends.
+std::string skip_triggers_body(Triggers triggers) {
+  if (triggers == Triggers::kFire) return {};
+  return fmt::format(R"(    BEGIN
+      SET LOCAL session_replication_role = replica;  -- skips the table's ordinary triggers
+    EXCEPTION WHEN insufficient_privilege THEN
+      {};
+    END;
+)",
+                     triggers == Triggers::kSkip ? "IF EXISTS (SELECT FROM {table}) THEN RAISE; END IF" : "NULL");
+}
+
+// Released clients recognise the text for Triggers::kFire byte for byte, including its comments. They run the others
+// as written.
+std::string backfill_body(Filled filled, Triggers triggers, bool prefer_columns) {
+  constexpr std::string_view kLoop = R"(
 DECLARE
   {batch} CONSTANT bigint := {size};  -- pages
   {page} bigint := 0;
@@ -21,7 +35,8 @@ BEGIN
   SELECT coalesce(max(pg_relation_size(part)), 0) / current_setting('block_size')::bigint INTO {pages}
     FROM (SELECT {literal}::regclass AS part UNION SELECT relid FROM pg_partition_tree({literal}::regclass)) AS parts;
   WHILE {page} <= {pages} LOOP
-    UPDATE {table} SET {set}
+)";
+  constexpr std::string_view kBatch = R"(    UPDATE {table} SET {set}
       WHERE ctid >= format('(%s,0)', {page})::tid AND ctid < format('(%s,0)', {page} + {batch})::tid AND {where};
     COMMIT;
     {page} := {page} + {batch};
@@ -31,8 +46,8 @@ BEGIN
   UPDATE {table} SET {set} WHERE {where};
   COMMIT;
 )";
-  return fmt::format("{}{}{}END\n", prefer_columns ? "\n#variable_conflict use_column" : "", kBatches,
-                     filled == Filled::kByNobody ? kMovedRows : "");
+  return fmt::format("{}{}{}{}{}END\n", prefer_columns ? "\n#variable_conflict use_column" : "", kLoop,
+                     skip_triggers_body(triggers), kBatch, filled == Filled::kByNobody ? kMovedRows : "");
 }
 
 }  // namespace
@@ -40,20 +55,43 @@ BEGIN
 std::string backfill_sql(const Backfill& backfill, bool columns_clash) {
   const std::string prefix = columns_clash ? "syzygy_" : "";
   return "DO $syzygy$" +
-         fmt::format(fmt::runtime(backfill_body(backfill.filled, columns_clash)), fmt::arg("batch", prefix + "batch"),
-                     fmt::arg("page", prefix + "page"), fmt::arg("pages", prefix + "pages"),
-                     fmt::arg("size", backfill.pages), fmt::arg("literal", as_sql_text(backfill.table)),
-                     fmt::arg("table", backfill.table), fmt::arg("set", backfill.set),
-                     fmt::arg("where", backfill.where)) +
+         fmt::format(fmt::runtime(backfill_body(backfill.filled, backfill.triggers, columns_clash)),
+                     fmt::arg("batch", prefix + "batch"), fmt::arg("page", prefix + "page"),
+                     fmt::arg("pages", prefix + "pages"), fmt::arg("size", backfill.pages),
+                     fmt::arg("literal", as_sql_text(backfill.table)), fmt::arg("table", backfill.table),
+                     fmt::arg("set", backfill.set), fmt::arg("where", backfill.where)) +
          "$syzygy$";
 }
 
+std::string fill_at_once_sql(const Backfill& backfill) {
+  if (backfill.triggers == Triggers::kFire) return "UPDATE " + backfill.table + " SET " + backfill.set;
+  return fmt::format(
+      R"(DO $syzygy$
+#variable_conflict use_column
+DECLARE
+  syzygy_role text := current_setting('session_replication_role');
+BEGIN
+{}    UPDATE {} SET {};
+    IF current_setting('session_replication_role') <> syzygy_role THEN
+      SET LOCAL session_replication_role TO DEFAULT;
+    END IF;
+END
+$syzygy$)",
+      fmt::format(fmt::runtime(skip_triggers_body(backfill.triggers)), fmt::arg("table", backfill.table)),
+      backfill.table, backfill.set);
+}
+
 std::optional<Backfill> read_backfill(std::string_view statement) {
-  for (const Filled filled : {Filled::kByTrigger, Filled::kByNobody}) {
-    auto found = match_do_block(statement, backfill_body(filled, false));
-    if (!found) found = match_do_block(statement, backfill_body(filled, true));
+  static constexpr std::array<std::pair<Filled, Triggers>, 4> kForms{{{Filled::kByTrigger, Triggers::kFire},
+                                                                      {Filled::kByNobody, Triggers::kFire},
+                                                                      {Filled::kByTrigger, Triggers::kSkip},
+                                                                      {Filled::kByTrigger, Triggers::kSkipIfAllowed}}};
+  for (const auto& [filled, triggers] : kForms) {
+    auto found = match_do_block(statement, backfill_body(filled, triggers, false));
+    if (!found) found = match_do_block(statement, backfill_body(filled, triggers, true));
     if (!found) continue;
     Backfill backfill{found->at("table"), found->at("set"), found->at("where"), filled};
+    backfill.triggers = triggers;
     const auto measured = literal_value(found->at("literal"));
     if (!measured || !match_sql(*measured + ";" + backfill.table, "{table};{table}")) return std::nullopt;
     const std::string& size = found->at("size");

@@ -16,12 +16,17 @@ namespace syzygy::migration {
 // already visited needs a final pass.
 enum class Filled : std::uint8_t { kByTrigger, kByNobody };
 
+// What a backfill does about the table's ordinary triggers. Skipping them needs the privilege to set
+// session_replication_role; without it, kSkip fails unless the table is empty.
+enum class Triggers : std::uint8_t { kFire, kSkip, kSkipIfAllowed };
+
 struct Backfill {
   std::string table;  // as SQL, like `set` and `where`
   std::string set;    // "total = price * amount"
   std::string where;  // holds for the rows that are still to be filled
   Filled filled = Filled::kByTrigger;
-  std::uint64_t pages = 200;  // per transaction
+  std::uint64_t pages = 200;            // per transaction
+  Triggers triggers = Triggers::kFire;  // REQUIRES: kFire, unless Filled::kByTrigger
 
   friend bool operator==(const Backfill&, const Backfill&) = default;
 };
@@ -32,6 +37,9 @@ inline constexpr std::array<std::string_view, 4> kBackfillVariables = {"batch", 
 // A DO block: page by page, each batch in a transaction of its own; can be run again from the start. `columns_clash`:
 // the table has a column named like one of kBackfillVariables.
 std::string backfill_sql(const Backfill& backfill, bool columns_clash = false);
+
+// The same assignment for every row, in the caller's transaction.
+std::string fill_at_once_sql(const Backfill& backfill);
 
 // Compares SQL tokens, so comments and formatting do not matter. Nullopt if the statement is anything else.
 std::optional<Backfill> read_backfill(std::string_view statement);

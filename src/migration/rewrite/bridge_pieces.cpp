@@ -10,6 +10,13 @@
 #include "migration/rules/messages.h"
 
 namespace syzygy::migration {
+namespace {
+
+std::string trigger_list(const std::vector<std::string>& names) {
+  return fmt::format("{} {}", names.size() == 1 ? "trigger" : "triggers", fmt::join(names, ", "));
+}
+
+}  // namespace
 
 Result<std::string> Rewriter::guard_for(const Preconditions& preconditions, const std::string& what,
                                         const std::string& alternative) {
@@ -30,20 +37,75 @@ Result<std::string> Rewriter::guard_for(const Preconditions& preconditions, cons
                         ". Replace the function with one that names the columns, above this statement");
     }
   }
+  auto tolerated = tolerate_triggers(preconditions, what);
+  if (!tolerated) return std::unexpected(tolerated.error());
+  if (auto checked = check_publications(preconditions, what); !checked) return std::unexpected(checked.error());
+  tolerated->publications = options_.allow_published;
+  return guard_sql(preconditions, *tolerated);
+}
+
+const Attachments& Rewriter::initial_attachments() {
+  if (!initial_attachments_) initial_attachments_ = Attachments::after(options_.earlier);
+  return *initial_attachments_;
+}
+
+Attachments Rewriter::current_attachments() {
+  Attachments current = initial_attachments();
+  for (std::size_t i = 0; &migration_[i] != analysis_; ++i) current.apply(statements_[i].text, migration_[i], schema_);
+  return current;
+}
+
+// A rename or a type change fires no trigger, so its copy should fire none. The other backfills write a column of the
+// application.
+Triggers Rewriter::backfill_triggers(const Preconditions& preconditions) const {
+  using Recipe = Preconditions::Recipe;
+  const bool only_copies = preconditions.recipe == Recipe::kRename || preconditions.recipe == Recipe::kConvert;
+  if (!only_copies || update_triggers(schema_, preconditions.table).empty()) return Triggers::kFire;
+  return options_.allow_triggers ? Triggers::kSkipIfAllowed : Triggers::kSkip;
+}
+
+Result<Tolerated> Rewriter::tolerate_triggers(const Preconditions& preconditions, const std::string& what) {
   const std::vector<std::string> triggers = update_triggers(schema_, preconditions.table);
-  if (!triggers.empty()) {
-    const std::string fires = fmt::format("updates every row and fires {} {}",
-                                          triggers.size() == 1 ? "trigger" : "triggers", fmt::join(triggers, ", "));
-    if (!options_.allow_triggers) {
-      return refuse("SPLIT_REFUSED",
-                    what + ". The backfill " + fires +
-                        ", which may overwrite timestamps or emit events. Pass --allow-triggers to "
-                        "accept that",
-                    {{"flag", "--allow-triggers"}});
-    }
-    notes_.push_back(place_ + ": the backfill " + fires);
+  if (triggers.empty()) return Tolerated{};
+  const bool skips = backfill_triggers(preconditions) != Triggers::kFire;
+  std::vector<std::string> fired;
+  std::vector<std::string> skipped;
+  for (const std::string& name : triggers) {
+    (skips && !initial_attachments().fires_in_replica(preconditions.table, name) ? skipped : fired).push_back(name);
   }
-  return guard_sql(preconditions, triggers);
+  const std::string fires = "updates every row and fires " + trigger_list(fired);
+  if (!fired.empty() && !options_.allow_triggers) {
+    return refuse("SPLIT_REFUSED",
+                  what + ". The backfill " + fires +
+                      ", which may overwrite timestamps or emit events. Pass --allow-triggers to accept that",
+                  {{"flag", "--allow-triggers"}});
+  }
+  if (!fired.empty()) notes_.push_back(place_ + ": the backfill " + fires);
+  if (!skipped.empty()) {
+    notes_.push_back(place_ + ": the backfill skips " + trigger_list(skipped) +
+                     " if the migrating role is a superuser or has SET ON PARAMETER session_replication_role. " +
+                     (options_.allow_triggers
+                          ? "Otherwise it fires triggers for every row"
+                          : "Otherwise the migration stops before it adds the copy, unless you pass --allow-triggers"));
+  }
+  return options_.allow_triggers ? Tolerated{.triggers = triggers}
+                                 : Tolerated{.triggers = {}, .skipped_triggers = true};
+}
+
+Result<void> Rewriter::check_publications(const Preconditions& preconditions, const std::string& what) {
+  if (!layout_change(preconditions)) return {};
+  const std::string needs = "column " + preconditions.helper + " to " + describe(preconditions.table);
+  if (options_.allow_published) {
+    notes_.push_back(place_ + ": add " + needs + " on each subscriber before these migrations run");
+    return {};
+  }
+  const std::string publication = current_attachments().publication_of(preconditions.table);
+  if (publication.empty()) return {};
+  return refuse("SPLIT_REFUSED",
+                what + ". The recipe adds " + needs + ", which is in publication " + publication +
+                    ", and a subscriber that lacks the column stops. If you will add it on each subscriber first, pass "
+                    "--allow-published",
+                {{"flag", "--allow-published"}});
 }
 
 std::unexpected<Error> Rewriter::refuse_domain(const std::string& what, const std::string& domain) const {
@@ -89,12 +151,16 @@ Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditio
                                          const std::string& guard, const Bridge& bridge, const Validation& verification,
                                          std::string finish, Stage end) const {
   const std::string& subject = action.is<op::Rename>() ? new_name_of(action) : preconditions.column;
-  Piece backfill = backfill_piece(action, subject, {bridge.table, bridge.backfill, "NOT (" + bridge.condition + ")"});
+  const Backfill fill{.table = bridge.table,
+                      .set = bridge.backfill,
+                      .where = "NOT (" + bridge.condition + ")",
+                      .triggers = backfill_triggers(preconditions)};
+  Piece backfill = backfill_piece(action, subject, fill);
   backfill.text.insert(
       0, as_comment("This can be rerun. If it fails, the application can still write.\n" + bridge.advice_to_abandon()));
   // The down migration restores the verified bridge after the author's statements have restored the column.
-  const std::string restore = bridge.install() + ";\nUPDATE " + bridge.table + " SET " + bridge.backfill + ";\n" +
-                              verification.add() + ";\n" + verification.validate();
+  const std::string restore =
+      bridge.install() + ";\n" + fill_at_once_sql(fill) + ";\n" + verification.add() + ";\n" + verification.validate();
   Pieces pieces{pre(0, guarded_block(guard, bridge.install()), bridge.remove()), std::move(backfill),
                 outside(piece(end, 2, validation_sql(verification), verification.drop())),
                 principal(piece(end, 3, std::move(finish), restore))};

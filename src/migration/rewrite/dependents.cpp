@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "migration/rewrite/block_definitions.h"
 #include "migration/rewrite/column_substitution.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/schema/replay.h"
@@ -13,21 +14,7 @@
 namespace syzygy::migration {
 namespace {
 
-bool begins_definition(const Lexeme& token) { return token.is("CREATE") || token.is("ALTER") || token.is("DROP"); }
-
 Statement statement_from(std::string_view text) { return {std::string(text), 0, {}, {}}; }
-
-// The definitions in a PL/pgSQL body, without the control structures around them.
-void append_definitions(std::string_view body, std::vector<Statement>& to) {
-  Lexer lexer(Dialect::kPostgres, body);
-  std::optional<std::size_t> begin;
-  while (const auto token = lexer.next_visible()) {
-    if (!begin && begins_definition(*token)) begin = token->offset;
-    if (!begin || token->kind != LexemeKind::kSemicolon) continue;
-    to.push_back(statement_from(body.substr(*begin, token->offset - *begin)));
-    begin.reset();
-  }
-}
 
 // The statements that may define something, or change what a name means.
 std::vector<Statement> definitions_among(std::span<const Statement> statements) {
@@ -41,7 +28,8 @@ std::vector<Statement> definitions_among(std::span<const Statement> statements) 
       found.push_back(statement_from(validation->add()));
       continue;
     }
-    while (const auto token = lexer.next_visible()) append_definitions(string_value(*token).value_or(""), found);
+    for (const std::string& definition : definitions_in_block(statement.text))
+      found.push_back(statement_from(definition));
   }
   return found;
 }

@@ -136,16 +136,17 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
                                           const Conversion& conversion) {
   const std::string& name = columns_of(action).front();
   const Added& added = *added_column(action.object, name);
+  const std::string helper = made_name({name, "syzygy_state"});
   const Preconditions preconditions{.recipe = Preconditions::Recipe::kDerive,
                                     .table = action.object,
                                     .table_sql = table_of(action),
                                     .column = name,
-                                    .conversion = conversion};
+                                    .conversion = conversion,
+                                    .helper = helper};
   auto guard = guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
                          "Pass --stage post_deploy to fill the column only after the deployment");
   if (!guard) return std::unexpected(guard.error());
 
-  const std::string helper = made_name({name, "syzygy_state"});
   Derivation derivation{.column = sql_name(name),
                         .state = sql_name(helper),
                         .type = type_sql(schema_.stored_as(added.column().type)),

@@ -54,10 +54,10 @@ bool is_validated(const Schema& schema, const Dependent& one) {
 }
 
 // Sessions do not choose the values of such a key, so they do not race to insert the same one.
-bool is_numbered(const Schema& schema, const Dependent& key) {
+bool is_numbered(const Schema& schema, const Attachments& attachments, const Dependent& key) {
   return std::ranges::any_of(key.key, [&](const std::string& name) {
     const KnownColumn* column = schema.column(key.table, name);
-    return column != nullptr && column->owns_sequence;
+    return (column != nullptr && column->owns_sequence) || attachments.is_numbered(key.table, name);
   });
 }
 
@@ -151,6 +151,10 @@ Result<Rewriter::Followers> Rewriter::followers_of(const Action& action, const s
       followers.conditions.push_back(check.substr(0, check.rfind(')') + 1) + " IS NOT FALSE");
     }
   }
+  const auto key = std::ranges::find_if(followers.all, [&](const Dependent& one) {
+    return one.is_unique() && !is_numbered(schema_, initial_attachments(), one);
+  });
+  if (key != followers.all.end()) followers.contested_key = key->description();
   // ALTER SEQUENCE ... OWNED BY does not show in the schema, so any key may have a sequence.
   const KnownColumn* known = schema_.column(action.object, action.part);
   const std::string& type = action.get<op::AlterColumnType>().type;
@@ -163,11 +167,9 @@ Result<Rewriter::Followers> Rewriter::followers_of(const Action& action, const s
 // Joins the question about unique keys to that about the stage, since --stage answers both.
 Result<void> Rewriter::ask_about_swap(const Action& action, const Followers& followers,
                                       const Result<Stage>& stage) const {
-  const auto key = std::ranges::find_if(
-      followers.all, [&](const Dependent& one) { return one.is_unique() && !is_numbered(schema_, one); });
-  if (answer_ || key == followers.all.end()) return stage ? Result<void>() : std::unexpected(stage.error());
-  const std::string race =
-      "From its build until the swap, a second index for " + key->description() + " exists, and " + kUpsertRace + ".";
+  if (answer_ || followers.contested_key.empty()) return stage ? Result<void>() : std::unexpected(stage.error());
+  const std::string race = "From its build until the swap, a second index for " + followers.contested_key +
+                           " exists, and " + kUpsertRace + ".";
   if (!stage) {
     Error both = stage.error();
     both.message += "\n" + race + " --stage accepts that too.";
@@ -186,6 +188,7 @@ Swap Rewriter::swap_with(const Followers& followers, const Action& action) const
   std::ranges::copy_if(followers.all, std::back_inserter(ordered), &Dependent::is_index);
   std::ranges::remove_copy_if(followers.all, std::back_inserter(ordered), &Dependent::is_index);
   for (const Dependent& one : ordered) {
+    if (!same_object(one.table, action.object)) swap.other_tables.insert(name_of_table(one.table));
     const std::string alter = "ALTER TABLE " + name_of_table(one.table);
     const std::string add = alter + " ADD CONSTRAINT " + sql_name(one.name);
     const std::string index = converted_index_name(one, action);

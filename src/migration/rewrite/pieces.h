@@ -15,6 +15,7 @@
 
 #include "base/result.h"
 #include "migration/plan/footprint.h"
+#include "migration/rewrite/attachments.h"
 #include "migration/rewrite/backfill.h"
 #include "migration/rewrite/bridge.h"
 #include "migration/rewrite/deparse.h"
@@ -136,11 +137,12 @@ class Rewriter {
     std::vector<Dependent> all;
     std::vector<std::string> names;       // of those, and of the ones that the migration drops before the swap
     std::vector<std::string> conditions;  // that the copy must satisfy for their CHECKs to hold
+    std::string contested_key;            // describes a unique key whose values the sessions choose
     bool has_sequence = false;
   };
   static constexpr const char* kRemoveDependent =
-      "Remove that in an earlier release and restore it afterwards, or apply the statement unsplit during a "
-      "maintenance window";
+      "Apply the statement unsplit during a maintenance window, or, if the application is safe without it, remove that "
+      "in an earlier release and restore it afterwards";
 
   // Constructors for auxiliary pieces. outside() and principal() set the corresponding flag.
   static Piece piece(Stage stage, std::size_t step, std::string text, std::string down = {});
@@ -188,6 +190,7 @@ class Rewriter {
   [[nodiscard]] Result<Stage> stage_of_swap(const Action& action) const;
   std::optional<std::string> written_check(const Action& action, const std::string& constraint);
   [[nodiscard]] bool is_lossless(const Action& action) const;
+  Result<void> check_column_users(const Action& action, const Preconditions& preconditions);
   Result<std::string> check_conversion(const Action& action, const Preconditions& preconditions);
   [[nodiscard]] Bridge converting_bridge(const Action& action, const std::string& copy, const ColumnType& type,
                                          const std::string& value) const;
@@ -231,6 +234,11 @@ class Rewriter {
   // Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternative`.
   Result<std::string> guard_for(const Preconditions& preconditions, const std::string& what,
                                 const std::string& alternative);
+  const Attachments& initial_attachments();
+  Attachments current_attachments();  // before the current statement
+  [[nodiscard]] Triggers backfill_triggers(const Preconditions& preconditions) const;
+  Result<Tolerated> tolerate_triggers(const Preconditions& preconditions, const std::string& what);
+  Result<void> check_publications(const Preconditions& preconditions, const std::string& what);
   [[nodiscard]] std::unexpected<Error> refuse_domain(const std::string& what, const std::string& domain) const;
   [[nodiscard]] Bridge bridge_for(const Action& action, const std::string& column, const std::string& helper,
                                   std::string type) const;
@@ -292,8 +300,9 @@ class Rewriter {
   std::set<std::string> proved_not_null_;  // columns that the end of their bridge makes NOT NULL
   // Constraints that it has dropped, by apart_key(): true if old code needs the constraint.
   std::map<std::string, bool> dropped_constraints_;
-  std::set<std::string> copies_;                  // the new names of renamed columns, by apart_key()
-  std::optional<Dependents> initial_dependents_;  // read on first use
+  std::set<std::string> copies_;                    // the new names of renamed columns, by apart_key()
+  std::optional<Dependents> initial_dependents_;    // read on first use
+  std::optional<Attachments> initial_attachments_;  // likewise
   std::size_t commands_ = 0;
   bool utc_ = false;  // it has set TimeZone to UTC
 

@@ -68,13 +68,28 @@ constexpr const char* kInheritance =
     R"(SELECT format('table %s is a foreign table or uses inheritance', id::regclass) FROM part JOIN pg_class ON oid = id
       WHERE relkind NOT IN ('r', 'p') OR (id <> {table}::regclass AND NOT relispartition))";
 constexpr const char* kRowSecurity =
-    R"(SELECT 'row-level security would hide rows from the backfill' WHERE row_security_active({table}::regclass))";
+    R"(SELECT 'row-level security would hide rows from the backfill' FROM pg_class
+      WHERE oid = {table}::regclass AND relforcerowsecurity AND row_security_active(oid))";
 constexpr const char* kRules =
     R"(SELECT format('rule %I rewrites UPDATE', rulename) FROM pg_rewrite WHERE ev_class = {table}::regclass AND ev_type = '2')";
 constexpr const char* kFiredTriggers =
-    R"(SELECT format('the backfill would fire trigger %I', tgname) FROM pg_trigger JOIN part ON tgrelid = id
-      WHERE NOT tgisinternal AND tgenabled <> 'D' AND tgtype & 16 <> 0 AND tgattr::text = ''
+    R"(SELECT format('the backfill would fire trigger %I, which split --allow-triggers has not accepted', tgname)
+      FROM pg_trigger JOIN part ON tgrelid = id
+      WHERE NOT tgisinternal AND tgenabled {firing} AND tgtype & 16 <> 0 AND tgattr::text = ''
         AND tgname !~ '^[!~]syzygy_' AND tgname::text <> ALL ({names}))";
+// A publication with a column list sends no new column. Before PostgreSQL 15, the catalog has no such lists.
+constexpr const char* kPublications =
+    R"(SELECT format('publication %I would send column %I, and stop each subscriber that lacks it; add it there, and split with --allow-published', pubname, {helper})
+      FROM pg_publication_tables JOIN part ON id = (SELECT oid FROM pg_class WHERE relname = tablename AND relnamespace = quote_ident(schemaname)::regnamespace)
+        JOIN pg_publication USING (pubname)
+      WHERE NOT EXISTS (SELECT FROM pg_publication_rel AS listed
+        WHERE prpubid = pg_publication.oid AND prrelid = id AND to_jsonb(listed) ->> 'prattrs' IS NOT NULL))";
+constexpr const char* kFunctionAhead =
+    R"sql(SELECT format('trigger function %I already uses the name %I, where it would find an outdated value', proname, {helper})
+      FROM pg_trigger JOIN part ON tgrelid = id JOIN pg_proc ON pg_proc.oid = tgfoid,
+        regexp_matches(regexp_replace(prosrc, '--[^[:cntrl:]]*', '', 'g'), '[[:<:]](?:new|old)[.](?:"([^"]+)"|([[:alnum:]_]+))', 'gi') AS field
+      WHERE tgname !~ '^[!~]syzygy_' AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgfoid = pg_proc.oid AND tgrelid NOT IN (TABLE part))
+      GROUP BY proname HAVING bool_or(coalesce(field[1], lower(field[2])) = {helper}) AND every(coalesce(field[1], lower(field[2])) <> {column}))sql";
 constexpr const char* kTriggerOrder =
     R"(SELECT format('trigger %I would not fire between the triggers that copy the column', tgname) FROM pg_trigger JOIN part ON tgrelid = id
       WHERE tgtype & 3 = 3 AND tgname !~ '^[!~]syzygy_' AND ascii(tgname) NOT BETWEEN ascii('"') AND ascii('}}'))";
@@ -140,6 +155,22 @@ std::string raise_on_first(const Preconditions& preconditions, const std::string
 )",
                      with_column_sql(preconditions.table_sql, column), fmt::join(queries, "\n    UNION ALL "),
                      as_sql_text(summary), as_sql_text(hint));
+}
+
+// The statement is tried, because hosted services grant it in ways that the catalog does not show. A role that does not
+// own the table is not the one that migrates.
+std::string require_skipping_triggers(const Preconditions& preconditions, const std::string& summary) {
+  return fmt::format(R"(  BEGIN
+    SET LOCAL session_replication_role FROM CURRENT;
+  EXCEPTION WHEN insufficient_privilege THEN
+    IF EXISTS (SELECT FROM (SELECT {0}::regclass UNION SELECT relid FROM pg_partition_tree({0}::regclass)) AS part (id)
+        JOIN pg_class ON oid = id WHERE pg_has_role(relowner, 'USAGE') AND pg_relation_size(id) > 0) THEN
+      RAISE EXCEPTION '%: this role cannot skip the table''s triggers; run GRANT SET ON PARAMETER session_replication_role TO %, or split with --allow-triggers',
+        {1}, quote_ident(current_user);
+    END IF;
+  END;
+)",
+                     as_sql_text(preconditions.table_sql), as_sql_text(summary));
 }
 
 std::string dependents_query(const Preconditions& preconditions, const std::string& own_constraint) {
@@ -212,20 +243,25 @@ std::string with_column_sql(const std::string& table_sql, const std::string& col
       as_sql_text(table_sql), as_sql_text(column));
 }
 
-std::string guard_sql(const Preconditions& preconditions, const std::vector<std::string>& accepted_triggers) {
+std::string guard_sql(const Preconditions& preconditions, const Tolerated& tolerated) {
   Queries queries;
   const auto add = [&](const char* query, const std::vector<std::string>& names = {}) {
     queries.push_back(fmt::format(fmt::runtime(query), fmt::arg("table", as_sql_text(preconditions.table_sql)),
+                                  fmt::arg("column", as_sql_text(preconditions.column)),
+                                  fmt::arg("helper", as_sql_text(preconditions.helper)),
+                                  fmt::arg("firing", tolerated.skipped_triggers ? "IN ('A', 'R')" : "<> 'D'"),
                                   fmt::arg("names", text_array(names))));
   };
   const Recipe recipe = preconditions.recipe;
   const Conversion& conversion = preconditions.conversion;
   for (const char* query : {kInheritance, kRowSecurity, kRules}) add(query);
-  add(kFiredTriggers, accepted_triggers);
+  add(kFiredTriggers, tolerated.triggers);
   if (const auto change = layout_change(preconditions)) {
     for (const char* query : {kTriggerOrder, kPositionalTriggers}) add(query);
     queries.push_back(positional_routines_query(*change, preconditions.table_sql));
+    if (!tolerated.publications) add(kPublications);
   }
+  if (recipe == Recipe::kRename) add(kFunctionAhead);
   if (recipe == Recipe::kRename || recipe == Recipe::kConvert) {
     for (const char* query : {kUnsupportedColumn, kPartitionKey, kColumnTriggers}) add(query);
   }
@@ -237,10 +273,11 @@ std::string guard_sql(const Preconditions& preconditions, const std::vector<std:
   if (!conversion.columns.empty()) add(kGeneratedSource, conversion.columns);
   if (!conversion.untyped.empty()) add(kSessionType, conversion.untyped);
   if (!conversion.functions.empty()) add(kMutableFunction, conversion.functions);
-  return raise_on_first(preconditions, preconditions.column, queries,
-                        "cannot backfill column " + preconditions.column + " of " + preconditions.table_sql,
+  const std::string summary = "cannot backfill column " + preconditions.column + " of " + preconditions.table_sql;
+  return raise_on_first(preconditions, preconditions.column, queries, summary,
                         "Remove the cause and rerun this migration, or restore the original file and run syzygy split "
-                        "on it with --database.");
+                        "on it with --database.") +
+         (tolerated.skipped_triggers ? require_skipping_triggers(preconditions, summary) : "");
 }
 
 std::string drop_guard_sql(const Preconditions& preconditions, const std::string& dropped,

@@ -33,6 +33,14 @@ struct Preconditions {
   std::vector<std::string> handled = {};
   bool moves_sequence = false;
   std::vector<std::string> recreated_views = {};  // dropped before the swap, and created again after it
+  std::string helper = {};                        // the column that the bridge adds; for a rename, the new name
+};
+
+// What the guard lets pass.
+struct Tolerated {
+  std::vector<std::string> triggers;  // that the backfill may fire
+  bool skipped_triggers = false;      // all that it skips, provided that the role can
+  bool publications = false;
 };
 
 // The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.
@@ -45,7 +53,7 @@ std::optional<LayoutChange> layout_change(const Preconditions& preconditions);
 std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table);
 
 // PL/pgSQL statements that raise an error unless the live table meets the preconditions. For guarded_block().
-std::string guard_sql(const Preconditions& preconditions, const std::vector<std::string>& accepted_triggers);
+std::string guard_sql(const Preconditions& preconditions, const Tolerated& tolerated);
 
 // PL/pgSQL statements that raise an error unless `constraint` is validated and nothing else would be lost with the
 // column `dropped`. For guarded_block().

@@ -20,6 +20,7 @@ bool assume_flag(const Error& refusal, SplitOptions& options) {
     return options.defaults.emplace(detail_of(refusal, "table") + "." + detail_of(refusal, "column"), "''").second;
   const std::string flag = detail_of(refusal, "flag");
   if (flag == "--bridge-renames") return !std::exchange(options.bridge_renames, true);
+  if (flag == "--allow-published") return !std::exchange(options.allow_published, true);
   return flag == "--allow-triggers" && !std::exchange(options.allow_triggers, true);
 }
 

@@ -237,10 +237,20 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
                                        "--database to read it from the catalog");
   }
   if (schema_.is_constrained_domain(known->type)) return refuse_domain(renames, known->type);
+  const std::string ahead =
+      initial_attachments().function_ahead_of_rename(action.object, action.part, new_name_of(action));
+  if (!ahead.empty()) {
+    return refuse("SPLIT_REFUSED",
+                  renames + ", but an earlier migration has already given trigger function " + ahead + " the name " +
+                      new_name_of(action) +
+                      ", where it would find an outdated value until the rename ends. Recipe: move that CREATE OR "
+                      "REPLACE FUNCTION into this migration");
+  }
   Preconditions preconditions{.recipe = Preconditions::Recipe::kRename,
                               .table = action.object,
                               .table_sql = table_of(action),
-                              .column = action.part};
+                              .column = action.part,
+                              .helper = new_name_of(action)};
   const std::vector<Dependent> indexes = indexes_for_new_name(action);
   for (const Dependent& index : indexes) preconditions.handled.push_back(renamed_index_name(index));
   auto guard = guard_for(preconditions, renames, "Keep the column's name, and change only what the code calls it");

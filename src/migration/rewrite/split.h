@@ -27,7 +27,7 @@ struct SplitOptions {
   Dialect dialect = Dialect::kPostgres;
   bool organize = false;        // only sort the statements by stage; rewrite none
   bool bridge_renames = false;  // both names work until post-deploy; otherwise a rename is refused
-  bool allow_triggers = false;  // a backfill may fire the UPDATE triggers that the table is known to have
+  bool allow_triggers = false;  // a backfill may fire the table's known UPDATE triggers, if it cannot skip them
   bool drop_defaults = false;   // the code holds the defaults of new NOT NULL columns: drop them afterwards
   // The stage for ambiguous statements (a backfill, UNIQUE, a DO block). Defaults to the file's own marker.
   std::optional<Stage> unclear;
@@ -43,6 +43,7 @@ struct SplitOptions {
   bool record_stage = false;              // write `unclear` into a file that needs no change, if that is its stage
   // With `catalogue`: statements that would create its indexes and constraints.
   std::span<const std::string> definitions = {};
+  bool allow_published = false;  // a published table may get a helper column, which its subscribers then need
 };
 
 // One output file: a transaction, or statements that run outside one.

@@ -5,7 +5,9 @@
 // fails unless the database finds each of them equal to the one that it replaces. Pure.
 #pragma once
 
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "migration/rewrite/bridge.h"
@@ -15,16 +17,24 @@ namespace syzygy::migration {
 
 // Statements are without their semicolons.
 struct Swap {
-  std::string copy;                   // the name of the bridge's column
-  std::string type;                   // of that column
-  std::string verified_by;            // the name of the bridge's constraint
-  bool not_null = false;              // that constraint also proves that the copy has no NULL
-  std::vector<std::string> releases;  // drop the column's constraints
-  std::vector<std::string> restores;  // give the copy those constraints, and its indexes their names
+  std::string copy;                    // the name of the bridge's column
+  std::string type;                    // of that column
+  std::string verified_by;             // the name of the bridge's constraint
+  bool not_null = false;               // that constraint also proves that the copy has no NULL
+  std::vector<std::string> releases;   // drop the column's constraints
+  std::vector<std::string> restores;   // give the copy those constraints, and its indexes their names
+  std::set<std::string> other_tables;  // of those constraints, as SQL
 };
 
-// A DO statement.
+// A DO statement. It first reads the catalog, under a lock that blocks only other DDL, and then changes the table.
 std::string swap_sql(const Swap& swap, const Bridge& bridge, const Preconditions& preconditions);
+
+// While this setting is on, a swap only reads the catalog, and keeps the result until the transaction ends. The applier
+// thus takes the exclusive locks after the reading, also for several swaps in a row.
+inline constexpr std::string_view kPrepareSwapSetting = "syzygy.prepare_swap";
+
+// Whether the statement is a swap that heeds that setting.
+bool is_preparable_swap(std::string_view statement);
 
 // A DO statement for the down migration, which gives the column's sequence the type that the column has again.
 std::string restore_sequence_sql(const Preconditions& preconditions);

@@ -26,6 +26,16 @@ bool is_serial(const KnownColumn& column, std::span<const Analysis> migration) {
   return column.type.contains("serial") && std::ranges::none_of(migration, alters_sequence);
 }
 
+// Whether PostgreSQL would rewrite the table or rebuild an index, for a change that has an effect.
+bool needs_copy(TypeWork work, const KnownColumn& known, const op::AlterColumnType& changed) {
+  if (work == TypeWork::kComputedIndexes) return known.type != changed.type;
+  return work == TypeWork::kRewrite || work == TypeWork::kSortedIndexes || work == TypeWork::kIndexes;
+}
+
+constexpr const char* kApplyUnsplit = "Apply the statement unsplit during a maintenance window";
+constexpr const char* kRecreateView =
+    "Recipe: in this migration, drop the view above this statement, and create it again below";
+
 }  // namespace
 
 // The CHECK's text from an earlier migration, if it still matches the schema.
@@ -57,14 +67,15 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
     return refuse(
         "SPLIT_REFUSED",
         changes +
-            ", which makes PostgreSQL scan its partitions while blocking reads and writes. Recipe: drop the column's "
-            "indexes and CHECKs in an earlier migration, and recreate them partition by partition in a later one");
+            ", which makes PostgreSQL scan its partitions while blocking reads and writes. Recipe: apply the "
+            "statement unsplit during a maintenance window; or, if the application is safe without them, drop "
+            "the column's indexes and CHECKs in an earlier migration, and recreate them partition by "
+            "partition in a later one");
   }
   if (work != TypeWork::kChecks) {
-    return refuse("SPLIT_REFUSED", changes +
+    return refuse("SPLIT_REFUSED", "restates the type of " + described(action) +
                                        ", which makes PostgreSQL rebuild its indexes while blocking reads and writes. "
-                                       "Recipe: drop them in an earlier migration (DROP INDEX CONCURRENTLY), and "
-                                       "recreate them in a later one (CREATE INDEX CONCURRENTLY)");
+                                       "Recipe: remove that part of the migration, which changes nothing");
   }
   std::optional<Stage> stage = options_.unclear;
   if (has_stage) stage = is_pre(classified) ? Stage::kPreDeploy : Stage::kPostDeploy;
@@ -146,10 +157,34 @@ bool Rewriter::is_lossless(const Action& action) const {
   return keeps(changed.type) && std::ranges::all_of(changed.casts, keeps);
 }
 
+Result<void> Rewriter::check_column_users(const Action& action, const Preconditions& preconditions) {
+  const auto refuse_for = [&](const ColumnUser& user, const std::string& advice) {
+    return refuse("SPLIT_REFUSED", "changes the type of " + described(action) +
+                                       ", which split cannot do safely because " + user.description() +
+                                       " depends on the column. " + advice);
+  };
+  const std::vector<ColumnUser> users = current_attachments().users_of(action.object, action.part);
+  if (!users.empty()) {
+    const ObjectKind kind = users.front().object.kind;
+    const char* advice = kind == ObjectKind::kPolicy ? kApplyUnsplit : kRemoveDependent;
+    return refuse_for(users.front(), kind == ObjectKind::kView ? kRecreateView : advice);
+  }
+  if (copies_after_deployment(action)) return {};
+  for (const ColumnUser& user : initial_attachments().users_of(action.object, action.part)) {
+    const bool is_dropped = is_relation(user.object.kind) && schema_.was_dropped(user.object);
+    if (is_dropped && std::ranges::count(preconditions.recreated_views, user.object.name) == 0)
+      return refuse_for(user, "Its DROP waits for the deployment; move that to an earlier release");
+  }
+  return {};
+}
+
 // Returns the guard of the first file.
 Result<std::string> Rewriter::check_conversion(const Action& action, const Preconditions& preconditions) {
   const std::string changes = "changes the type of " + described(action);
-  auto guard = guard_for(preconditions, changes, kRemoveDependent);
+  if (auto unused = check_column_users(action, preconditions); !unused) return std::unexpected(unused.error());
+  const KnownTable* table = schema_.find_table(action.object);
+  const bool hides_rows = table != nullptr && table->forces_row_security;
+  auto guard = guard_for(preconditions, changes, hides_rows ? kApplyUnsplit : kRemoveDependent);
   if (!guard) return guard;
   if (!preconditions.conversion.problem.empty()) {
     const bool known = schema_.column(action.object, action.part) != nullptr;
@@ -242,7 +277,8 @@ void Rewriter::note_swap(const Action& action, Stage stage) {
 Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeWork work = type_work(schema_, action, utc_);
-  if (known != nullptr && work != TypeWork::kRewrite) return change_type_without_rewrite(action, classified, work);
+  if (known != nullptr && !needs_copy(work, *known, action.get<op::AlterColumnType>()))
+    return change_type_without_rewrite(action, classified, work);
   const auto type = type_of(statement_, action.position);
   if (!type) return not_taken_apart();
   const std::string value = using_of(statement_, action).value_or(sql_name(action.part));
@@ -263,7 +299,8 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
       .not_null = known != nullptr && known->not_null && (late || initial == nullptr || initial->not_null),
       .handled = followers->names,
       .moves_sequence = followers->has_sequence,
-      .recreated_views = recreated_views()};
+      .recreated_views = recreated_views(),
+      .helper = copy};
   const auto guard = check_conversion(action, preconditions);
   if (!guard) return std::unexpected(guard.error());
   // The questions come last, because no answer overcomes the refusals above.

@@ -34,7 +34,11 @@ class SplitSupport {
   virtual ~SplitSupport() = default;
 
   virtual Sql<TableLayout> read_layout(const std::string& table) = 0;
-  virtual Sql<SideEffects> read_side_effects(const migration::Backfill& backfill) = 0;
+  virtual Sql<SideEffects> read_side_effects(const migration::Backfill& backfill, bool skips_triggers) = 0;
+  // Empty if this role can skip ordinary triggers; otherwise the statement that would let it.
+  virtual Sql<std::string> grant_to_skip_triggers() = 0;
+  // Deferred. Lasts until the transaction ends, at most.
+  virtual Sql<void> skip_triggers(bool skip) = 0;
   // The condition that a row is in the pages from `from` up to `end`.
   [[nodiscard]] virtual std::string in_pages(const TableLayout& layout, std::uint64_t from,
                                              std::uint64_t end) const = 0;

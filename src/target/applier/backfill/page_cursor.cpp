@@ -34,7 +34,19 @@ db::Sql<void> PageCursor::open() {
     if (position_of(page) == (*mark)->reached) page_ = page;
   }
   reached_ = position_of(page_);
-  return {};
+  return decide_on_triggers();
+}
+
+db::Sql<void> PageCursor::decide_on_triggers() {
+  if (backfill_.triggers == migration::Triggers::kFire) return {};
+  const auto grant = pages_.grant_to_skip_triggers();
+  if (!grant) return std::unexpected(grant.error());
+  skips_triggers_ = grant->empty();
+  if (skips_triggers_ || backfill_.triggers == migration::Triggers::kSkipIfAllowed || layout_.pages == 0) return {};
+  return std::unexpected(db::SqlError{.message = "this role cannot skip the triggers of " + backfill_.table +
+                                                 ", which the backfill must not fire. Let an administrator run " +
+                                                 *grant + ", and rerun this command",
+                                      .state = ""});
 }
 
 BatchLimits PageCursor::limits() const { return {kPagesMin, backfill_.pages}; }
@@ -70,7 +82,9 @@ std::string PageCursor::batch_sql() const {
 // A search reports its result through the mark, so that no reply is awaited while its rows are locked.
 db::Sql<void> PageCursor::submit(const Batch& batch, std::size_t index, const db::RunOptions& waits) {
   auto done = ledger_.write_reached(run_, step_.id, batch.position);
+  if (done && skips_triggers_) done = pages_.skip_triggers(true);
   if (done) done = db_.submit({batch.sql, index}, waits);
+  if (done && skips_triggers_) done = pages_.skip_triggers(false);
   if (done && phase_ == Phase::kSearch) done = ledger_.write_reached(run_, step_.id, kAllFilled, pages_.none_filled());
   return done;
 }

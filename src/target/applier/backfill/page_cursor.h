@@ -22,12 +22,14 @@ class PageCursor final : public BackfillCursor {
              const migration::Backfill& backfill)
       : db_(db), pages_(*db.split_support()), ledger_(ledger), run_(run), step_(step), backfill_(backfill) {}
 
-  // Finds the position from which an earlier run can be resumed, or else the first page.
+  // Finds the position from which an earlier run can be resumed, or else the first page. Fails if the backfill
+  // must skip triggers, and this role cannot.
   db::Sql<void> open();
   // Deferred. Writes that position to a new mark.
   db::Sql<void> write_start() { return ledger_.write_reached(run_, step_.id, reached_); }
   [[nodiscard]] std::uint64_t page() const { return page_; }
   [[nodiscard]] std::uint64_t pages() const { return layout_.pages; }
+  [[nodiscard]] bool skips_triggers() const { return skips_triggers_; }
 
   [[nodiscard]] BatchLimits limits() const override;
   db::Sql<std::optional<Batch>> next(std::uint64_t size) override;
@@ -43,6 +45,7 @@ class PageCursor final : public BackfillCursor {
     kDone,
   };
 
+  db::Sql<void> decide_on_triggers();
   [[nodiscard]] std::string position_of(std::uint64_t page) const;
   [[nodiscard]] std::string batch_sql() const;
 
@@ -57,6 +60,7 @@ class PageCursor final : public BackfillCursor {
   std::uint64_t page_ = 0;
   std::uint64_t batch_end_ = 0;  // of the batch that next() returned last
   int searches_ = 0;
+  bool skips_triggers_ = false;
   std::string reached_;  // what the mark says
 };
 

@@ -25,7 +25,7 @@ ApplyResult PagedBackfillOperation::apply() {
   db::SideEffects effects;
   const auto open = [&]() -> db::Sql<void> {
     if (auto opened = cursor.open(); !opened) return opened;
-    auto seen = db_.split_support()->read_side_effects(backfill_);
+    auto seen = db_.split_support()->read_side_effects(backfill_, cursor.skips_triggers());
     if (!seen) return std::unexpected(seen.error());
     effects = std::move(*seen);
     record_.done = cursor.page();

@@ -3,6 +3,7 @@
 #include "applier/repeat.h"
 #include "applier/statements.h"
 #include "base/escaping.h"
+#include "migration/rewrite/swap.h"
 
 namespace syzygy::applier {
 namespace {
@@ -19,6 +20,7 @@ db::Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t e
     if (step_.step.atomic && sets_transaction(step_, i) && i < prelude_end(step_)) continue;
     const bool announce = i > from && (i - from) % every == 0 && does_work(step_, i);
     auto done = warn_of_hidden_rows(i, waits);
+    if (done && is_swap(i) && (i == from || !is_swap(i - 1))) done = prepare_swaps(i, end, waits);
     if (done) done = waiter.take_locks(i);
     if (done) done = db_.submit({step_.statements[i].sql(), i, announce}, waits);
     // The server parses a whole message with the settings that it had when the message arrived.
@@ -28,6 +30,19 @@ db::Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t e
     return done;
   }
   return {};
+}
+
+bool StatementSender::is_swap(std::size_t index) const {
+  return db_.split_support() != nullptr && migration::is_preparable_swap(step_.statements[index].text);
+}
+
+// Any other statement may change what a later swap has to read.
+db::Sql<void> StatementSender::prepare_swaps(std::size_t first, std::size_t end, const db::RunOptions& waits) {
+  const std::string set = "set local " + std::string(migration::kPrepareSwapSetting);
+  auto done = db_.write({set + " = 'on'"});
+  for (std::size_t i = first; done && i < end && is_swap(i); ++i)
+    done = db_.submit({step_.statements[i].sql(), i}, waits);
+  return done ? db_.write({set + " = 'off'"}) : done;
 }
 
 db::Sql<void> StatementSender::submit_settings(std::size_t end, const db::RunOptions& waits) {

@@ -19,6 +19,10 @@ class StatementSender {
   db::Sql<void> warn_of_hidden_rows(std::size_t index, const db::RunOptions& waits);
 
  private:
+  // Lets the swaps from `first` on read the catalog, before any of them holds an exclusive lock.
+  db::Sql<void> prepare_swaps(std::size_t first, std::size_t end, const db::RunOptions& waits);
+  [[nodiscard]] bool is_swap(std::size_t index) const;
+
   StepRunner& runner_;
   const migration::PlannedStep& step_ = runner_.context().step;
   db::Driver& db_ = runner_.session().db();

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "db/postgres/message.h"
 #include "migration/rewrite/bridge.h"
 #include "migration/sql/generated/pattern.h"
 
@@ -25,24 +26,40 @@ Sql<TableLayout> PostgresSplitSupport::read_layout(const std::string& table) {
   return TableLayout{std::strtoull(row[0].c_str(), nullptr, 10), row[1], row[2] == "t", row[3]};
 }
 
-Sql<SideEffects> PostgresSplitSupport::read_side_effects(const migration::Backfill& backfill) {
+Sql<SideEffects> PostgresSplitSupport::read_side_effects(const migration::Backfill& backfill, bool skips_triggers) {
   const auto assignment = migration::match_sql(backfill.set, "{column} = {value}");
   const std::string column = assignment ? assignment->at("column") : backfill.set;
   auto rows = db_.query(
       R"(select pg_catalog.string_agg(distinct pg_catalog.quote_ident(tgname), ', ')
-    filter (where tgname !~ '^[!~]?syzygy_' and tgtype & 16 <> 0 and tgattr::text = '' and tgenabled in ('O', 'A')),
+    filter (where tgname !~ '^[!~]?syzygy_' and tgtype & 16 <> 0 and tgattr::text = '' and tgenabled::text in ($3, 'A')),
   pg_catalog.row_security_active($1::pg_catalog.regclass),
   pg_catalog.min(tgfoid::pg_catalog.regprocedure::text)
     filter (where tgname ~ '^~?syzygy_' and pg_catalog.strpos(prosrc, 'NEW.' || $2 || ' :=') > 0)
 from pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid
 where not tgisinternal and tgrelid in
   (select $1::pg_catalog.regclass union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass)))",
-      {backfill.table, column});
+      {backfill.table, column, skips_triggers ? "R" : "O"});
   if (!rows) return std::unexpected(rows.error());
   const Row& row = rows->front();
   SideEffects effects{row[0], row[1] == "t", {}};
   if (!row[2].empty()) effects.bridge_removal = migration::abandon_advice(backfill.table, column, row[2]);
   return effects;
+}
+
+// The statement is tried, because hosted services grant it in ways that the catalog does not show.
+Sql<std::string> PostgresSplitSupport::grant_to_skip_triggers() {
+  const auto all = db_.query_all(
+      {{as_do_block("begin set local session_replication_role from current; exception when insufficient_privilege then "
+                    "perform pg_catalog.set_config('syzygy.refused_role', pg_catalog.quote_ident(current_user), true); "
+                    "end")},
+       {"select pg_catalog.current_setting('syzygy.refused_role', true)"}});
+  if (!all) return std::unexpected(all.error());
+  const std::string& role = all->back().front()[0];
+  return role.empty() ? "" : "GRANT SET ON PARAMETER session_replication_role TO " + role;
+}
+
+Sql<void> PostgresSplitSupport::skip_triggers(bool skip) {
+  return db_.write({std::string("set local session_replication_role to ") + (skip ? "replica" : "default")});
 }
 
 std::string PostgresSplitSupport::in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) const {

@@ -1,0 +1,322 @@
+#include "migration/rewrite/attachments.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "migration/schema/replay.h"
+#include "migration/source/formats.h"
+#include "migration/sql/lexer.h"
+#include "migration/sql/postgres/tree.h"
+#include "migration/sql/postgres_parser.h"
+#include "migration/sql/split_output.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr const char* kGeneratedColumn = "generated column";
+
+bool has_column(const ColumnUser& user, const ObjectName& table, const std::string& column) {
+  return std::ranges::any_of(user.columns, [&](const UsedColumn& used) { return used.is(table, column); });
+}
+
+bool is_generated_column(const ColumnUser& user, const Action& action) {
+  return user.kind == kGeneratedColumn && user.object.name == action.part && same_object(user.table, action.object);
+}
+
+// Whether the action creates, drops, alters or renames the user itself.
+bool is_subject_of(const Action& action, const ColumnUser& user) {
+  if (belongs_to_table(user.object.kind)) {
+    return action.object.kind == user.object.kind && action.object.name == user.object.name &&
+           same_object(action.on, user.table);
+  }
+  if (user.object.kind != ObjectKind::kOther)
+    return !user.object.name.empty() && same_object(action.object, user.object);
+  return action.object.kind == ObjectKind::kOther && action.object.name == user.object.name;
+}
+
+bool may_drop_anything(const std::string& statement, const Analysis& analysis) {
+  return std::ranges::any_of(analysis.actions, [&](const Action& action) {
+    if (action.is<op::Call, op::HiddenCode, op::Unknown>())
+      return !is_split_block(statement) && lower_case(statement).contains("drop");
+    const bool has_members = action.object.kind == ObjectKind::kSchema || action.object.kind == ObjectKind::kExtension;
+    return action.is<op::DropOwned>() || (has_members && action.is<op::Drop>() && action.cascade);
+  });
+}
+
+bool calls_nextval(const JsonValue& expression) {
+  const JsonValue& name = postgres::list(postgres::child(expression, "FuncCall"), "funcname");
+  return !name.empty() && postgres::view_of(name.back()) == "nextval";
+}
+
+// Whether the body of a CREATE FUNCTION has NEW.field or OLD.field.
+bool uses_row_field(std::string_view code, const std::string& field, bool in_body = false) {
+  Lexer lexer(Dialect::kPostgres, code);
+  Lexeme row;
+  Lexeme dot;
+  while (const auto token = lexer.next_visible()) {
+    if ((row.is("NEW") || row.is("OLD")) && dot.text == "." && spells(Dialect::kPostgres, *token, field)) return true;
+    if (!in_body && uses_row_field(string_value(*token).value_or(""), field, true)) return true;
+    row = std::exchange(dot, *token);
+  }
+  return false;
+}
+
+ColumnUser statistics_object(const JsonValue& node, const Analysis& analysis, const Schema& schema) {
+  const JsonValue& relations = postgres::list(node, "relations");
+  if (relations.empty() || !node.contains("defnames")) return {};
+  const ObjectName table = resolved_in(analysis, postgres::relation(postgres::child(relations.front(), "RangeVar")));
+  ColumnUser user{"statistics object", postgres::qualified(postgres::list(node, "defnames"), ObjectKind::kOther), table,
+                  used_columns(node, table, analysis, schema)};
+  for (const JsonValue& item : postgres::list(node, "exprs"))
+    user.columns.push_back({table, postgres::text(item.front(), "name")});
+  return user;
+}
+
+}  // namespace
+
+Attachments Attachments::after(std::span<const Migration> migrations) {
+  Attachments found;
+  Schema schema;
+  for (const Migration& migration : migrations) {
+    const auto statements = statements_of(Dialect::kPostgres, migration.up);
+    if (!statements) {
+      found = {};
+      continue;
+    }
+    schema.begin_migration();
+    const std::vector<Analysis> analyses = analyses_of(Dialect::kPostgres, *statements, schema, migration.schema);
+    for (std::size_t i = 0; i < analyses.size(); ++i) {
+      schema.apply(analyses[i]);
+      found.apply((*statements)[i].text, analyses[i], schema);
+    }
+  }
+  return found;
+}
+
+// What a DO block removes is forgotten, and what it creates is not recorded, since any of it may be skipped.
+void Attachments::apply(const std::string& statement, const Analysis& analysis, const Schema& schema) {
+  if (may_drop_anything(statement, analysis)) {
+    users_.clear();
+    triggers_.clear();
+  }
+  for (const Action* action : in_order(analysis)) forget(*action);
+  const Action& first = analysis.actions.front();
+  if (analysis.is_block || first.is<op::Write, op::Session>() || (first.is<op::Create>() && first.temporary)) return;
+  if (is_trigger_function(first)) trigger_functions_[key_of(first.object)] = statement;
+  if (const auto tree = parse_postgres(statement); tree && !tree->root().empty())
+    read(tree->root().front(), analysis, schema);
+}
+
+void Attachments::forget(const Action& action) {
+  if (action.is<op::RenameObject, op::SetSchema>()) rename_object(action);
+  if (action.is<op::RenameColumn>()) rename_column(action);
+  if (action.is<op::DropColumn>()) {
+    drop_users([&](const ColumnUser& user) { return has_column(user, action.object, action.part); });
+  }
+  if (action.is<op::DropColumn, op::DropDefault, op::SetDefault>()) {
+    std::erase_if(users_, [&](const ColumnUser& user) { return is_generated_column(user, action); });
+    std::erase_if(numbered_, [&](const UsedColumn& column) { return column.is(action.object, action.part); });
+  }
+  if (action.is<op::AlterPolicy>()) {  // the action does not say which
+    std::erase_if(users_, [&](const ColumnUser& user) {
+      return user.object.kind == ObjectKind::kPolicy && same_object(user.table, action.on);
+    });
+  }
+  if (!action.is<op::Drop, op::CreateRule>() && !replaces(action)) return;
+  std::erase_if(users_, [&](const ColumnUser& user) { return is_subject_of(action, user); });
+  if (action.object.kind == ObjectKind::kFunction) trigger_functions_.erase(key_of(action.object));
+  std::erase_if(triggers_, [&](const Trigger& trigger) {
+    return action.object.kind == ObjectKind::kTrigger && trigger.name == action.object.name &&
+           same_object(trigger.table, action.on);
+  });
+  if (action.is<op::Drop>() && !belongs_to_table(action.object.kind)) drop(action.object);
+}
+
+void Attachments::drop(const ObjectName& object) {
+  if (object.name.empty()) return;
+  const auto is_it = [&](const ObjectName& name) { return same_object(name, object); };
+  drop_users([&](const ColumnUser& user) { return is_it(user.table) || std::ranges::any_of(user.needs, is_it); });
+  std::erase_if(triggers_, [&](const Trigger& trigger) { return is_it(trigger.table) || is_it(trigger.function); });
+  std::erase_if(numbered_, [&](const UsedColumn& column) { return is_it(column.table); });
+  std::erase_if(published_, [&](const Published& one) {
+    return is_it(one.table) || (object.kind == ObjectKind::kOther && one.publication == object.name);
+  });
+}
+
+// With whatever depends on them.
+void Attachments::drop_users(const std::function<bool(const ColumnUser&)>& matches) {
+  std::vector<ObjectName> dropped;
+  for (const ColumnUser& user : users_) {
+    if (matches(user) && user.table.name.empty()) dropped.push_back(user.object);
+  }
+  std::erase_if(users_, matches);
+  for (const ObjectName& object : dropped) drop(object);
+}
+
+void Attachments::rename_object(const Action& action) {
+  const ObjectName after = name_after(action);
+  const auto follow = [&](ObjectName& name) {
+    if (!belongs_to_table(name.kind) && !name.name.empty() && same_object(name, action.object))
+      name = {name.kind, after.schema, after.name};
+  };
+  for (ColumnUser& user : users_) {
+    if (is_subject_of(action, user)) user.object = {user.object.kind, after.schema, after.name};
+    follow(user.table);
+    std::ranges::for_each(user.needs, follow);
+    std::ranges::for_each(user.columns, follow, &UsedColumn::table);
+  }
+  for (Trigger& trigger : triggers_) {
+    const bool is_it = action.object.kind == ObjectKind::kTrigger && trigger.name == action.object.name;
+    if (is_it && same_object(trigger.table, action.on)) trigger.name = after.name;
+    follow(trigger.table);
+    follow(trigger.function);
+  }
+  for (Published& one : published_) {
+    if (action.object.kind == ObjectKind::kOther && one.publication == action.object.name) one.publication = after.name;
+    follow(one.table);
+  }
+  std::ranges::for_each(numbered_, follow, &UsedColumn::table);
+  if (auto function = trigger_functions_.extract(key_of(action.object))) {
+    function.key() = key_of(after);
+    trigger_functions_.insert(std::move(function));
+  }
+}
+
+void Attachments::rename_column(const Action& action) {
+  const auto follow = [&](UsedColumn& column) {
+    if (column.is(action.object, action.part)) column.name = new_name_of(action);
+  };
+  for (ColumnUser& user : users_) {
+    if (is_generated_column(user, action)) user.object.name = new_name_of(action);
+    std::ranges::for_each(user.columns, follow);
+  }
+  std::ranges::for_each(numbered_, follow);
+}
+
+// A view without a column of a table is kept too, because a CASCADE passes through it.
+void Attachments::add(ColumnUser user) {
+  if (!user.columns.empty() || is_relation(user.object.kind)) users_.push_back(std::move(user));
+}
+
+void Attachments::read(const JsonValue& node, const Analysis& analysis, const Schema& schema) {
+  const Action& action = analysis.actions.front();
+  const std::string_view type = node.key();
+  const bool stores_query = action.is<op::View, op::CreateRoutine>() && type != "CreateSchemaStmt";
+  if (stores_query || action.is<op::CreatePolicy, op::CreateRestrictivePolicy, op::CreateRule, op::CreateTrigger>()) {
+    add({std::string(to_string(action.object.kind)), action.object, action.on,
+         used_columns(node, action.on, analysis, schema), analysis.names});
+  }
+  if (type == "CreateTrigStmt") {
+    const ObjectName function = postgres::qualified(postgres::list(node, "funcname"), ObjectKind::kFunction);
+    triggers_.push_back({action.object.name, action.on, resolved_in(analysis, function)});
+  } else if (type == "CreateStatsStmt") {
+    add(statistics_object(node, analysis, schema));
+  } else if (type == "CreatePublicationStmt" || type == "AlterPublicationStmt") {
+    read_publication(node, analysis, schema);
+  } else if ((type == "CreateStmt" || type == "AlterTableStmt") && !action.if_exists) {
+    read_columns(node, analysis, schema);
+    read_trigger_modes(node, analysis);
+  }
+}
+
+void Attachments::read_columns(const JsonValue& node, const Analysis& analysis, const Schema& schema) {
+  const ObjectName& table = analysis.actions.front().object;
+  node.walk([&](std::string_view key, const JsonValue& found) {
+    if (postgres::view(found, "subtype") == "AT_ColumnDefault" && calls_nextval(postgres::child(found, "def")))
+      numbered_.push_back({table, postgres::text(found, "name")});
+    if (key != "ColumnDef") return true;
+    const std::string name = postgres::text(found, "colname");
+    for (const JsonValue& item : postgres::list(found, "constraints")) {
+      const JsonValue& value = postgres::child(item.front(), "raw_expr");
+      const std::string_view type = postgres::view(item.front(), "contype");
+      if (type == "CONSTR_DEFAULT" && calls_nextval(value)) numbered_.push_back({table, name});
+      if (type == "CONSTR_GENERATED")
+        add({kGeneratedColumn, {ObjectKind::kNone, "", name}, table, used_columns(value, table, analysis, schema)});
+    }
+    return false;
+  });
+}
+
+void Attachments::read_trigger_modes(const JsonValue& node, const Analysis& analysis) {
+  for (const JsonValue& item : postgres::list(node, "cmds")) {
+    const std::string_view type = postgres::view(item.front(), "subtype");
+    if (!type.contains("Trig")) continue;
+    const std::string name = postgres::text(item.front(), "name");  // empty for ALL and USER
+    for (Trigger& trigger : triggers_) {
+      if (same_object(trigger.table, analysis.actions.front().object) && (name.empty() || trigger.name == name))
+        trigger.fires_in_replica = type == "AT_EnableAlwaysTrig" || type == "AT_EnableReplicaTrig";
+    }
+  }
+}
+
+// A publication with a column list sends no new column, but depends on those that it lists.
+void Attachments::read_publication(const JsonValue& node, const Analysis& analysis, const Schema& schema) {
+  const std::string name = postgres::text(node, "pubname");
+  const std::string_view change = postgres::view(node, "action");
+  const auto remove = [&](const std::function<bool(const ObjectName&)>& matches) {
+    std::erase_if(published_, [&](const Published& one) { return one.publication == name && matches(one.table); });
+    std::erase_if(users_, [&](const ColumnUser& user) {
+      return user.object.kind == ObjectKind::kOther && user.object.name == name && matches(user.table);
+    });
+  };
+  if (change == "AP_SetObjects") remove([](const ObjectName&) { return true; });
+  if (postgres::flag(node, "for_all_tables")) published_.push_back({name, {}});
+  for (const JsonValue& item : postgres::list(node, "pubobjects")) {
+    const JsonValue& entry = postgres::child(item.front(), "pubtable");
+    const ObjectName table = entry.empty()
+                                 ? ObjectName{ObjectKind::kTable, postgres::text(item.front(), "name"), ""}
+                                 : resolved_in(analysis, postgres::relation(postgres::child(entry, "relation")));
+    if (change == "AP_DropObjects") {
+      remove([&](const ObjectName& listed) { return same_object(listed, table); });
+      continue;
+    }
+    ColumnUser user{"publication", {ObjectKind::kOther, "", name}, table, used_columns(entry, table, analysis, schema)};
+    for (std::string& column : postgres::strings(postgres::list(entry, "columns")))
+      user.columns.push_back({table, std::move(column)});
+    add(std::move(user));
+    if (!entry.contains("columns") && (!entry.empty() || !table.schema.empty())) published_.push_back({name, table});
+  }
+}
+
+std::vector<ColumnUser> Attachments::users_of(const ObjectName& table, const std::string& column) const {
+  std::vector<ColumnUser> found;
+  std::ranges::copy_if(users_, std::back_inserter(found),
+                       [&](const ColumnUser& user) { return has_column(user, table, column); });
+  return found;
+}
+
+std::string Attachments::publication_of(const ObjectName& table) const {
+  const auto found = std::ranges::find_if(published_, [&](const Published& one) {
+    if (!one.table.name.empty()) return same_object(one.table, table);
+    return one.table.schema.empty() || same_object({table.kind, one.table.schema, table.name}, table);
+  });
+  return found == published_.end() ? "" : found->publication;
+}
+
+bool Attachments::fires_in_replica(const ObjectName& table, const std::string& trigger) const {
+  return std::ranges::any_of(triggers_, [&](const Trigger& one) {
+    return one.fires_in_replica && one.name == trigger && same_object(one.table, table);
+  });
+}
+
+// A function that also serves another table may mean that table's column.
+std::string Attachments::function_ahead_of_rename(const ObjectName& table, const std::string& from,
+                                                  const std::string& to) const {
+  for (const Trigger& trigger : triggers_) {
+    const auto code = trigger_functions_.find(key_of(trigger.function));
+    if (!same_object(trigger.table, table) || code == trigger_functions_.end()) continue;
+    const bool is_shared = std::ranges::any_of(triggers_, [&](const Trigger& other) {
+      return same_object(other.function, trigger.function) && !same_object(other.table, table);
+    });
+    if (!is_shared && uses_row_field(code->second, to) && !uses_row_field(code->second, from))
+      return trigger.function.name;
+  }
+  return {};
+}
+
+bool Attachments::is_numbered(const ObjectName& table, const std::string& column) const {
+  return std::ranges::any_of(numbered_, [&](const UsedColumn& one) { return one.is(table, column); });
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,79 @@
+// attachments.h - what the migrations have built on tables and columns, as far as it can rule out a recipe.
+//
+// Schema knows indexes and constraints. This adds views, policies and the other users of a column, triggers,
+// publications and sequences. It forgets what it cannot follow, so that it refuses no valid migration; the generated
+// guard finds the rest in the live database. Pure.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "migration/rewrite/used_columns.h"
+#include "migration/schema/schema.h"
+#include "migration/source/source.h"
+
+namespace syzygy::migration {
+
+// An object that depends on columns, and cannot follow them to a copy.
+struct ColumnUser {
+  std::string kind;   // "materialized view"
+  ObjectName object;  // of a generated column, only the name
+  ObjectName table;   // that it belongs to, if any
+  std::vector<UsedColumn> columns = {};
+  std::vector<ObjectName> needs = {};  // it is dropped with any of these
+
+  [[nodiscard]] std::string description() const { return kind + " " + object.name; }
+};
+
+class Attachments {
+ public:
+  static Attachments after(std::span<const Migration> migrations);
+
+  // `schema` has the tables as the statement leaves them.
+  void apply(const std::string& statement, const Analysis& analysis, const Schema& schema);
+
+  [[nodiscard]] std::vector<ColumnUser> users_of(const ObjectName& table, const std::string& column) const;
+  // A publication that would send a new column of the table to its subscribers; empty if there is none.
+  [[nodiscard]] std::string publication_of(const ObjectName& table) const;
+  // Whether the trigger is enabled ALWAYS or REPLICA.
+  [[nodiscard]] bool fires_in_replica(const ObjectName& table, const std::string& trigger) const;
+  // The function of a trigger that uses the row's field `to` in place of `from`; empty if there is none.
+  [[nodiscard]] std::string function_ahead_of_rename(const ObjectName& table, const std::string& from,
+                                                     const std::string& to) const;
+  // Whether the column's default is nextval().
+  [[nodiscard]] bool is_numbered(const ObjectName& table, const std::string& column) const;
+
+ private:
+  struct Trigger {
+    std::string name;
+    ObjectName table;
+    ObjectName function;
+    bool fires_in_replica = false;
+  };
+  struct Published {
+    std::string publication;
+    ObjectName table;  // without a name: all tables of its schema, or without that too, of the database
+  };
+
+  void forget(const Action& action);
+  void drop(const ObjectName& object);
+  void drop_users(const std::function<bool(const ColumnUser&)>& matches);
+  void rename_object(const Action& action);
+  void rename_column(const Action& action);
+  void read(const JsonValue& node, const Analysis& analysis, const Schema& schema);
+  void read_columns(const JsonValue& node, const Analysis& analysis, const Schema& schema);
+  void read_trigger_modes(const JsonValue& node, const Analysis& analysis);
+  void read_publication(const JsonValue& node, const Analysis& analysis, const Schema& schema);
+  void add(ColumnUser user);
+
+  std::vector<ColumnUser> users_;
+  std::vector<Trigger> triggers_;
+  std::map<std::string, std::string> trigger_functions_;  // their CREATE FUNCTION, by key_of()
+  std::vector<Published> published_;
+  std::vector<UsedColumn> numbered_;
+};
+
+}  // namespace syzygy::migration
