@@ -9,7 +9,10 @@
 #include "db/quote.h"
 #include "migration/rewrite/backfill.h"
 #include "migration/sql/clauses.h"
+#include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
+#include "migration/sql/split_output.h"
+#include "rows/bridges.h"
 #include "rows/changes.h"
 #include "rows/queries.h"
 
@@ -60,17 +63,62 @@ class RowPlanner {
  private:
   void follow_statement(const migration::Statement& statement, const migration::Analysis& analysis) {
     line_ = statement.place.line;
-    // The blocks that `split` writes stand for one statement each.
-    std::string plain;
     if (const auto validation = migration::read_validation(statement.text)) {
-      plain = fmt::format("ALTER TABLE {} ADD CONSTRAINT {} CHECK {}", validation->table, validation->name,
-                          validation->check);
+      follow_validation(*validation);
     } else if (const auto backfill = migration::read_backfill(statement.text)) {
-      plain = fmt::format("UPDATE {} SET {}", backfill->table, backfill->set);
+      follow_backfill(*backfill);
+    } else if (migration::is_split_block(statement.text) &&
+               std::ranges::none_of(analysis.actions, &Action::is<op::Write>)) {
+      for (const std::string& text : bridges_.open_block(statement.text, analysis)) follow_in_split_block(text);
+    } else {
+      follow_actions(statement.text, analysis);
     }
-    if (plain.empty()) return follow_actions(statement.text, analysis);
-    follow_actions(plain, migration::analyze_statement(kPostgres, plain));
   }
+
+  // ---- what `split` writes
+
+  void follow_plain(const std::string& text) { follow_actions(text, migration::analyze_statement(kPostgres, text)); }
+
+  void follow_validation(const migration::Validation& validation) {
+    const std::string plain =
+        fmt::format("ALTER TABLE {} ADD CONSTRAINT {} CHECK {}", validation.table, validation.name, validation.check);
+    const migration::Analysis analysis = migration::analyze_statement(kPostgres, plain);
+    const Action& added = analysis.actions.front();
+    if (added.part.ends_with("_verify") && bridges_.named_in(added.object, validation.check) != nullptr) return;
+    follow_actions(plain, analysis);
+  }
+
+  void follow_backfill(const migration::Backfill& backfill) {
+    const std::string plain = fmt::format("UPDATE {} SET {}", backfill.table, backfill.set);
+    const migration::Analysis analysis = migration::analyze_statement(kPostgres, plain);
+    const auto assignment = migration::match_sql(backfill.set, "{column} = {value}");
+    const ObjectName& name = analysis.actions.front().object;
+    const PendingBridge* bridge = assignment ? bridges_.named_in(name, assignment->at("column")) : nullptr;
+    Table* table = tables_.find(name);
+    if (bridge == nullptr || bridge->kind == PendingBridge::Kind::kFill || table == nullptr)
+      return follow_actions(plain, analysis);
+    // The copy gets what the original statement would leave in the column.
+    const Column original = table->columns[bridge->column];
+    if (bridge->kind == PendingBridge::Kind::kConversion) {
+      const std::string& value = assignment->at("value");
+      const std::string column = db::quoted_identifier(bridge->column);
+      const bool only_assigns = migration::match_sql(value + ";" + column, "{column};{column}").has_value();
+      follow_plain(fmt::format("ALTER TABLE {} ALTER COLUMN {} TYPE {}{}", backfill.table, column, bridge->type,
+                               only_assigns ? "" : " USING " + value));
+    }
+    table->columns[bridge->helper] = std::exchange(table->columns[bridge->column], original);
+    if (backfill.triggers == migration::Triggers::kSkipIfAllowed) changes_.lose_track(here());
+  }
+
+  // A swap adds only the constraints that the column has had.
+  void follow_in_split_block(const std::string& text) {
+    const migration::Analysis analysis = migration::analyze_statement(kPostgres, text);
+    const Action& action = analysis.actions.front();
+    if (!action.is<op::AddConstraint>()) return follow_actions(text, analysis);
+    if (Table* table = tables_.find(action.object)) table->valid.insert(action.part);
+  }
+
+  // ---- any statement
 
   void follow_actions(std::string_view text, const migration::Analysis& analysis) {
     migration::Clauses clauses(kPostgres, text);
@@ -84,6 +132,7 @@ class RowPlanner {
         report("a constraint on domain " + action->object.name, std::unexpected("domains are not checked"));
       }
       if (holds_rows(action->table()) || action->is<op::CreateIndex>()) follow_table(*action);
+      bridges_.follow(*action);
     }
   }
 
@@ -229,6 +278,8 @@ class RowPlanner {
         return;
       changes_.add_index(action.object.name, index->columns);
       if (index->kind == ConstraintKind::kNone || (action.only && table.partitioned)) return;
+      // The second index of a bridge repeats one that the column has.
+      if (migration::is_split_helper(action.object.name) && bridges_.named_in(action.on, clause_) != nullptr) return;
       require(action, table, read_unique_index(clause_));
     }
   }
@@ -319,6 +370,7 @@ class RowPlanner {
 
   Tables& tables_;
   Changes changes_{tables_};
+  PendingBridges bridges_{tables_};
   std::vector<RowCheck> checks_;
   // The current statement and action.
   std::string file_;

@@ -22,7 +22,8 @@ constexpr const char* kSessionFacts = R"sql(
 select pg_catalog.current_setting('TimeZone'), pg_catalog.current_setting('search_path'), pg_catalog.current_schema(),
   (select pg_catalog.pg_get_userbyid(relowner) from pg_catalog.pg_class
    join pg_catalog.pg_namespace n on n.oid = relnamespace
-   where nspname in ('syzygy', 'syzygy_target') and relname = 'history' order by nspname desc limit 1))sql";
+   where nspname in ('syzygy', 'syzygy_target') and relname = 'history' order by nspname desc limit 1),
+  current_user)sql";
 
 bool same_history(const history::Snapshot& a, const history::Snapshot& b) {
   const auto same_row = [](const history::AppliedRow& x, const history::AppliedRow& y) {
@@ -45,6 +46,8 @@ db::Sql<void> read_schema(db::Driver& database, migration::Dialect dialect, Dura
   inspection.search_path = settings->front()[1];
   inspection.working_schema = migrated_schema(inspection.snapshot).value_or(settings->front()[2]);
   inspection.migrating_role = settings->front()[3];
+  inspection.path_names_schema =
+      inspection.working_schema == settings->front()[2] && inspection.working_schema != settings->front()[4];
   return {};
 }
 
@@ -82,9 +85,9 @@ void imitate(const Inspection& inspection, const Steps& steps, scratch::ScratchO
   options.settings.emplace_back("TimeZone", inspection.time_zone);
   const std::string& schema = inspection.working_schema;
   if (schema.empty()) return;
-  options.settings.emplace_back(
-      "search_path",
-      db::quoted_identifier(schema) + (inspection.search_path.empty() ? "" : ", ") + inspection.search_path);
+  // A function with SET search_path FROM CURRENT stores the path as it is spelled.
+  const std::string prefix = db::quoted_identifier(schema) + (inspection.search_path.empty() ? "" : ", ");
+  options.settings.emplace_back("search_path", (inspection.path_names_schema ? "" : prefix) + inspection.search_path);
   const auto creates_it = [&](const migration::PlannedStep& step) { return creates_working_schema(step, inspection); };
   if (schema != "public" && std::ranges::none_of(steps, creates_it)) options.schemas.all.push_back(schema);
 }

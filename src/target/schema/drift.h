@@ -29,6 +29,7 @@ struct Inspection {
   std::string search_path = {};
   std::string working_schema = {};  // of unqualified names; empty if none exists
   std::string migrating_role = {};  // taken to be the owner of the history; empty if there is none
+  bool path_names_schema = false;   // the search path resolves to the working schema by its name, not by "$user"
 };
 
 // `target` was opened with the other two arguments. Reads again if a migration ran meanwhile or held a lock. Errors:

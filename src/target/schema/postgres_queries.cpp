@@ -90,7 +90,8 @@ select 'r' || oid, 'sequence', oid::regclass::text, definition, relowner::regrol
 from sequences where table_oid is null)sql";
 
 // The scratch server replaces a function in an untrusted language with one that raises SZ001 (scratch/isolation.h).
-// Another tool may have sent a body with the line ends of Windows, which Syzygy converts.
+// Another tool may have sent a body with the line ends of Windows, which Syzygy converts. The trigger function of a
+// split stores the search path of the session that migrated, which another role cannot know.
 constexpr std::string_view kRoutines = R"sql(
 select 'p' || p.oid, case prokind when 'p' then 'procedure' when 'a' then 'aggregate' else 'function' end,
   p.oid::regprocedure::text,
@@ -105,6 +106,8 @@ select 'p' || p.oid, case prokind when 'p' then 'procedure' when 'a' then 'aggre
       from pg_aggregate where aggfnoid = p.oid)
     when (lanispl and not lanpltrusted) or prosrc like 'begin raise exception % errcode = ''SZ001''; end'
       then concat_ws(' ', 'RETURNS ' || pg_get_function_result(p.oid), '(in an untrusted language)')
+    when proname ~ '^syzygy_.*_sync$' and prorettype = 'trigger'::regtype
+      then concat('RETURNS trigger', case when prosecdef then ' SECURITY DEFINER' end, ' AS ', replace(prosrc, chr(13), ''))
     else rtrim(replace(substr(pg_get_functiondef(p.oid), length('CREATE OR REPLACE FUNCTION ') +
       case prokind when 'p' then 2 else 1 end), chr(13) || chr(10), chr(10)), chr(10)) end,
   proowner::regrole::text
