@@ -27,6 +27,7 @@ kill          | -          | daemons, clients and stores killed at random moment
 sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
+pgbouncer     | both       | a rename and a key change behind a PgBouncer that keeps prepared statements
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
 rows          | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
@@ -162,6 +163,34 @@ check_fleet() {
 check_split() {
   prepare_programs long
   in_venv -m tests.e2e.split_oracle --cases "${SYZYGY_SPLIT_CASES:-5000}" --seed "$SYZYGY_SEED" --jobs "$jobs"
+}
+
+# build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once. apt verifies it with Debian's keys.
+build_pgbouncer() {
+  [ ! -x "$1/pgbouncer" ] || return 0
+  install_packages pgbouncer
+  say "building PgBouncer from Debian 13's source package"
+  rm -rf "$1"
+  mkdir -p "$1/lists/partial" "$1/source"
+  (source packaging/debian.sh && debian_sources trixie) |
+    sed -n 's|^deb \(.* trixie main\)$|deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] \1|p' >"$1/sources.list"
+  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$1/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$1/lists"
+    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
+  "${apt[@]}" update
+  (cd "$1" && "${apt[@]}" source --download-only pgbouncer)
+  tar -xf "$1"/pgbouncer_*.orig.tar.* -C "$1/source" --strip-components=1
+  (cd "$1/source" && ./configure --quiet --without-cares --without-openssl CFLAGS=-O0 && make --silent -j "$jobs" pgbouncer)
+  cp "$1/source/pgbouncer" "$1"
+}
+
+# Prepared statements need PgBouncer 1.21, and Debian 12 has 1.18. SYZYGY_TEST_PGBOUNCER names a program of your own.
+check_pgbouncer() {
+  prepare_programs dev
+  if [ -z "${SYZYGY_TEST_PGBOUNCER:-}" ] && [ "$release" = 'debian 12' ]; then
+    build_pgbouncer "$PWD/build/pgbouncer"
+    export SYZYGY_TEST_PGBOUNCER=$PWD/build/pgbouncer/pgbouncer
+  fi
+  in_venv -m unittest -v tests.e2e.pgbouncer.test_prepared_statements
 }
 
 check_backfill() {

@@ -21,7 +21,7 @@ function(e2e_python name module)
 endfunction()
 
 file(GLOB_RECURSE modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
-list(FILTER modules EXCLUDE REGEX "^(fixtures|kubernetes)/")  # ./dev check kubernetes runs the latter
+list(FILTER modules EXCLUDE REGEX "^(fixtures|kubernetes|pgbouncer)/")  # the checks of those names run the last two
 list(TRANSFORM modules REPLACE "\\.py$" "")
 foreach(module IN LISTS modules)
   string(REGEX REPLACE "(^|/)test_" "\\1" name ${module})

@@ -1,0 +1,85 @@
+"""What `split` says about prepared statements holds behind a PgBouncer that keeps them, which needs version 1.21 or later.
+
+./dev check pgbouncer runs this module, and sets SYZYGY_TEST_PGBOUNCER.
+"""
+
+import psycopg
+
+from ..support.pooler import Pooler
+from ..support.split import RENAME, SplitFilesTest
+
+SHOP = """CREATE TABLE items (id serial PRIMARY KEY, code text, label text);
+CREATE TABLE lines (id serial PRIMARY KEY, item_id int REFERENCES items);
+CREATE FUNCTION label() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.label := 'item ' || NEW.id; RETURN NEW; END $$;
+CREATE TRIGGER label BEFORE INSERT OR UPDATE ON items FOR EACH ROW EXECUTE FUNCTION label();
+INSERT INTO items (code) VALUES ('a');
+"""
+KEY = "ALTER TABLE items ALTER COLUMN id TYPE bigint;\nALTER TABLE lines ALTER COLUMN item_id TYPE bigint;\n"
+WORKS, CHANGED_RESULT_TYPE = "", "0A000"
+
+
+class Client:
+    """Prepares each statement once and never again, as pgx and asyncpg do."""
+
+    def __init__(self, connection, statements):
+        self._connection, self._names = connection.pgconn, [f"s{number}".encode() for number in range(len(statements))]
+        for name, statement in zip(self._names, statements, strict=True):
+            self._connection.prepare(name, statement.encode())
+
+    def run(self):
+        """The SQLSTATE of each statement."""
+        results = [self._connection.exec_prepared(name, None) for name in self._names]
+        return [(result.error_field(psycopg.pq.DiagnosticField.SQLSTATE) or b"").decode() for result in results]
+
+
+class PreparedStatementsTest(SplitFilesTest):
+    def setUp(self):
+        super().setUp()
+        # With one server connection, every client meets the statements that another has prepared.
+        self.pooler = Pooler(self.postgres, max_prepared_statements="100", default_pool_size="1")
+        self.addCleanup(self.pooler.close)
+
+    def client(self, *statements):
+        return Client(self.enterContext(psycopg.connect(self.pooler.of(self.project.database), autocommit=True)), statements)
+
+    def release(self, change, *options):
+        """Returns what `split` says."""
+        self.project.write(m0001_base=SHOP)
+        self.migrate()
+        self.project.write(m0002_change=change)
+        done = self.try_split(*options)
+        self.assertEqual(done.code, 0, done.err)
+        return done.err
+
+    def test_a_rename_fails_only_a_star(self):
+        self.assertIn("a prepared SELECT *", self.release(RENAME, "--bridge-renames"))
+        uses = ("SELECT id, {0} FROM items", "INSERT INTO items ({0}) VALUES ('b') RETURNING id, {0}", "UPDATE items SET {0} = 'c'")
+        old, star = self.client(*(use.format("code") for use in uses)), self.client("SELECT * FROM items")
+        self.assertEqual(old.run() + star.run(), [WORKS] * 4)
+
+        self.migrate("--pre-deploy")
+        new = self.client(*(use.format("sku") for use in uses))
+        self.assertEqual(old.run() + new.run(), [WORKS] * 6)
+        self.assertEqual(star.run(), [CHANGED_RESULT_TYPE])
+
+        self.migrate("--post-deploy")
+        self.assertEqual(new.run(), [WORKS] * 3)
+        self.pooler.command("RECONNECT")
+        self.assertEqual(star.run(), [WORKS])
+        self.assertEqual(self.values("sku"), ["c"] * 5)
+
+    def test_a_key_change_fails_only_what_returns_the_key_until_the_pooler_reconnects(self):
+        self.assertRegex(self.release(KEY), "PgBouncer .* RECONNECT")
+        others = self.client("INSERT INTO items (code) VALUES ('b')", "INSERT INTO lines (item_id) VALUES (1)", "SELECT code FROM items")
+        read = "SELECT id FROM items"
+        reader = self.client(read)
+        self.assertEqual(others.run() + reader.run(), [WORKS] * 4)
+
+        self.migrate("--pre-deploy")
+        self.assertEqual(others.run(), [WORKS] * 3)
+        restarted = self.client(read)
+        self.assertEqual(reader.run() + restarted.run(), [CHANGED_RESULT_TYPE] * 2)
+
+        self.pooler.command("RECONNECT")
+        self.assertEqual(others.run() + reader.run() + restarted.run(), [WORKS] * 5)
+        self.assertEqual(self.values("label"), ["item 1", "item 2", "item 3", "item 4"])
