@@ -17,7 +17,7 @@ from servers import Postgres, Process, run, until
 
 ROWS = 5_000_000  # of orders; each referencing table has a fifth as many. SYZYGY_BENCH_ROWS overrides it.
 TRANSACTIONS_PER_SECOND = 100
-EXTRA_WAIT = 50 * MS  # the goal
+EXTRA_WAIT = 20 * MS  # the goal
 
 TABLES = {"orders": "id, amount", "items": "order_id, amount", "payments": "order_id, amount"}
 SCHEMA = """
