@@ -106,6 +106,13 @@ class FaultySplitTest(ScratchTest):
         results = Batch(SEED, "type_key").run(range(4 * CASES))
         self.assertLessEqual({"a sequence moves", "a copy lacks statistics"}, {result.aspect for result in results})
 
+    def test_a_copy_that_fires_triggers_or_leaves_their_plans_is_noticed(self):
+        edits = "role = replica/role = origin/; s/ALTER FUNCTION %s COST %s/SELECT %L, %s/"
+        self.use_faulty_program(WITHOUT_TRIGGERS.replace("ENABLE ALWAYS TRIGGER/DISABLE TRIGGER/", edits))
+        found = " ".join(f"{result.aspect} {result.message}" for result in Batch(SEED, "guarded_stamping").run(range(3 * CASES)))
+        self.assertIn("wrong trigger effects", found)
+        self.assertIn("when preparing the plan", found)
+
     def test_a_bridge_without_triggers_violates_the_contract(self):
         self.use_faulty_program(WITHOUT_TRIGGERS)
         results = Batch(SEED, "add_fill_from_column").run(range(CASES))

@@ -13,7 +13,7 @@ The *subject* database gets the release. Each application's statements also run 
 migration carries old code's writes from the old reference to the new one, so no expectation comes from `split`.
 
     datatypes, tables, dependents,
-    changes, cases                       generate a case from a seed
+    guards, changes, cases               generate a case from a seed
     schemas, values, application         generate an application from a schema
     workspace, pipeline                  run `split` and `check`
     servers, migrations                  run PostgreSQL and the release's files

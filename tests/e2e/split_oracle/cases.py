@@ -22,6 +22,7 @@ class Migrator:
     role: str
     time_zone: str
     date_style: str
+    skips_triggers: bool = True  # it may set session_replication_role
 
 
 @dataclass(frozen=True)
@@ -47,10 +48,12 @@ def generate_case(seed: int, number: int) -> Case:
     prelude = [definition for name, definition in DEFINITIONS.items() if re.search(rf"\b{name}\b", text)]
     if PARENTS in text:
         prelude += _PARENTS
+    role = OWNER if rng.random() < 0.75 else "postgres"
     migrator = Migrator(
-        OWNER if rng.random() < 0.75 else "postgres",
+        role,
         "UTC" if rng.random() < 0.75 else "Europe/Berlin",
         "ISO, MDY" if rng.random() < 0.9 else "SQL, DMY",
+        skips_triggers=role != OWNER or rng.random() < 0.6,
     )
     next_release = ""
     if rng.random() < 0.4:

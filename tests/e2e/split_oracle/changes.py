@@ -6,6 +6,7 @@ from random import Random
 
 from .datatypes import INTEGER, TYPES
 from .dependents import add_dependents, add_enum_column, add_referring_tables, create_overview, number_key
+from .guards import add_guard
 from .tables import OVERVIEW, Column, Table, quote
 
 # What `split` must accept on an ordinary table.
@@ -135,7 +136,7 @@ def generate_change(rng: Random, table: Table) -> Change:
     used: set[Callable[[Random, Table], Edit | None]] = set()
     while len(edits) < wanted:
         generator = rng.choices(list(_WEIGHTS), list(_WEIGHTS.values()))[0]
-        is_excluded = (generator in used and generator is not _retype) or (generator is _recreate_view and wanted > 1)
+        is_excluded = (generator in used and generator is not _retype) or (generator in (_recreate_view, _change_guarded) and wanted > 1)
         edit = None if is_excluded else generator(rng, table)
         if edit and not any(column is other for earlier in edits for other in earlier.columns for column in edit.columns):
             edits.append(edit)
@@ -279,6 +280,23 @@ def _recreate_view(rng: Random, table: Table) -> Edit | None:
     again = create_overview(rng, table, new + computed, not computed and rng.random() < 0.6)
     edit.statements = [f"DROP VIEW {rng.choice(('', 'IF EXISTS '))}{OVERVIEW}", render(table, edit).removesuffix(";\n"), again]
     edit.kind, edit.subcommands = f"recreate_view_{edit.kind}{'_extended' * len(computed)}", []
+    return edit
+
+
+def _change_guarded(rng: Random, table: Table) -> Edit | None:
+    """A trigger or policy reads the column. The author replaces a function that names it, and may recreate the object."""
+    if table.features:
+        return None
+    edit = rng.choice((_retype, _retype, _rename_column, _rename_column, _widen_key))(rng, table)
+    old = edit.columns[0].sql if edit.columns else "id"
+    new = quote(edit.renamed[1]) if edit.renamed else old
+    guard = add_guard(rng, table, old)
+    statements = [render(table, edit).removesuffix(";\n")]
+    if edit.renamed:
+        statements = rng.choice((statements + guard.function_for(new), guard.function_for(new) + statements))
+    if rng.random() < 0.15 or (guard.kind == "policy" and edit.retyped):
+        statements = [guard.drop, *statements, guard.create_for(new)]
+    edit.kind, edit.subcommands, edit.statements = f"guarded_{guard.kind}_{edit.kind}", [], statements
     return edit
 
 
@@ -572,6 +590,7 @@ _WEIGHTS: dict[Callable[[Random, Table], Edit | None], int] = {
     _widen_key: 8,
     _replace_enum: 8,
     _recreate_view: 20,
+    _change_guarded: 30,
     _merge_columns: 1,
     _rename_column: 13,
     _rename_table: 3,

@@ -1,6 +1,7 @@
 """Every difference that the oracle tolerates, with its source in the contract. Anything else is a violation.
 
-The applications prepare no statements and join no tables, so only a trigger can meet a stale plan, and no name becomes ambiguous.
+The applications keep their connection throughout a release. They prepare no statements and join no tables, so only a trigger can meet a
+stale plan, and no name becomes ambiguous.
 """
 
 import re
@@ -113,9 +114,11 @@ def may_reject(statement: Statement) -> bool:
     return statement.action is Action.ECHO and statement.on_subject != statement.on_reference
 
 
-def has_stale_plan(error: psycopg.Error) -> bool:
-    """Prepared statements that must be prepared again: a session keeps those of a PL/pgSQL trigger, whatever happens to the column."""
-    return error.sqlstate == _DATATYPE_MISMATCH and "when preparing the plan" in (error.diag.message_primary or "")
+def has_stale_plan(error: psycopg.Error, change: Change, release: Release) -> bool:
+    """Prepared statements that must be prepared again: a session keeps those of a PL/pgSQL trigger, unless a swap renews them."""
+    swaps = sum(len(re.findall(r'RENAME COLUMN .*_syzygy_new"? TO', file.text)) for file in release.pre_deploy + release.post_deploy)
+    in_place = swaps < sum(bool(edit.retyped) for edit in change.edits)
+    return in_place and error.sqlstate == _DATATYPE_MISMATCH and "when preparing the plan" in (error.diag.message_primary or "")
 
 
 def protects_new_reference(error: psycopg.Error, old: Schema, new_code_wrote: Collection[str]) -> bool:

@@ -12,6 +12,10 @@ SELECT 'constraint ' || conname AS name FROM pg_constraint WHERE conrelid >= {FI
 UNION SELECT 'index ' || relname FROM pg_index JOIN pg_class ON oid = indexrelid WHERE indisvalid AND indrelid >= {FIRST_USER_OID}
   AND relnamespace <> 'pg_toast'::regnamespace
 """
+_GUARDS = """
+SELECT 'trigger ' || tgname AS name FROM pg_trigger WHERE NOT tgisinternal AND tgenabled <> 'D'
+UNION SELECT 'policy ' || polname FROM pg_policy
+"""
 _INDEXED = """
 SELECT attname, attnum, EXISTS (SELECT FROM pg_statistic WHERE starelid = attrelid AND staattnum = attnum) AS has_statistics
   FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE attrelid = {oid} AND attnum > 0 AND relkind = 'r'
@@ -25,6 +29,7 @@ class Invariants:
         self._client, self._change, self._indexed_query = subject.client, change, _INDEXED.format(oid=oid)
         # Other changes drop constraints on purpose.
         self._enforced = self._read_enforced() if all(edit.retyped and "DROP COLUMN" not in change.sql for edit in change.edits) else set()
+        self._guards = set() if "CASCADE" in change.sql else self._read_guards()
         self._indexed = {row["attname"]: row["attnum"] for row in query(self._client, self._indexed_query)}
         self._sequences: dict[str | None, str | None] = {}
         self._old_view = self._read_view() if OVERVIEW in change.sql else set()
@@ -34,6 +39,9 @@ class Invariants:
 
     def _read_view(self) -> set[str | None]:
         return {row["attname"] for row in query(self._client, _VIEW_COLUMNS)}
+
+    def _read_guards(self) -> set[str | None]:
+        return {row["name"] for row in query(self._client, _GUARDS)}
 
     def _read_enforced(self) -> set[str | None]:
         return {row["name"] for row in query(self._client, _ENFORCED)}
@@ -47,6 +55,8 @@ class Invariants:
     def check_commit(self) -> None:
         if self._enforced and (missing := self._enforced - self._read_enforced()):
             raise Violation("not enforced at a commit", ", ".join(sorted(map(str, missing))))
+        if self._guards and (missing := self._guards - self._read_guards()):
+            raise Violation("a trigger or policy is missing at a commit", ", ".join(sorted(map(str, missing))))
         for name, position in self._read_sequences().items():
             if position != self._sequences.get(name, position):
                 raise Violation("a sequence moves", f"{name} is at {position}, was at {self._sequences[name]}")

@@ -49,7 +49,7 @@ def prepare_release(workspace: Workspace, case: Case, database: str, trace: Trac
     while True:
         ended, files = workspace.split(original, *(["--database", database] if database else []), *flags)
         trace(f"==== {' '.join(['syzygy split', *flags])}: exit {ended.code}\n{ended.err.strip()}")
-        if not (more := answer(ended, flags, offers, case.stage)):
+        if not (more := answer(ended, flags, offers, case.stage) or _heed_note(ended, flags, case)):
             break
         flags += more
         accepts_race |= more[0] == "--stage" and case.change.kind in ("type_key", "type_widen") and _RACE_ONLY in ended.err
@@ -65,6 +65,12 @@ def answer(split: Ended, flags: list[str], offers: list[list[str]], preferred_st
     stage = next((stage for stage in (preferred_stage, *_STAGES) if f"--stage {stage}" in split.err), preferred_stage)
     asked = (flag for flag in (["--allow-triggers"], *offers, ["--stage", stage]) if flag[0] in split.err and flag[0] not in flags)
     return next(asked, []) if split.code == REFUSED else []
+
+
+def _heed_note(split: Ended, flags: list[str], case: Case) -> list[str]:
+    """`split` notes that a role which cannot skip triggers needs this flag."""
+    flag = "--allow-triggers"
+    return [flag] if flag in split.err and flag not in flags and not case.migrator.skips_triggers else []
 
 
 def refusal_of_split(split: Ended) -> Refusal | None:

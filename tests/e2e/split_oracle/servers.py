@@ -188,6 +188,8 @@ class Servers:
         database = self.migrated if case.through_migrate else self.subject
         alter = f"ALTER ROLE {case.migrator.role} IN DATABASE {database.name} SET"
         database.client.execute(f"{alter} TimeZone = '{case.migrator.time_zone}'; {alter} DateStyle = '{case.migrator.date_style}'")
+        privilege = f"SET ON PARAMETER session_replication_role {'TO' if case.migrator.skips_triggers else 'FROM'} {OWNER}"
+        database.client.execute(f"{'GRANT' if case.migrator.skips_triggers else 'REVOKE'} {privilege}")
         if case.through_migrate:
             database.clear()
             database.client.execute("DROP SCHEMA IF EXISTS syzygy CASCADE")

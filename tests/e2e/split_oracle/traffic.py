@@ -224,7 +224,7 @@ class Traffic:
         got = self._subject.begin(statement, statement.on_subject, numbered)
         if isinstance(got, psycopg.Error):
             self._trace(f"  rejected by the subject: {got.diag.message_primary}")
-            if exemptions.may_reject(statement) or exemptions.has_stale_plan(got) or excuse(got):
+            if exemptions.may_reject(statement) or exemptions.has_stale_plan(got, self._change, self._release) or excuse(got):
                 return None
             raise Violation(f"{side.name}: fails", f"{got.sqlstate} {got.diag.message_primary}: {statement}")
         self._compare_results(side, got, wanted, statement)
