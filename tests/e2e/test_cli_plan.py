@@ -303,7 +303,7 @@ class CheckTest(unittest.TestCase):
         self.assertIn(f"file={os.path.basename(repository.dir)}/0002_mixed.sql,line=2,title=STAGE_AMBIGUOUS::", done.out)
         self.assertIn("0003_fill.sql:1:1 updates rows", done.out)
         answer = json.loads(repository.check("--output", "json").out)
-        self.assertEqual([problem["reason"] for problem in answer["problems"]], ["MERGED_CHANGED", "STAGE_AMBIGUOUS"])
+        self.assertEqual([problem["reason"] for problem in answer["problems"]], ["MERGED_CHANGED", "STAGE_AMBIGUOUS", "STAGE_AMBIGUOUS"])
 
     def test_the_plan_since_a_revision(self) -> None:
         repository = self.repository(m0001_users=USERS)

@@ -115,17 +115,14 @@ std::vector<bool> pending_of(const Settings& settings, const std::vector<migrati
   return pending;
 }
 
-// Replaces the plan's question about stages with the verdict, if that has an objection that no stage would remove.
+// Replaces the plan's question about stages with the verdict, which knows whether any stage would help.
 void put_verdict_first(const Settings& settings, const std::vector<migration::Migration>& migrations,
                        const BranchFiles& files, std::vector<CheckProblem>& problems) {
   if (problems.empty() || problems.back().reason != "STAGE_AMBIGUOUS") return;
   const migration::ReleaseVerdict verdict =
       migration::judge_release(migrations, pending_of(settings, migrations, files),
                                {.dialect = dialect_of(settings), .stages = settings.stages});
-  const auto any_stage_leaves = [](const migration::Objection& one) {
-    return one.loses_data || one.answer == migration::ReleaseAnswer::kBreaksRelease;
-  };
-  if (std::ranges::none_of(verdict.objections, any_stage_leaves)) return;
+  if (verdict.objections.empty()) return;
   problems.pop_back();
   for (const migration::Objection& one : verdict.objections) problems.push_back(problem_of(one));
 }

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <span>
 
@@ -82,7 +84,8 @@ constexpr auto kHazards = std::to_array<Hazard>({
                 "pre_deploy"},
     {.rule = &kLateForeignKeyDrop,
      .question = "Does new code work while it is still enforced?",
-     .instead = "drop it in a migration with -- syzygy:stage pre_deploy"},
+     .instead = "make sure that old code does not rely on its actions, and drop it in a migration with -- syzygy:stage "
+                "pre_deploy"},
     {.rule = &kLateUniqueDrop,
      .question = "Does new code work while it is still enforced?",
      .instead = "drop it in an earlier release than the code that writes duplicates"},
@@ -107,7 +110,7 @@ const Hazard* hazard_of(const Rule* rule) {
 // What the way in which a migration got its stage settles.
 enum class Waiver : std::uint8_t {
   kNone,
-  kQuestions,      // split --stage, in the files of that stage: each question names the stage of its own file
+  kQuestions,      // split --stage, in the files of that stage; split has checked that each question was answered
   kDataQuestions,  // [stages] data
   kAuthorsStage,   // a marker or the configuration
 };
@@ -141,7 +144,10 @@ bool is_answered(const Rule* rule, Waiver waiver, const StageRules& stages) {
   return waiver != Waiver::kNone;
 }
 
-std::string fix_for(const Objection& objection, const Hazard& hazard, const StageDecision& decision) {
+// A marker answers every question of its file, so it is offered only if the file has no other kind of objection. A file
+// that split wrote has one already.
+std::string fix_for(const Objection& objection, const StageDecision& decision, bool is_sole) {
+  const Hazard& hazard = *hazard_of(find_rule(objection.rule));
   std::string change = objection.split_has_recipe ? "run syzygy split " + for_shell(objection.file) +
                                                         std::string(hazard.split_flags.value_or(""))
                                                   : objection.alternative;
@@ -149,8 +155,7 @@ std::string fix_for(const Objection& objection, const Hazard& hazard, const Stag
     change.front() = static_cast<char>(change.front() - 'a' + 'A');
     return change + ", or, if no running code is affected, " + ignore_advice(objection);
   }
-  // A file that split wrote has a marker already.
-  const std::string confirm = decision.source == StageSource::kMarker || objection.loses_data
+  const std::string confirm = decision.source == StageSource::kMarker || objection.loses_data || !is_sole
                                   ? ignore_advice(objection)
                                   : "add to the file: -- syzygy:stage " + std::string(to_string(decision.stage));
   const char* for_all = hazard.rule == &kLateUnique
@@ -164,7 +169,10 @@ std::optional<Objection> objection_to(const Finding& finding, const StageDecisio
   const Hazard& hazard = *hazard_of(finding.rule);
   const bool asks = !hazard.question.empty() || finding.assumed;
   const bool loses_data = finding.rule == &kReplacedColumn;
-  if (finding.ignored_because || (asks && is_answered(finding.rule, waiver, options.stages))) return std::nullopt;
+  const bool answered = asks && is_answered(finding.rule, waiver, options.stages);
+  const bool listed = options.list_answered && waiver == Waiver::kQuestions &&
+                      !is_answered(finding.rule, Waiver::kNone, options.stages);
+  if (finding.ignored_because || (answered && !listed)) return std::nullopt;
   if (hazard.only_before_deployment && decision.stage != Stage::kPreDeploy) return std::nullopt;
   // Without a stage, only what does harm in either stage is certain.
   if (decision.question && !loses_data && (asks || finding.rule->when != When::kAlways)) return std::nullopt;
@@ -185,33 +193,19 @@ std::optional<Objection> objection_to(const Finding& finding, const StageDecisio
                                        : !asks && !objection.staged_by_author;
   objection.alternative = hazard.instead.empty() && !hazard.split_flags ? finding.safe : std::string(hazard.instead);
   objection.stage = decision.stage;
-  objection.fix = fix_for(objection, hazard, decision);
-  return objection;
-}
-
-Objection stage_objection(const Migration& migration, const StageDecision& decision) {
-  Objection objection;
-  objection.answer = ReleaseAnswer::kNeedsDecision;
-  objection.rule = kStageAmbiguous.id;
-  objection.id = migration.id;
-  objection.file = migration.up.path;
-  objection.place = {migration.up.first_line, 1};
-  objection.problem = "its stage is unknown (" + decision.why + ")";
-  objection.question = "Does it run before or after the deployment?";
-  objection.fix = "Run syzygy split " + for_shell(migration.up.path) +
-                  ", or add -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy to the file";
+  objection.answered_in_header = answered;
   return objection;
 }
 
 // Sets Objection::statement from the place of each objection to the migration.
 void quote_statements(Dialect dialect, const Migration& migration, std::span<Objection> objections) {
-  constexpr std::size_t kStatementBytesMax = 160;
   if (objections.empty()) return;
   const auto statements = statements_of(dialect, migration.up);
   if (!statements) return;
   for (Objection& objection : objections) {
     const auto next = std::ranges::upper_bound(*statements, objection.place, {}, &Statement::place);
-    if (next != statements->begin()) objection.statement = excerpt(dialect, std::prev(next)->text, kStatementBytesMax);
+    if (next != statements->begin())
+      objection.statement = excerpt(dialect, std::prev(next)->text, kObjectionStatementBytesMax);
   }
 }
 
@@ -230,6 +224,117 @@ LintOptions hazards_only(const VerdictOptions& options) {
   return lint_options;
 }
 
+struct Judged {
+  StageDecision decision;
+  std::vector<Objection> objections;  // without their fixes
+};
+
+// The readable pending migrations, by index. Those in `unwaived` are judged as if their stage had been inferred.
+std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
+                                         const VerdictOptions& options, std::span<const std::size_t> unwaived = {}) {
+  std::map<std::size_t, Judged> all;
+  const LintReport report = lint(migrations, pending, hazards_only(options));
+  auto finding = report.findings.begin();
+  for (const auto& [index, decision] : report.decisions) {
+    const Migration& migration = migrations[index];
+    const Waiver waiver =
+        std::ranges::binary_search(unwaived, index) ? Waiver::kNone : waiver_of(migration, decision, options);
+    std::vector<Objection> objections;
+    for (; finding != report.findings.end() && finding->file == migration.up.path; ++finding) {
+      if (auto objection = objection_to(*finding, decision, waiver, options))
+        objections.push_back(std::move(*objection));
+    }
+    if (std::ranges::any_of(objections, &Objection::loses_data))
+      std::erase_if(objections, [](const Objection& one) { return !one.loses_data; });
+    all.emplace(index, Judged{decision, std::move(objections)});
+  }
+  return all;
+}
+
+// What a migration's objections would be in each stage.
+using ByStage = std::map<Stage, std::vector<Objection>>;
+
+// REQUIRES: `indexes` are ascending, and pending.
+std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
+                                          std::span<const std::size_t> indexes, VerdictOptions options) {
+  std::map<std::size_t, ByStage> outcomes;
+  if (indexes.empty()) return outcomes;
+  for (const Stage stage : {Stage::kPreDeploy, Stage::kPostDeploy}) {
+    for (const std::size_t index : indexes) options.stages.overrides[migrations[index].id.value] = stage;
+    auto judged = judge_each(migrations, pending, options, indexes);
+    for (const std::size_t index : indexes) outcomes[index][stage] = std::move(judged[index].objections);
+  }
+  return outcomes;
+}
+
+bool breaks_release(const Objection& objection) { return objection.answer == ReleaseAnswer::kBreaksRelease; }
+
+// A stage that breaks a release is ruled out, so its questions are left out if `only_decisive`.
+std::string consequences(const ByStage& outcomes, bool only_decisive) {
+  constexpr std::size_t kLinesMax = 20;  // for each stage
+  std::string text;
+  for (const auto& [stage, objections] : outcomes) {
+    const bool only_breaks = only_decisive && std::ranges::any_of(objections, breaks_release);
+    const std::string with = "\nWith " + std::string(to_string(stage)) + ": ";
+    std::size_t lines = 0;
+    for (const Objection& one : objections) {
+      if ((only_breaks && !breaks_release(one)) || ++lines > kLinesMax) continue;
+      text += with + shown(at(one.file, one.place) + ": " + one.problem);
+      if (!one.question.empty()) text += ". " + one.question;
+    }
+    if (lines > kLinesMax) text += with + std::to_string(lines - kLinesMax) + " more";
+  }
+  return text;
+}
+
+// Offers the stages that break no release; empty if there is none.
+std::string marker_advice(const StepId& id, const ByStage& outcomes) {
+  std::string markers;
+  std::string last;
+  bool asks = false;
+  for (const auto& [stage, objections] : outcomes) {
+    if (std::ranges::any_of(objections, breaks_release)) continue;
+    last = to_string(stage);
+    markers += (markers.empty() ? "-- syzygy:stage " : " or -- syzygy:stage ") + last;
+    asks = asks || !objections.empty();
+  }
+  if (markers.empty()) return markers;
+  return "add " + markers + " to the file, or set it in syzygy.toml ([stages.override] \"" + id.value + "\" = \"" +
+         last + "\")" + (asks ? ". That also answers yes to the stage's questions below" : "");
+}
+
+// REQUIRES: `unknown` is the question of the migration's stage decision, and `why` that decision's reason.
+Objection stage_objection(const Migration& migration, const Error& unknown, const std::string& why,
+                          const ByStage& outcomes) {
+  const auto detail = [&](const std::string& key) {
+    const auto found = unknown.metadata.find(key);
+    return found == unknown.metadata.end() ? std::string() : found->second;
+  };
+  Objection objection;
+  objection.answer = ReleaseAnswer::kNeedsDecision;
+  objection.rule = kStageAmbiguous.id;
+  objection.id = migration.id;
+  objection.file = migration.up.path;
+  objection.place = {detail("line").empty() ? migration.up.first_line : std::stoul(detail("line")), 1};
+  objection.problem = unknown.message;
+  const bool pre = !detail("pre_deploy").empty();
+  const bool post = !detail("post_deploy").empty();
+  if (!pre && !post && detail("ambiguous").empty()) return objection;  // no statement causes it
+
+  objection.problem = (pre && post ? "migration " : "the stage of migration ") + migration.id.value + " " + why;
+  const std::string markers = marker_advice(migration.id, outcomes);
+  const std::string split = "syzygy split " + for_shell(migration.up.path);
+  objection.alternative = markers.empty() ? "Neither stage suits the whole file, so divide it into several migrations"
+                                          : "Set its stage: " + markers;
+  objection.fix = markers.empty() ? "Neither stage suits the whole file, so run " + split
+                  : pre || post   ? "Run " + split + ", or " + markers
+                                  : objection.alternative;
+  if (!detail("setting").empty())
+    objection.fix += ". To decide for all such statements, set " + detail("setting") + " to a stage";
+  objection.consequences = consequences(outcomes, true);
+  return objection;
+}
+
 }  // namespace
 
 ReleaseAnswer ReleaseVerdict::answer() const {
@@ -242,24 +347,32 @@ ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std
                              const VerdictOptions& options) {
   ReleaseVerdict verdict;
   if (std::ranges::count(pending, true) == 0) return verdict;
-  const LintReport report = lint(migrations, pending, hazards_only(options));
-  auto finding = report.findings.begin();
-  for (const auto& [index, decision] : report.decisions) {
-    const Migration& migration = migrations[index];
-    const Waiver waiver = waiver_of(migration, decision, options);
-    std::vector<Objection> objections;
-    for (; finding != report.findings.end() && finding->file == migration.up.path; ++finding) {
-      if (auto objection = objection_to(*finding, decision, waiver, options))
-        objections.push_back(std::move(*objection));
-    }
-    if (std::ranges::any_of(objections, &Objection::loses_data))
-      std::erase_if(objections, [](const Objection& one) { return !one.loses_data; });
-    quote_statements(options.dialect, migration, objections);
-    // Neither stage would remove another objection, so the stage is asked for last.
-    if (decision.question && objections.empty()) objections.push_back(stage_objection(migration, decision));
+  auto all = judge_each(migrations, pending, options);
+  // Neither stage would remove another objection, so the stage is asked for last.
+  std::vector<std::size_t> unstaged;
+  for (const auto& [index, judged] : all) {
+    if (judged.decision.question && judged.objections.empty()) unstaged.push_back(index);
+  }
+  const auto outcomes = try_stages(migrations, pending, unstaged, options);
+  for (auto& [index, judged] : all) {
+    std::vector<Objection>& objections = judged.objections;
+    const bool one_rule =
+        std::ranges::adjacent_find(objections, std::not_equal_to(), &Objection::rule) == objections.end();
+    for (Objection& one : objections) one.fix = fix_for(one, judged.decision, one_rule);
+    quote_statements(options.dialect, migrations[index], objections);
+    if (const std::optional<Error>& unknown = judged.decision.question; unknown && objections.empty())
+      objections.push_back(stage_objection(migrations[index], *unknown, judged.decision.why, outcomes.at(index)));
     std::ranges::move(objections, std::back_inserter(verdict.objections));
   }
   return verdict;
+}
+
+std::string consequences_of_markers(const std::vector<Migration>& migrations, std::size_t index,
+                                    const VerdictOptions& options) {
+  if (migrations[index].up.stage) return {};
+  std::vector<bool> pending(migrations.size());
+  pending[index] = true;
+  return consequences(try_stages(migrations, pending, {&index, 1}, options).at(index), false);
 }
 
 std::string ignore_advice(const Objection& objection) {
@@ -269,10 +382,11 @@ std::string ignore_advice(const Objection& objection) {
 std::string if_not(const std::string& change) { return "If not, " + change + (change.ends_with(';') ? " " : ". "); }
 
 std::string describe(const Objection& objection) {
+  if (objection.fix.empty()) return shown(objection.problem);
   const std::string question = objection.question.empty() ? "" : objection.question + " ";
   const std::string statement = objection.statement.empty() ? "" : "\nThe statement: " + shown(objection.statement);
   return shown(at(objection.file, objection.place) + ": " + objection.problem + ". " + question + objection.fix) +
-         statement;
+         statement + objection.consequences;
 }
 
 }  // namespace syzygy::migration

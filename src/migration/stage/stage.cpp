@@ -258,6 +258,7 @@ struct StageReading {
     if (!pre.empty()) metadata["pre_deploy"] = place(pre.front());
     if (!post.empty()) metadata["post_deploy"] = place(post.front());
     if (!unclear.empty()) metadata["ambiguous"] = place(unclear.front());
+    if (!setting.empty()) metadata["setting"] = setting;
     const std::vector<Spoken>& first = !unclear.empty() ? unclear : post;
     metadata["line"] = std::to_string(place_of(first.front()).line);
     return unknown(
