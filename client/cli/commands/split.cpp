@@ -20,6 +20,7 @@
 #include "client/cli/output/line_diff.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
+#include "migration/rewrite/answers.h"
 #include "migration/rewrite/layout.h"
 #include "migration/rewrite/refusals.h"
 #include "migration/rewrite/split.h"
@@ -79,8 +80,10 @@ Result<migration::SplitOptions> options_of(const Settings& settings, const Split
   options.allow_triggers = args.allow_triggers;
   options.drop_defaults = args.drop_defaults;
   options.stages = settings.stages;
-  if (!args.unclear_stage.empty()) {
-    options.unclear = args.unclear_stage == "pre_deploy" ? Stage::kPreDeploy : Stage::kPostDeploy;
+  if (auto read = migration::read_answers(args.answers, options); !read) return std::unexpected(read.error());
+  if (!options.answers.empty() && !args.since.empty()) {
+    return failure(ErrorCode::kInvalidArgument, "SPLIT_REFUSED",
+                   "--stage LINE=STAGE is about one file; pass that file instead of --since");
   }
   for (const std::string& given : args.bridging_defaults) {
     // COLUMN=EXPRESSION or "A Column"=EXPRESSION. In a bare expression, an = does not follow a plain name.
@@ -280,29 +283,37 @@ class Splits {
                                        const std::vector<migration::Migration>& migrations,
                                        const migration::Migration& migration, const migration::Schema& before,
                                        migration::SplitOptions& options) const {
-    auto split = split_asking(migration, before, options);
-    if (!split) {
-      const auto attempt = [&](const migration::SplitOptions& assumed) {
-        return refusal_of(format, migrations, migration, before, assumed);
-      };
-      return std::unexpected(migration::with_later_refusals(split.error(), options, attempt));
+    const auto attempt = [&](const migration::SplitOptions& assumed) {
+      return verdict_on(format, migrations, migration, before, assumed);
+    };
+    auto scoped = migration::with_scoped_answers(migration, options, attempt);
+    if (!scoped) return std::unexpected(scoped.error());
+    auto split = split_asking(migration, before, *scoped);
+    options.defaults = scoped->defaults;
+    if (split) {
+      if (auto note = migration::note_on_shared_answer(migration, options, *scoped)) split->notes.push_back(*note);
+      return laid_out(format, migrations, migration, std::move(*split), *scoped);
     }
-    return laid_out(format, migrations, migration, std::move(*split), options);
+    const auto as_typed = [&](const migration::SplitOptions& typed) -> Result<migration::SplitVerdict> {
+      const auto assumed = migration::with_scoped_answers(migration, typed, attempt);
+      if (!assumed) return std::unexpected(assumed.error());
+      return attempt(*assumed);
+    };
+    return std::unexpected(migration::with_later_refusals(
+        migration::with_unsplit_stages(split.error(), migration, migrations, options), options, as_typed));
   }
 
-  [[nodiscard]] std::optional<Error> refusal_of(const migration::Format& format,
-                                                const std::vector<migration::Migration>& migrations,
-                                                const migration::Migration& migration, const migration::Schema& before,
-                                                migration::SplitOptions options) const {
+  [[nodiscard]] Result<migration::SplitVerdict> verdict_on(const migration::Format& format,
+                                                           const std::vector<migration::Migration>& migrations,
+                                                           const migration::Migration& migration,
+                                                           const migration::Schema& before,
+                                                           migration::SplitOptions options) const {
     options.record_stage = true;
     auto split = migration::split_migration(migration, before, options);
-    if (!split) return split.error();
-    const auto draft = laid_out(format, migrations, migration, std::move(*split), options);
-    if (!draft) return draft.error();
-    if (draft->verdict.refusals.empty()) return std::nullopt;
-    return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
-                   fmt::format("{}", fmt::join(draft->verdict.refusals, "\n")))
-        .error();
+    if (!split) return std::unexpected(split.error());
+    auto draft = laid_out(format, migrations, migration, std::move(*split), options);
+    if (!draft) return std::unexpected(draft.error());
+    return std::move(draft->verdict);
   }
 
   [[nodiscard]] Result<Draft> laid_out(const migration::Format& format,
@@ -310,8 +321,9 @@ class Splits {
                                        const migration::Migration& migration, migration::SplitResult split,
                                        const migration::SplitOptions& options) const {
     std::set<std::string> paths{migration.up.path};
+    const std::vector<migration::SplitSource> sources = std::move(split.sources);
     if (split.parts.empty())
-      return Draft{std::move(split), {}, migration::judge_split(migration, migrations, paths, options)};
+      return Draft{std::move(split), {}, migration::judge_split(migration, migrations, paths, sources, options)};
     auto laid = migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split);
     if (!laid) return std::unexpected(laid.error());
     migration::Listing listing = listing_;
@@ -321,7 +333,8 @@ class Splits {
     }
     const auto after = migration::read_listing(listing, source_options(settings_));
     if (!after) return std::unexpected(after.error());
-    return Draft{std::move(split), std::move(*laid), migration::judge_split(migration, *after, paths, options)};
+    return Draft{std::move(split), std::move(*laid),
+                 migration::judge_split(migration, *after, paths, sources, options)};
   }
 
   void report(const Draft& draft, const fs::path& file, const std::string& path) const {

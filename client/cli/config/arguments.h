@@ -219,7 +219,7 @@ struct SplitArgs {
   bool allow_triggers = false;
   bool drop_defaults = false;
   std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
-  std::string unclear_stage;                   // "pre_deploy", "post_deploy"
+  std::vector<std::string> answers;            // [LINE=]STAGE
   std::string finish;                          // the directory of an interrupted split
 };
 

@@ -4,6 +4,7 @@ syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp bridge_pieces.cp
   staged_write.cpp type_pieces.cpp derived_pieces.cpp positional_use.cpp purpose.cpp split_verdict.cpp lineage.cpp
   draft.cpp draft_checks.cpp draft_text.cpp column_substitution.cpp constraint_text.cpp dependents.cpp enum_replacement.cpp
   follower_pieces.cpp refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
-  bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp)
+  bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
+  answers.cpp origins.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

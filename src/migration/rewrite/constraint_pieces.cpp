@@ -116,6 +116,14 @@ Stage Rewriter::stage_of_unique(const ClassifiedAction& classified) const {
   return classified.prepared ? Stage::kPostDeploy : options_.unclear.value_or(Stage::kPostDeploy);
 }
 
+// A unique key that needs no rewriting, or has no recipe, obeys the author like any other.
+Stage Rewriter::stage_of_late_statement(const Analysis& analysis, const ClassifiedStatement& classified) const {
+  const Action& key = analysis.actions.front();
+  const bool is_free = analysis.actions.size() == 1 && constraint_kind(key) == ConstraintKind::kUnique &&
+                       !dropped_constraints_.contains(apart_key(key.object, key.part));
+  return is_free ? stage_of_unique(classified.actions.front()) : Stage::kPostDeploy;
+}
+
 Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAction& classified) {
   return add_key(action, stage_of_unique(classified));
 }

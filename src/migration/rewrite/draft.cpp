@@ -38,13 +38,18 @@ Result<Half> read_half(Dialect dialect, const Script& script) {
 }
 
 bool SplitDraft::has_post_stage() const {
-  return std::ranges::any_of(classified, [&](const ClassifiedStatement& statement) {
-    return std::ranges::any_of(statement.actions, [&](const ClassifiedAction& one) {
+  for (std::size_t i = 0; i < classified.size(); ++i) {
+    const auto is_late = [&](const ClassifiedAction& one) {
       const Verdict verdict = one.classification.verdict;
-      return verdict == Verdict::kPostDeploy ||
-             (verdict == Verdict::kAmbiguous && options.unclear == Stage::kPostDeploy);
-    });
-  });
+      return verdict == Verdict::kPostDeploy || (verdict == Verdict::kAmbiguous && answer_for(i) == Stage::kPostDeploy);
+    };
+    if (std::ranges::any_of(classified[i].actions, is_late)) return true;
+  }
+  return false;
+}
+
+std::optional<Stage> SplitDraft::answer_for(std::size_t statement) const {
+  return options.stage_for(up.statements[statement].place.line);
 }
 
 std::optional<std::size_t> SplitDraft::file_of(std::size_t piece) const {

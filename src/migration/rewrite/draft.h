@@ -49,6 +49,7 @@ struct SplitDraft {
   bool omits_no_ops = false;  // restate() is to remove the statements that change nothing; afterwards, it has
 
   [[nodiscard]] bool has_post_stage() const;
+  [[nodiscard]] std::optional<Stage> answer_for(std::size_t statement) const;  // see SplitOptions::stage_for()
   [[nodiscard]] std::optional<std::size_t> file_of(std::size_t piece) const;
 
   // For messages about a statement of `up`.

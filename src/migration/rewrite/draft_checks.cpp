@@ -241,13 +241,13 @@ Result<void> check_transaction(const SplitDraft& draft) {
 
 // A column that is copied before the deployment and dropped after it loses what old code writes in between.
 Result<void> check_copies(const SplitDraft& draft) {
-  if (draft.options.unclear == Stage::kPreDeploy) return {};
   for (const Piece& drops : draft.pieces) {
     for (const Action& column : drops.analysis.actions) {
       const bool table = column.is<op::Drop>() && column.object.kind == ObjectKind::kTable && !drops.neutral;
       if (drops.stage != Stage::kPostDeploy || (!table && !column.is<op::DropColumn>())) continue;
       for (const Piece& piece : draft.pieces) {
         if (piece.stage != Stage::kPreDeploy || !piece.text.empty() || !copies(draft, piece, column)) continue;
+        if (draft.answer_for(piece.statement) == Stage::kPreDeploy) continue;
         return draft.refuse(
             piece.statement, "SPLIT_REFUSED",
             "\"" + excerpt(draft.options.dialect, piece.sql, 60) + "\" would copy " +
@@ -264,10 +264,11 @@ Result<void> check_copies(const SplitDraft& draft) {
 
 // Rows that are copied into a new table before the deployment lack what old code writes until it has ended.
 Result<void> check_snapshots(const SplitDraft& draft) {
-  if (draft.options.unclear == Stage::kPreDeploy || draft.options.organize) return {};
+  if (draft.options.organize) return {};
   if (!draft.rewritten && !draft.has_post_stage()) return {};
   for (const Piece& piece : draft.pieces) {
     if (piece.stage != Stage::kPreDeploy || piece.neutral || !piece.text.empty()) continue;
+    if (draft.answer_for(piece.statement) == Stage::kPreDeploy) continue;
     for (const ObjectName& name : piece.analysis.names) {
       Action source;
       source.object = name;
@@ -354,9 +355,10 @@ Result<void> check_order(const SplitDraft& draft) {
 
 // A cleanup runs after the deployment, so it must not select rows that new code may have written.
 Result<void> check_cleanups(const SplitDraft& draft) {
-  if (draft.options.unclear || draft.options.stages.data || draft.options.organize) return {};
+  if (draft.options.stages.data || draft.options.organize) return {};
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
     if (draft.classified[i].whole.verdict != Verdict::kPostDeploy) continue;
+    if (draft.options.unclear || draft.answer_for(i) == Stage::kPostDeploy) continue;
     for (const Action& change : draft.effects[i].actions) {
       const std::string problem = why_cleanup_is_broad(change, draft.up.statements[i].text, draft.effects, i);
       if (problem.empty()) continue;

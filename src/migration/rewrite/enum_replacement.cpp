@@ -208,7 +208,8 @@ class EnumWriter {
         temporary_(made_name({its_.type.name, "syzygy_new"})) {}
 
   Result<std::vector<Restated>> write() {
-    if (const std::string problem = obstacle(); !problem.empty() && draft_.options.unclear != Stage::kPostDeploy) {
+    const bool accepted = draft_.options.stage_for(first_.statement.place.line) == Stage::kPostDeploy;
+    if (const std::string problem = obstacle(); !problem.empty() && !accepted) {
       return failure(ErrorCode::kFailedPrecondition, "SPLIT_STAGE_NEEDED",
                      fmt::format("{}: replaces {}, whose columns keep the old type until after the deployment. {} If "
                                  "so, pass --stage post_deploy. Otherwise add the new values with ADD VALUE, release "

@@ -132,6 +132,7 @@ class TransactionSplitter {
       parts = std::move(split->parts);
       rewritten_ = rewritten_ || !parts.empty();
       std::ranges::move(split->notes, std::back_inserter(result_.notes));
+      std::ranges::move(split->sources, std::back_inserter(result_.sources));
     }
     const auto slice = [&](const auto& all) {
       return std::vector(all.begin() + static_cast<std::ptrdiff_t>(first),

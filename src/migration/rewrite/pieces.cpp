@@ -190,6 +190,8 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   place_ = place;
   file_ = file;
   line_ = line;
+  options_.unclear = given_.stage_for(line);
+  answer_ = answered_ || given_.answers.contains(line) ? options_.unclear : std::nullopt;
   std::vector<std::optional<Pieces>> treated(analysis.actions.size());
   bool any = false;
   const bool postgres = options_.dialect == Dialect::kPostgres;
@@ -234,14 +236,12 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     same.setting = same.neutral && is_setting(options_.dialect, statement, analysis);
     if (whole.verdict == Verdict::kAmbiguous) {
       if (!options_.unclear) {
-        return refuse("SPLIT_STAGE_NEEDED",
-                      "\"" + excerpt(options_.dialect, statement, 60) + "\" " + whole.why +
-                          ". Pass --stage pre_deploy or --stage post_deploy, which applies to every ambiguous "
-                          "statement in this file, or move it to a separate migration with -- syzygy:stage");
+        return refuse("SPLIT_STAGE_NEEDED", "\"" + excerpt(options_.dialect, statement, 60) + "\" " + whole.why +
+                                                ". Pass --stage pre_deploy or --stage post_deploy");
       }
       same.stage = *options_.unclear;
     } else if (whole.verdict == Verdict::kPostDeploy) {
-      same.stage = Stage::kPostDeploy;
+      same.stage = rewrites ? stage_of_late_statement(analysis, classified) : Stage::kPostDeploy;
     } else if (analysis.actions.front().is<op::Insert>() && classified.actions.front().use == Use::kInUse) {
       same.stage = options_.unclear.value_or(same.stage);  // with the other changes to rows
     }

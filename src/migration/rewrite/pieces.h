@@ -104,7 +104,8 @@ class Rewriter {
         statements_(original.statements),
         migration_(original.analyses),
         staged_(original.staged),
-        answer_(original.answered ? options.unclear : std::nullopt),
+        given_(options),
+        answered_(original.answered),
         notes_(notes) {
     schema_.begin_migration();
   }
@@ -173,6 +174,7 @@ class Rewriter {
   [[nodiscard]] bool append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const;
   [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
   [[nodiscard]] Stage stage_of_unique(const ClassifiedAction& classified) const;
+  [[nodiscard]] Stage stage_of_late_statement(const Analysis& analysis, const ClassifiedStatement& classified) const;
   Treated add_unique(const Action& action, const ClassifiedAction& classified);
   Treated add_primary_key(const Action& action, const ClassifiedAction& classified);
   Treated add_key(const Action& action, Stage stage);
@@ -274,7 +276,7 @@ class Rewriter {
   [[nodiscard]] std::optional<std::string> later_default(const ObjectName& table, const std::string& column) const;
   void remember(const Action& action, const ClassifiedAction& classified, bool treated);
 
-  const SplitOptions& options_;
+  SplitOptions options_;  // with the `unclear` of the current statement
   Schema schema_;
   const Schema& initial_;  // before the migration
   const Schema& directory_;
@@ -282,7 +284,9 @@ class Rewriter {
   std::span<const Statement> statements_;
   std::span<const Analysis> migration_;
   bool staged_;
-  std::optional<Stage> answer_;  // the stage that the author gave
+  const SplitOptions& given_;
+  bool answered_;
+  std::optional<Stage> answer_;  // the stage that the author gave for the current statement
   std::vector<std::string>& notes_;
   std::vector<Added> added_;  // columns that this migration added so far
   // Columns and indexes that are added to tables in use in separate files. To a later file they are no longer new.

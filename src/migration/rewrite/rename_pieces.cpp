@@ -180,8 +180,8 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
     return refuse("SPLIT_REFUSED",
                   "renames " + describe(action.object) + " to " + new_name_of(action) +
                       ", but old code uses only the old name and new code only the new one. Recipe: keep the name and "
-                      "change only what the code calls it; or pass --bridge-renames with --stage. " +
-                      kThroughView,
+                      "change only what the code calls it; or pass --bridge-renames, with which a view serves one of "
+                      "the names until post-deploy",
                   {{"flag", "--bridge-renames"}});
   }
   const bool name_reused = any_later(action.object, [](const Action& later) { return later.is<op::Create>(); });

@@ -10,6 +10,7 @@
 #include "migration/rewrite/draft_checks.h"
 #include "migration/rewrite/draft_text.h"
 #include "migration/rewrite/enum_replacement.h"
+#include "migration/rewrite/origins.h"
 #include "migration/rewrite/own_transactions.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rewrite/rerunnable_indexes.h"
@@ -40,6 +41,10 @@ std::optional<Stage> authors_stage(const Migration& migration, const SplitOption
   return origin_of(options.dialect, migration.up.text) == FileOrigin::kSplit ? std::nullopt : migration.up.stage;
 }
 
+bool names_stage(const SplitOptions& options, Stage stage) {
+  return std::ranges::any_of(options.answers, [&](const auto& answer) { return answer.second.stage == stage; });
+}
+
 class Splitter {
  public:
   Splitter(const Migration& migration, const Schema& before, const SplitOptions& options)
@@ -59,6 +64,15 @@ class Splitter {
   }
 
   Result<SplitResult> split() {
+    auto result = split_draft();
+    if (!result) return result;
+    result->sources = sources_of(draft_);
+    std::ranges::move(notes_on_moved_changes(draft_), std::back_inserter(result->notes));
+    return result;
+  }
+
+ private:
+  Result<SplitResult> split_draft() {
     auto up = read_half(draft_.options.dialect, draft_.migration.up);
     if (!up) return std::unexpected(up.error());
     draft_.up = std::move(*up);
@@ -81,7 +95,8 @@ class Splitter {
     draft_.classified =
         classify(draft_.effects, draft_.migration.up.no_transaction, draft_.options.stages.new_constraint, after);
     if (!draft_.options.unclear) use_context();
-    if (!draft_.options.unclear && only_builds_new_indexes(draft_)) return with_marker(Stage::kPreDeploy);
+    if (!draft_.options.unclear && draft_.options.answers.empty() && only_builds_new_indexes(draft_))
+      return with_marker(Stage::kPreDeploy);
     if (draft_.options.dialect == Dialect::kSqlite && draft_.migration.up.no_transaction) return as_a_whole();
     if (auto cut = cut_into_pieces(draft_.has_post_stage()); !cut) return std::unexpected(cut.error());
     // Once the file is rewritten, the application writes between its parts, and some statements need protection from
@@ -124,7 +139,6 @@ class Splitter {
     return result;
   }
 
- private:
   Result<SplitResult> nothing(std::string why) {
     SplitResult result;
     result.why_not = std::move(why);
@@ -147,7 +161,8 @@ class Splitter {
 
   // Whether `migrate` would ask again, or choose another stage, unless the file records this one.
   [[nodiscard]] bool needs_marker(Stage stage) const {
-    if ((decided_ && decided_ != stage) || (draft_.options.record_stage && answer_ == stage)) return true;
+    const bool answered = answer_ == stage || names_stage(draft_.options, stage);
+    if ((decided_ && decided_ != stage) || (draft_.options.record_stage && answered)) return true;
     return draft_.migration.up.stage != stage &&
            std::ranges::any_of(draft_.classified, [](const ClassifiedStatement& classified) {
              return classified.whole.verdict == Verdict::kAmbiguous;
@@ -215,12 +230,13 @@ class Splitter {
       for (const ClassifiedAction& one : draft_.classified[i].actions) {
         const Classification& classification = one.classification;
         if (classification.verdict == Verdict::kNeutral) continue;
-        if (classification.verdict == Verdict::kAmbiguous && !draft_.options.unclear) {
+        const std::optional<Stage> answer = draft_.answer_for(i);
+        if (classification.verdict == Verdict::kAmbiguous && !answer) {
           return draft_.refuse(
               i, "SPLIT_STAGE_NEEDED",
               "the rebuild " + classification.why + ". Pass --stage pre_deploy or --stage post_deploy");
         }
-        const Stage its = classification.verdict == Verdict::kAmbiguous    ? *draft_.options.unclear
+        const Stage its = classification.verdict == Verdict::kAmbiguous    ? answer.value_or(Stage::kPreDeploy)
                           : classification.verdict == Verdict::kPostDeploy ? Stage::kPostDeploy
                                                                            : Stage::kPreDeploy;
         if (stage && *stage != its) {
@@ -436,6 +452,8 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
   auto split = split_statements_of(migration, before, options);
   if (split) {
     split->answer = authors_stage(migration, options);
+    if (!split->answer && !options.answers.empty()) split->answer = options.answers.begin()->second.stage;
+    for (SplitPart& part : split->parts) part.answered = names_stage(options, part.stage);
   } else if (is_refused_for_its_down(split.error(), migration, before, options)) {
     split.error().message +=
         "\nSplit has a recipe for this migration, but cannot divide its down migration among the resulting files. To "

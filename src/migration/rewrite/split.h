@@ -17,11 +17,19 @@
 #include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
+#include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy::migration {
 
 inline constexpr std::size_t kSplitStatementsMax = 500;  // of one migration
+
+// The author's answer to the questions about the statements that begin on one line.
+struct LineAnswer {
+  Stage stage = Stage::kPreDeploy;
+  bool places = true;        // recipes may use it; otherwise it only confirms the stage that they choose
+  bool settles_keys = true;  // it also answers the verdict's questions about keys and constraints
+};
 
 struct SplitOptions {
   Dialect dialect = Dialect::kPostgres;
@@ -43,6 +51,13 @@ struct SplitOptions {
   bool record_stage = false;              // write `unclear` into a file that needs no change, if that is its stage
   // With `catalogue`: statements that would create its indexes and constraints.
   std::span<const std::string> definitions = {};
+  std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See answers.h
+
+  // The stage that the author has given for the statements that begin on that line.
+  [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {
+    const auto answer = answers.find(line);
+    return answer != answers.end() && answer->second.places ? answer->second.stage : unclear;
+  }
 };
 
 // One output file: a transaction, or statements that run outside one.
@@ -53,6 +68,14 @@ struct SplitPart {
   std::string down;
   bool down_no_transaction = false;
   std::vector<Purpose> purposes = {};  // of its statements
+  bool answered = false;               // one of SplitOptions::answers names its stage, which the file records
+};
+
+// SQL of the result, and the author's statement that it comes from.
+struct SplitSource {
+  std::string sql;
+  Place place;
+  bool is_movable_key = false;  // the statement adds a unique key, which an answer can move before the deployment
 };
 
 struct SplitResult {
@@ -60,6 +83,7 @@ struct SplitResult {
   std::string why_not;
   std::vector<std::string> notes;    // assumptions and limitations to show to the user
   std::optional<Stage> answer = {};  // the stage that the author gave, which the files record
+  std::vector<SplitSource> sources = {};
 };
 
 // `before`: the schema as the migrations before this one leave it. Errors

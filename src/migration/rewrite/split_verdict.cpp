@@ -1,6 +1,7 @@
 #include "migration/rewrite/split_verdict.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/escaping.h"
 #include "migration/rules/linter.h"
@@ -9,28 +10,80 @@
 namespace syzygy::migration {
 namespace {
 
-// `answer` is the stage that the author has given. It is not the one that this question needs, but another one may.
-std::string fix_for_question(const Objection& objection, std::optional<Stage> answer) {
-  const std::string stage(to_string(objection.stage));
-  if (answer && answer != objection.stage) {
-    return "The statement stays " + stage + ", although the given stage is " + std::string(to_string(*answer)) + ". " +
-           if_not(objection.alternative) + "If so, " + ignore_advice(objection);
+// The original statement of an objection, which may be about a file that does not exist yet.
+class StatementOrigins {
+ public:
+  StatementOrigins(Dialect dialect, const Migration& original, std::span<const SplitSource> sources)
+      : unknown_{"", {original.up.first_line, 1}} {
+    const auto add = [&](const Statement& statement, Place place, bool is_movable_key) {
+      by_excerpt_.try_emplace(excerpt(dialect, statement.text, kObjectionStatementBytesMax),
+                              SplitSource{"", place, is_movable_key});
+    };
+    for (const SplitSource& source : sources) {
+      for (const Statement& one : split_statements(dialect, source.sql, "").value_or(std::vector<Statement>{}))
+        add(one, source.place, source.is_movable_key);
+    }
+    for (const Statement& one : statements_of(dialect, original.up).value_or(std::vector<Statement>{}))
+      add(one, one.place, false);
   }
-  const std::string change = objection.rule == kLateUnique.id
-                                 ? "make sure that old code writes no duplicates, and pass --stage pre_deploy"
-                                 : objection.alternative;
-  return if_not(change) + "If so, pass --stage " + stage;
+
+  [[nodiscard]] const SplitSource& of(const Objection& objection) const {
+    const auto found = by_excerpt_.find(objection.statement);
+    return found != by_excerpt_.end() ? found->second : unknown_;
+  }
+
+ private:
+  SplitSource unknown_;
+  std::map<std::string, SplitSource> by_excerpt_;
+};
+
+// No recipe asks these questions, so the answer to a recipe's question does not settle them.
+bool asks_about_key(const Objection& objection) {
+  return std::ranges::any_of(std::array{&kNewUnique, &kLateUnique, &kLateUniqueDrop, &kLateForeignKeyDrop,
+                                        &kLateCheckDrop, &kDropCheckedColumn, &kChangedKeyAction},
+                             [&](const Rule* rule) { return rule->id == objection.rule; });
 }
 
-// The objection may be about a file that does not exist yet, and must not send its reader back to split.
-Objection about_original(Objection objection, const Migration& original, const SplitOptions& options) {
-  const std::string& text = original.up.text;
-  const std::string before = text.substr(0, objection.statement.empty() ? 0 : text.find(objection.statement));
-  const auto lines = before.size() < text.size() ? std::ranges::count(before, '\n') : 0;
+bool is_settled(const Objection& objection, std::size_t line, const SplitOptions& options) {
+  if (!objection.answered_in_header) return false;
+  const auto answer = options.answers.find(line);
+  if (answer == options.answers.end())
+    return options.answers.empty() || (options.unclear == objection.stage && !asks_about_key(objection));
+  return answer->second.stage == objection.stage && (answer->second.settles_keys || !asks_about_key(objection));
+}
+
+// `answer` is the stage that the author has given for the statement. It has not settled this question, but may be
+// needed for another. `flag` precedes a stage that answers only this one.
+std::string fix_for_question(const Objection& objection, const SplitSource& source, std::optional<Stage> answer,
+                             const std::string& flag) {
+  const std::string stage(to_string(objection.stage));
+  if (answer) {
+    const std::string stays =
+        "The statement stays " + stage + ", although the given stage is " + std::string(to_string(*answer)) + ". ";
+    return (answer != objection.stage ? stays : "") + if_not(objection.alternative) + "If so, " +
+           ignore_advice(objection);
+  }
+  const std::string change = objection.rule == kLateUnique.id && source.is_movable_key
+                                 ? "make sure that old code writes no duplicates, and pass " + flag + "pre_deploy"
+                                 : objection.alternative;
+  return if_not(change) + "If so, pass " + flag + stage;
+}
+
+// It must not send its reader back to split. `by_line`: --stage without a line is taken, or would answer more.
+Objection about_original(Objection objection, const Migration& original, const SplitSource& source,
+                         const SplitOptions& options, bool by_line) {
   objection.file = original.up.path;
-  objection.place = {original.up.first_line + static_cast<std::size_t>(lines), 1};
+  if (objection.rule == kStageAmbiguous.id) {
+    objection.fix = objection.alternative;
+    return objection;
+  }
+  objection.place = source.place;
   if (objection.answer == ReleaseAnswer::kNeedsDecision && !objection.alternative.empty()) {
-    objection.fix = fix_for_question(objection, options.unclear ? options.unclear : original.up.stage);
+    std::optional<Stage> answer = options.answers.empty() ? options.unclear : std::nullopt;
+    if (const auto own = options.answers.find(source.place.line); own != options.answers.end())
+      answer = own->second.stage;
+    objection.fix = fix_for_question(objection, source, answer ? answer : original.up.stage,
+                                     "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
   } else if (objection.split_has_recipe) {
     objection.fix = "Split has no recipe for this form. If no running code is affected, " + ignore_advice(objection);
   }
@@ -75,19 +128,40 @@ std::vector<std::string> losses_of(const Migration& original, const std::vector<
   return losses;
 }
 
+Error with_unsplit_stages(Error refusal, const Migration& original, const std::vector<Migration>& directory,
+                          const SplitOptions& options) {
+  if (refusal.reason != "SPLIT_ORDER" && refusal.reason != "TRANSACTION_CONTROL") return refusal;
+  const std::string consequences =
+      consequences_of_markers(directory, static_cast<std::size_t>(&original - directory.data()),
+                              {.dialect = options.dialect, .stages = options.stages});
+  if (!consequences.empty()) refusal.message += "\nIf the file stays unsplit:" + consequences;
+  return refusal;
+}
+
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
-                         const std::set<std::string>& files, const SplitOptions& options) {
+                         const std::set<std::string>& files, std::span<const SplitSource> sources,
+                         const SplitOptions& options) {
   std::vector<bool> pending;
   pending.reserve(directory.size());
   for (const Migration& migration : directory) pending.push_back(files.contains(migration.up.path));
-  const VerdictOptions judged{.dialect = options.dialect, .stages = options.stages};
+  // A marker in the original has answered every question.
+  const VerdictOptions judged{
+      .dialect = options.dialect, .stages = options.stages, .list_answered = !original.up.stage.has_value()};
+  std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
+  const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources);
+  std::erase_if(objections, [&](const Objection& one) { return is_settled(one, origins.of(one).place.line, options); });
   SplitVerdict verdict;
-  for (const Objection& objection : judge_release(directory, pending, judged).objections) {
+  for (const Objection& objection : objections) {
+    if (objection.answer == ReleaseAnswer::kNeedsDecision && objection.rule != kStageAmbiguous.id)
+      verdict.questions.try_emplace(origins.of(objection).place.line, objection.stage);
+  }
+  const bool by_line = verdict.questions.size() > 1 || !options.answers.empty();
+  for (const Objection& objection : objections) {
     if (options.organize || objection.staged_by_author) {
       verdict.notes.push_back(describe(objection));
       continue;
     }
-    verdict.refusals.push_back(describe(about_original(objection, original, options)));
+    verdict.refusals.push_back(describe(about_original(objection, original, origins.of(objection), options, by_line)));
     verdict.only_asks = verdict.only_asks && objection.answer == ReleaseAnswer::kNeedsDecision;
   }
   if (verdict.refusals.empty() && !options.organize)

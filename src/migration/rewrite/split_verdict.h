@@ -2,7 +2,10 @@
 // Pure.
 #pragma once
 
+#include <cstddef>
+#include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -12,9 +15,10 @@
 namespace syzygy::migration {
 
 struct SplitVerdict {
-  std::vector<std::string> refusals;  // whole messages, about the original file
-  std::vector<std::string> notes;     // what `check` will refuse although the author has asked for it
-  bool only_asks = true;              // a stage from the author would settle every refusal
+  std::vector<std::string> refusals;       // whole messages, about the original file
+  std::vector<std::string> notes;          // what `check` will refuse although the author has asked for it
+  bool only_asks = true;                   // a stage from the author would settle every refusal
+  std::map<std::size_t, Stage> questions;  // of the refusals: the stage that says yes, by line of the original file
 };
 
 // The messages about the data that `original`, an element of `directory`, would lose. They must be answered before it
@@ -22,9 +26,14 @@ struct SplitVerdict {
 std::vector<std::string> losses_of(const Migration& original, const std::vector<Migration>& directory,
                                    const SplitOptions& options);
 
+// Adds what either stage would do to the unsplit migration, if the refusal leaves its author that way out.
+Error with_unsplit_stages(Error refusal, const Migration& original, const std::vector<Migration>& directory,
+                          const SplitOptions& options);
+
 // `directory` holds the migrations as they would be after the split, and `files` the paths of those that `original`
-// has become: its own path alone if it is unchanged.
+// has become: its own path alone if it is unchanged. `sources` are those of the SplitResult.
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
-                         const std::set<std::string>& files, const SplitOptions& options);
+                         const std::set<std::string>& files, std::span<const SplitSource> sources,
+                         const SplitOptions& options);
 
 }  // namespace syzygy::migration

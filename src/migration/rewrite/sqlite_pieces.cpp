@@ -57,8 +57,8 @@ Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const Classifi
   if (!options_.unclear) {
     return refuse("SPLIT_STAGE_NEEDED",
                   "creates a unique index on " + describe(action.on) +
-                      ", which is safe before the deployment only if old code never writes duplicates. Pass --stage "
-                      "pre_deploy or --stage post_deploy, or add -- syzygy:stage to the file");
+                      ", which is safe before the deployment only if old code never writes duplicates, and after it "
+                      "only if new code needs no ON CONFLICT on it. Pass --stage pre_deploy or --stage post_deploy");
   }
   Piece same;
   same.stage = *options_.unclear;
