@@ -78,6 +78,7 @@ const Rule kDropCheckedColumn{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .when = When::kAfterDeployment,
+    .sqlite = true,
     .triggers =
         "DROP COLUMN after the deployment, if the column has no default and its CHECK or domain may reject NULL, or if "
         "a CHECK compares it with a column that remains.",

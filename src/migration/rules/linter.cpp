@@ -13,6 +13,7 @@
 #include "migration/rules/ignore.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/sqlite_remarks.h"
 #include "migration/rules/successors.h"
 #include "migration/schema/search_path.h"
 #include "migration/schema/types.h"
@@ -170,6 +171,7 @@ class File {
       known_.database->begin_migration(plan, stage);
       happen(*known_.database, witness);
     }
+    if (known_.sqlite != nullptr) note_remarks(known_.sqlite->remarks());
     findings_.reserve(findings_.size() + pending_findings_.size());
     tell_what_holds(stage);
     tell_hidden_characters();
@@ -198,6 +200,15 @@ class File {
           schema.apply(inner);
         }
       }
+    }
+  }
+
+  void note_remarks(std::span<const SqliteReplay::Remark> remarks) {
+    for (const SqliteReplay::Remark& remark : remarks) {
+      if (schema_.is_new(remark.table)) continue;
+      auto [rule, entry] = finding_for(remark);
+      const Action& action = analyses_[remark.statement].actions.front();
+      pending_findings_.push_back({rule, std::move(entry), &action, remark.statement});
     }
   }
 
@@ -476,7 +487,8 @@ class File {
   }
 
   void take(const Rule& rule, Report::Entry& entry, const Action& action, std::size_t index) {
-    if (action.of_rebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny) {
+    if (action.of_rebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny &&
+        &rule != &kReplacedColumn) {
       entry.safe =
           action.is<op::AddColumn>()
               ? "Give the column a DEFAULT in the new table; a later rebuild, in a post_deploy migration, drops it."

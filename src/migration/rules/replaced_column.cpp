@@ -40,7 +40,8 @@ std::string retype_sql(const Action& drop, const Successors::Column& successor, 
 
 void report_same_name(const Action& drop, const Successors::Column& successor, const Subject& subject, Report& report) {
   const std::string retype = retype_sql(drop, successor, subject);
-  report.add("drops " + part_of(drop) + " and adds it again, so all its values will be lost",
+  report.add("drops " + part_of(drop) +
+                 " and adds it again, so all its values will be lost, even those that new code has written by then",
              !retype.empty() ? "replace the drop and the addition with: " + retype
              : subject.dialect == Dialect::kSqlite
                  ? "keep the column, and change its definition by rebuilding the table with a copy of every column"
@@ -87,7 +88,8 @@ const Rule kReplacedColumn{
     .sqlite = true,
     .triggers =
         "One migration drops a column and adds one with the same name or type to the same table. The new column is "
-        "neither generated nor filled from the dropped one.",
+        "neither generated nor filled from the dropped one. On SQLite, also a rebuild that keeps a column without "
+        "copying it.",
     .why =
         "Prisma writes a renamed field this way, and TypeORM a changed type. In either stage, and with any default, "
         "the values are lost.",

@@ -12,11 +12,13 @@
 
 #include "base/text.h"
 #include "migration/sql/lexer.h"
+#include "migration/sql/references.h"
 
 namespace syzygy::migration {
 namespace {
 
 using Column = SqliteReplay::Column;
+using Remark = SqliteReplay::Remark;
 
 struct Shape {
   std::vector<Column> columns;
@@ -63,11 +65,15 @@ Action change(Operation operation, const ObjectName& table, std::string part = {
   return action;
 }
 
+const Column* column_of(const Shape& table, const std::string& name) {
+  const auto found = std::ranges::find(table.columns, to_lower(name), [](const Column& c) { return to_lower(c.name); });
+  return found != table.columns.end() ? &*found : nullptr;
+}
+
 // A CREATE TABLE is not analysed column by column, so only the replay knows whether inserts may omit a dropped column.
 void describe_dropped(Action& drop, const Shape& table) {
-  const auto column =
-      std::ranges::find(table.columns, to_lower(drop.part), [](const Column& c) { return to_lower(c.name); });
-  if (column == table.columns.end()) return;
+  const Column* column = column_of(table, drop.part);
+  if (column == nullptr) return;
   drop.operation = op::DropColumn{.not_null = column->not_null,
                                   .omittable = !column->not_null || column->fallback || column->generated,
                                   .type = column->type};
@@ -76,16 +82,12 @@ void describe_dropped(Action& drop, const Shape& table) {
 Action nothing() { return change(op::AlterOther{}, {}); }
 
 void compare_columns(const ObjectName& table, const Shape& before, const Shape& after, std::vector<Action>& actions) {
-  const auto named = [](const Shape& in, const std::string& name) {
-    const auto found = std::ranges::find(in.columns, to_lower(name), [](const Column& c) { return to_lower(c.name); });
-    return found != in.columns.end() ? &*found : nullptr;
-  };
   for (const Column& old : before.columns) {
-    if (named(after, old.name) != nullptr) continue;
+    if (column_of(after, old.name) != nullptr) continue;
     describe_dropped(actions.emplace_back(change(op::DropColumn{}, table, old.name)), before);
   }
   for (const Column& now : after.columns) {
-    const Column* old = named(before, now.name);
+    const Column* old = column_of(before, now.name);
     if (old == nullptr) {
       op::AddColumn added;
       added.type = now.type;
@@ -135,6 +137,70 @@ Actions difference(const ObjectName& table, const Shape& before, const Shape& af
   compare(ConstraintKind::kCheck, table, before.checks, after.checks, none, actions);
   return {std::move(actions), nothing()};
 }
+
+// Follows the rows of rebuilt tables through their copies, and finds the columns that a copy leaves behind.
+class RowCopies {
+ public:
+  RowCopies(const std::set<std::string>& rebuilt, const Shapes& before, const Shapes& after) {
+    for (const std::string& name : rebuilt) {
+      Holder& holder = holders_[name];
+      holder.table = name;
+      for (const Column& old : before.at(name).columns) {
+        const Column* now = column_of(after.at(name), old.name);
+        if (now != nullptr && !now->generated && !old.generated) holder.columns.push_back(now->name);
+      }
+    }
+  }
+
+  void follow(std::size_t index, const Statement& statement, const Action& action, std::vector<Remark>& remarks) {
+    const std::string name = to_lower(action.object.name);
+    if (action.is<op::Insert, op::Update, op::AsQuery>()) return note_copy(index, statement, name);
+    if (action.object.kind != ObjectKind::kTable || !action.is<op::Drop, op::RenameObject>()) return;
+    auto node = holders_.extract(name);
+    if (!node) return;
+    Holder& holder = node.mapped();
+    if (action.is<op::RenameObject>()) {
+      holders_.insert_or_assign(to_lower(new_name_of(action)), std::move(holder));
+      return;
+    }
+    if (holder.copy.empty()) return;
+    Holder next{.table = holder.table};
+    for (const std::string& column : holder.columns) {
+      if (holder.all_named || holder.named.contains(to_lower(column))) {
+        next.columns.push_back(column);
+      } else {
+        remarks.push_back({Remark::Kind::kNotCopied, holder.copied_by, {ObjectKind::kTable, "", holder.table}, column});
+      }
+    }
+    holders_.insert_or_assign(holder.copy, std::move(next));
+  }
+
+ private:
+  // A table that holds the rows of `table`.
+  struct Holder {
+    std::string table;
+    std::vector<std::string> columns = {};  // that still have their values, and exist in the end
+    std::string copy = {};                  // the last table that was filled from it
+    std::size_t copied_by = 0;
+    std::set<std::string> named = {};  // by the statements that read it
+    bool all_named = false;
+  };
+
+  void note_copy(std::size_t index, const Statement& statement, const std::string& target) {
+    const SqlReferences references = references_of(Dialect::kSqlite, statement.text);
+    for (const ObjectName& source : references.read) {
+      const auto found = holders_.find(to_lower(source.name));
+      if (found == holders_.end() || found->first == target) continue;
+      Holder& holder = found->second;
+      holder.copy = target;
+      holder.copied_by = index;
+      holder.named.insert(references.words.begin(), references.words.end());
+      holder.all_named = holder.all_named || references.all_columns;
+    }
+  }
+
+  std::map<std::string, Holder> holders_;  // by their current names
+};
 
 int authorize(void*, int what, const char* first, const char*, const char*, const char*) {
   // Deny anything that reaches outside this database or changes how it is read. Full-text tables need data_version.
@@ -312,6 +378,27 @@ struct SqliteReplay::State {
     return run(statement.text);
   }
 
+  // Whether a CHECK compares the dropped column with one of `remaining`, or rejects the value that it gets if omitted.
+  bool is_required_by_check(const Shape& table, const std::string& dropped, const Shape& remaining) {
+    return std::ranges::any_of(table.checks, [&](const std::string& check) {
+      std::string defaults;
+      bool uses_dropped = false;
+      bool uses_remaining = false;
+      Lexer lexer(Dialect::kSqlite, check);
+      while (const auto token = lexer.next_visible()) {
+        if (token->kind != LexemeKind::kWord && token->kind != LexemeKind::kQuotedName) continue;
+        const Column* column = column_of(table, name_of(Dialect::kSqlite, *token));
+        if (column == nullptr) continue;
+        const bool is_dropped = to_lower(column->name) == to_lower(dropped);
+        uses_dropped = uses_dropped || (is_dropped && !column->generated);
+        uses_remaining = uses_remaining || (!is_dropped && column_of(remaining, column->name) != nullptr);
+        defaults += ", (" + column->fallback.value_or("NULL") + ") AS " + std::string(token->text);
+      }
+      if (!uses_dropped || uses_remaining) return uses_dropped;
+      return rows("SELECT 1 FROM (SELECT 1" + defaults + ") WHERE coalesce(" + check + ", 1)").empty();
+    });
+  }
+
   // --- table shapes
 
   // Those of `wanted` that exist.
@@ -393,6 +480,11 @@ std::size_t SqliteReplay::tables_read() const { return state_->tables_read; }
 std::size_t SqliteReplay::held_most() const { return state_->held_most; }
 
 std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements, std::vector<Analysis> analyses) {
+  remarks_.clear();
+  const auto note_check = [&](std::size_t statement, const Action& drop, const Shape& table, const Shape& remaining) {
+    if (drop.is<op::DropColumn>() && state_->is_required_by_check(table, drop.part, remaining))
+      remarks_.push_back({Remark::Kind::kChecked, statement, drop.object, drop.part});
+  };
   // A rebuilt table exists before and after, but was dropped or renamed in between.
   const auto is_table = [](const ObjectName& object) { return object.kind == ObjectKind::kTable; };
   std::set<std::string> named;
@@ -413,7 +505,10 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     if (state_->quit.stop_requested()) return analyses;
     Action& action = analyses[i].actions.front();
     if (action.is<op::DropColumn>()) {
-      for (const auto& [name, table] : state_->tables({to_lower(action.object.name)})) describe_dropped(action, table);
+      for (const auto& [name, table] : state_->tables({to_lower(action.object.name)})) {
+        describe_dropped(action, table);
+        note_check(i, action, table, table);
+      }
     }
     // There are no rows or transactions; only schema statements are run.
     const bool makes_schema = action.is<op::Create, op::Drop, op::Rename, op::AddColumn, op::DropColumn>();
@@ -424,9 +519,12 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   std::erase_if(rebuilt, [&](const std::string& name) { return !before.contains(name) || !after.contains(name); });
   if (rebuilt.empty()) return analyses;
 
+  RowCopies copies(rebuilt, before, after);
   std::set<std::string> reported;
-  for (Analysis& analysis : analyses) {
+  for (std::size_t i = 0; i < analyses.size(); ++i) {
+    Analysis& analysis = analyses[i];
     Action& action = analysis.actions.front();
+    copies.follow(i, statements[i], action, remarks_);
     // An index is dropped and recreated with its table. Any new uniqueness shows in the comparison.
     if (action.is<op::CreateIndex>() && rebuilt.contains(to_lower(action.on.name))) {
       analysis.actions = Actions(nothing());
@@ -441,6 +539,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     if (!goes && !fills && !creates_new(action)) continue;
     if (goes && rebuilt.contains(name) && reported.insert(name).second) {
       analysis.actions = difference(action.object, before.at(name), after.at(name));
+      for (const Action& one : analysis.actions) note_check(i, one, before.at(name), after.at(name));
     } else {
       analysis.actions = Actions(nothing());
     }

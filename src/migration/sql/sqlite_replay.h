@@ -7,6 +7,7 @@
 // schema. Not thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
@@ -31,6 +32,19 @@ class SqliteReplay {
   // `analyses` unchanged. REQUIRES: one analysis per statement, without bodies.
   std::vector<Analysis> effect(std::span<const Statement> statements, std::vector<Analysis> analyses);
 
+  // What the last migration does to a column beyond its net effects, which decide its stage.
+  struct Remark {
+    enum class Kind : std::uint8_t {
+      kNotCopied,  // a rebuild keeps the column, but not its values
+      kChecked,    // it is dropped, and until then a CHECK may reject the rows that omit it
+    };
+    Kind kind = Kind::kNotCopied;
+    std::size_t statement = 0;
+    ObjectName table;
+    std::string column;
+  };
+  [[nodiscard]] const std::vector<Remark>& remarks() const { return remarks_; }
+
   // The tables after the migrations replayed so far.
   struct Column {
     std::string name, type;
@@ -52,6 +66,7 @@ class SqliteReplay {
  private:
   struct State;
   std::unique_ptr<State> state_;
+  std::vector<Remark> remarks_;
 };
 
 }  // namespace syzygy::migration
