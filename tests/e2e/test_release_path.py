@@ -150,9 +150,10 @@ class Help(unittest.TestCase):
         commands = set(re.findall(r"^  ([a-z-]+)  ", syzygy("--help").out, re.MULTILINE))
         self.assertEqual(len(commands), 8)
         self.assertLess(commands, commands_of(help_of(program)))
-        flags = flags_in(syzygy("migrate", "--help").out) - {"--help-all"}
-        self.assertEqual(len(flags), 12)
-        self.assertLess(flags, flags_in(help_of(program, "migrate")))
+        for command, count in (("migrate", 12), ("check", 5), ("run", 6), ("split", 6)):
+            flags = flags_in(syzygy(command, "--help").out) - {"--help-all"}
+            self.assertEqual(len(flags), count, command)
+            self.assertLess(flags, flags_in(help_of(program, command)))
 
     def test_every_command_has_a_complete_page_with_exit_codes(self):
         todo = [[]]

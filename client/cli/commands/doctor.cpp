@@ -383,7 +383,8 @@ class Doctor {
   void check_directory() {
     const auto directory = migration::read_directory(s_.dir, source_options(s_));
     if (!directory) return bad("migrations", directory.error().message, "ls -l " + for_shell(s_.dir));
-    good("migrations", fmt::format("{} migrations, the last is {}", directory->size(), directory->back().id.value));
+    good("migrations", fmt::format("{} migration{}, the last is {}", directory->size(),
+                                   directory->size() == 1 ? "" : "s", directory->back().id.value));
     if (s_.database.empty()) return;
     auto opened = Migrations::open(context_);
     if (!opened) return;  // already reported

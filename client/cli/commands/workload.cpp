@@ -8,6 +8,13 @@
 #include "workload/export.h"
 
 namespace syzygy::cli {
+namespace {
+
+std::string counted_statements(std::size_t count, std::string_view kind) {
+  return fmt::format("{} {}statement{}", count, kind, count == 1 ? "" : "s");
+}
+
+}  // namespace
 
 int run_command(const Context& context, const WorkloadArgs&) {
   const Settings& s = context.settings;
@@ -31,11 +38,11 @@ int run_command(const Context& context, const WorkloadArgs&) {
   found.history_known = !found.applied.empty();
   fmt::print("{}", workload::workload_json(found));
 
-  context.reporter.info(
-      fmt::format("exported {} statements of the last {}; left out {} utility statements, and withheld {} that cannot "
-                  "be prepared or scrubbed",
-                  found.statements.size(), readable_duration(std::chrono::seconds(found.period_seconds)), found.utility,
-                  found.withheld));
+  context.reporter.info(fmt::format(
+      "exported {} of the last {}; left out {}, and withheld {} that cannot "
+      "be prepared or scrubbed",
+      counted_statements(found.statements.size(), ""), readable_duration(std::chrono::seconds(found.period_seconds)),
+      counted_statements(found.utility, "utility "), found.withheld));
   if (found.evictions > 0) {
     context.reporter.warn(
         fmt::format("pg_stat_statements has evicted its rarest entries {} times, so statements may be missing; raise "

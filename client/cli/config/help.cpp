@@ -9,7 +9,7 @@ namespace syzygy::cli {
 namespace {
 
 constexpr const char* kIntroduction =
-    R"(Every flag has an environment variable, SYZYGY_<FLAG> (--lock-timeout: SYZYGY_LOCK_TIMEOUT), and a key in
+    R"(Most flags have an environment variable, SYZYGY_<FLAG> (--lock-timeout: SYZYGY_LOCK_TIMEOUT), and a key in
 syzygy.toml (lock_timeout, at top level or under [migrate]). A flag overrides the variable, which overrides the file.
 
 Example, with target, daemon and regions in syzygy.toml, and DATABASE_URL, SYZYGY_REGION and SYZYGY_RELEASE set:
@@ -70,6 +70,63 @@ Examples, with target, daemon and regions in syzygy.toml:
 See syzygy migrate --help-all for all flags and the exit codes.
 )";
 
+constexpr const char* kCheckHelp = R"(Check that a branch's migrations can ship in one release
+Usage: syzygy check [OPTIONS] [DIRECTORY]
+
+Options:
+  --base TEXT           The git revision that the branch will be merged into [the default branch]
+  --strict              Also fail on lock hazards, and on any other lint error
+  --rows                Count the rows of the configured database that pending constraints would reject
+  --database TEXT       Lint with this database's tables and sizes
+  --output TEXT         text, json, github or markdown [text]
+
+Examples:
+  syzygy check                            # on a development machine
+  syzygy check --strict --output github   # annotations on the pull request
+  syzygy check --output markdown          # a comment for the pull request
+
+See syzygy check --help-all for all flags and the exit codes.
+)";
+
+constexpr const char* kRunHelp = R"(Run an instance of the application, and report its release
+Usage: syzygy run [OPTIONS] -- COMMAND...
+
+It waits for the release's pre-deploy migrations, starts the command, forwards signals to it, and reports when it has exited.
+
+Options:
+  --region TEXT         This region's name, one of the regions in syzygy.toml [SYZYGY_REGION]
+  --release TEXT        The release that this instance runs, e.g. v42 [SYZYGY_RELEASE]
+  --dir TEXT            The migrations directory [without one, the daemon's record of the release is used]
+  --database TEXT       Optional, and only read: postgresql://user@host/db or sqlite:app.db
+  --timeout DURATION    How long to wait for the release's pre-deploy migrations [30m]
+
+Example, with target, daemon and regions in syzygy.toml:
+  syzygy run -- ./server --port 8080
+
+See syzygy run --help-all for all flags and the exit codes.
+)";
+
+constexpr const char* kSplitHelp = R"(Split a migration into pre-deploy and post-deploy migrations
+Usage: syzygy split [OPTIONS] [FILE]
+
+Split only migrations that have not been applied anywhere. If split needs a flag, it says which.
+
+Options:
+  --diff                Write nothing; show what would be written
+  --since TEXT          Instead of a file: every migration without a stage marker added since this git revision
+  --default TEXT        Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION
+  --stage TEXT          Answer split's question with pre_deploy or post_deploy; LINE=STAGE answers one of several
+  --bridge-renames      Keep both names working until the post-deploy migration drops the old one
+  --database TEXT       Read the tables from this database, instead of from the earlier migrations
+
+Examples:
+  syzygy split migrations/0007_drop_email.sql --diff
+  syzygy split migrations/0008_rename.sql --bridge-renames
+  syzygy split migrations --since origin/main
+
+See syzygy split --help-all for all flags and the exit codes.
+)";
+
 constexpr const char* kSharedExitCodes =
     "Exit codes: 0 success; 2 usage; the others are listed by syzygy --help-all.\n";
 
@@ -121,7 +178,10 @@ void add_examples(CLI::App& app) {
 std::string short_help(const CLI::App& app) {
   const auto chosen = app.get_subcommands();
   if (chosen.empty()) return kProgramHelp;
-  return chosen.front()->get_name() == "migrate" ? kMigrateHelp : app.help();
+  static const std::map<std::string, const char*> kShortHelp = {
+      {"check", kCheckHelp}, {"migrate", kMigrateHelp}, {"run", kRunHelp}, {"split", kSplitHelp}};
+  const auto found = kShortHelp.find(chosen.front()->get_name());
+  return found != kShortHelp.end() ? found->second : app.help();
 }
 
 std::string full_help(const CLI::App& app) {

@@ -24,6 +24,7 @@ struct NeedsDirectory {
   bool operator()(const SchemaArgs&) const { return true; }
   bool operator()(const DriftArgs&) const { return true; }
   bool operator()(const CaptureArgs&) const { return true; }
+  bool operator()(const DoctorArgs&) const { return true; }
   bool operator()(const WaitArgs& args) const { return args.plan_hash.empty() && args.steps_file.empty(); }
   bool operator()(const CanDeployArgs& args) const { return s.release.empty() || args.directory_given; }
   bool operator()(const LintArgs& args) const { return args.paths.empty(); }
