@@ -27,6 +27,7 @@ kill          | -          | daemons, clients and stores killed at random moment
 sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
+advice        | newest     | each command, flag and marker that check and split print, followed to a release
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
 rows          | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
@@ -162,6 +163,11 @@ check_fleet() {
 check_split() {
   prepare_programs long
   in_venv -m tests.e2e.split_oracle --cases "${SYZYGY_SPLIT_CASES:-5000}" --seed "$SYZYGY_SEED" --jobs "$jobs"
+}
+
+check_advice() {
+  prepare_programs long
+  in_venv -m tests.e2e.advice_oracle
 }
 
 check_backfill() {

@@ -155,6 +155,7 @@ std::string rules_page() {
     out += behind("When:", rule->triggers) + "\n\n" + behind("Why:", rule->why) + "\n\nInstead:\n\n```sql\n" +
            std::string(rule->safe) + "\n```\n\nFires on (with the observed behaviour of PostgreSQL):\n\n```sql\n";
     for (const Example& example : rule->fires) {
+      if (&example != &rule->fires.front()) out += "\n";
       if (!example.before.empty()) out += "-- after a release with:\n" + indented(example.before, "--   ") + "\n";
       out += std::string(example.sql) + ";\n";
       if (const std::string seen = proof(*rule, example); !seen.empty()) out += "-- -> " + seen + "\n";

@@ -49,7 +49,7 @@ class Database:
         self.name = name
         self._postgres = postgres
         with postgres.connect("postgres") as connection:
-            connection.execute(f"CREATE DATABASE {name} OWNER {OWNER} TEMPLATE {template}")
+            connection.execute(f"CREATE DATABASE {name} OWNER {OWNER} TEMPLATE {template} STRATEGY FILE_COPY")
         self._loads = 0
         self.connect()
 

@@ -1,0 +1,150 @@
+"""Applies a release with `syzygy migrate`, and runs the split oracle's old and new code around its stages."""
+
+import itertools
+import re
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from random import Random
+
+from ..split_oracle.cases import Migrator
+from ..split_oracle.compare import schema_differences
+from ..split_oracle.history.applications import Code
+from ..split_oracle.history.exemptions import Exemptions
+from ..split_oracle.migrations import File, as_one_transaction, run_statements
+from ..split_oracle.results import Trace, Violation
+from ..split_oracle.servers import Database, start_postgres
+from ..split_oracle.snapshot import read_catalog
+from ..split_oracle.tables import APPLICATION
+from .advice import Draft
+from .author import Checkout
+from .subjects import Subject
+
+_MIGRATOR = Migrator("postgres", "UTC", "ISO, MDY")
+_STATEMENTS_OF_EACH_RELEASE = 12
+_FIRST_NUMBER = 1000
+_WIDENED_SEQUENCE = re.compile(r"_seq\"? is 'bigint .*, expected 'integer ")  # with its serial column, as docs/split.md says
+# A waiver names a harm if it says which release may suffer it.
+_NAMES = {
+    "old code": re.compile(r"old (or new )?code|running code|(both|either|one) release|old release"),
+    "new code": re.compile(r"new code|running code|(both|either|one) release|old code (writes|wrote)"),
+}
+
+
+class _CannotJudge(Exception):
+    """PostgreSQL rejects the original migration, even on empty tables, or it gives each database other values."""
+
+
+class Server:
+    """A PostgreSQL server, with a template for each history that subjects have."""
+
+    def __init__(self) -> None:
+        self._postgres = start_postgres("")
+        self._names = (f"copy_{number}" for number in itertools.count())
+        self._templates: dict[tuple[object, ...], str] = {}
+        self._admin = self._postgres.connect("postgres")
+        self._admin.execute(f"ALTER ROLE {APPLICATION} SUPERUSER; CREATE ROLE clerk")
+
+    def template_for(self, subject: Subject, checkout: Checkout) -> str:
+        """Empty if the earlier migrations cannot be applied. Overwrites the checkout's directory."""
+        if (key := (subject.format, *subject.earlier)) not in self._templates:
+            with closing(Database(self._postgres, next(self._names))) as database:
+                checkout.write_earlier()
+                applied = checkout.syzygy("migrate", "--local", "--database", database.url("postgres")).code == 0
+            self._templates[key] = database.name if applied else ""
+        return self._templates[key]
+
+    def copy(self, template: str, stack: ExitStack) -> Database:
+        database = Database(self._postgres, next(self._names), template)
+        stack.callback(self._admin.execute, f"DROP DATABASE {database.name} WITH (FORCE)")
+        return stack.enter_context(closing(database))
+
+    def close(self) -> None:
+        self._admin.close()
+        self._postgres.close()
+
+
+class Judge:
+    """Of the releases of one subject."""
+
+    def __init__(self, server: Server, subject: Subject, checkout: Checkout, trace: Trace) -> None:
+        self._server, self._name, self._checkout, self._trace = server, subject.name, checkout, trace
+        self._template = server.template_for(subject, checkout)
+        self.kept = self.waived = 0  # releases that keep the contract, and those that do a harm which their waiver named
+
+    def __call__(self, draft: Draft, waivers: list[str]) -> None:
+        try:
+            with ExitStack() as stack:
+                _Trial(self._server, self._template, stack, draft, Random(self._name), self._trace).run(self._checkout)
+            self.kept += 1
+        except _CannotJudge:
+            self._trace("not judged")
+        except Violation as violation:
+            names = _NAMES.get(violation.aspect.split(":")[0])
+            if not names or not any(names.search(waiver) for waiver in waivers):
+                raise
+            self._trace(f"waived: {violation.aspect}: {violation.detail}")
+            self.waived += 1
+
+
+class _Trial:
+    def __init__(self, server: Server, template: str, stack: ExitStack, draft: Draft, rng: Random, trace: Trace) -> None:
+        if not template or re.search(r"\brandom\(\)", draft.sql):
+            raise _CannotJudge
+        self._server, self._stack, self._rng, self._trace = server, stack, rng, trace
+        self._original = File("original", "".join(draft.migrations))
+        self._script = as_one_transaction(self._original)
+        self._numbers: Iterator[int] = itertools.count(_FIRST_NUMBER)
+        self._reference = server.copy(template, stack)  # for old code, and after the original migration for new code
+        self._old = Code(True, self._reference, self._script, rng, self._numbers)
+        self._fill_tables()
+
+    def _original_succeeds(self) -> bool:
+        return self._reference.would_succeed(_MIGRATOR, self._script)
+
+    def _fill_tables(self) -> None:
+        self._old.fill()
+        for table in reversed(self._old.tables):
+            if not self._original_succeeds():
+                self._reference.client.execute(f"TRUNCATE {table.sql} CASCADE")
+
+    def _copy(self) -> Database:
+        self._reference.close()  # a template must have no sessions
+        copy = self._server.copy(self._reference.name, self._stack)
+        self._reference.connect()
+        return copy
+
+    def _apply_original(self, database: Database) -> None:
+        if not self._original_succeeds() or run_statements(database, _MIGRATOR, self._original):
+            raise _CannotJudge
+
+    def run(self, checkout: Checkout) -> None:
+        migrated = self._copy()
+        self._apply_original(migrated)
+        catalog = read_catalog(migrated.client)
+        self._old.exemptions = Exemptions(self._script, read_catalog(self._reference.client), catalog)
+        self._old.allow_rows_added_in(migrated)
+        subject = self._copy()
+
+        _migrate(checkout, subject, "--pre-deploy")
+        for _ in range(_STATEMENTS_OF_EACH_RELEASE):
+            self._old.run(subject, self._trace, may_commit=self._original_succeeds)
+        self._old.compare(subject, "the pre-deploy stage")
+
+        self._apply_original(self._reference)
+        new = Code(False, self._reference, self._script, self._rng, self._numbers)
+        new.exemptions = self._old.exemptions
+        new.compare(subject, "the pre-deploy stage")
+        for _ in range(_STATEMENTS_OF_EACH_RELEASE):
+            new.run(subject, self._trace)
+
+        _migrate(checkout, subject, "--post-deploy")
+        new.compare(subject, "the post-deploy stage", in_the_end=True)
+        for difference in schema_differences(read_catalog(subject.client), catalog):
+            if not _WIDENED_SEQUENCE.search(difference.detail):
+                raise Violation(f"in the end: wrong {difference.aspect}", difference.detail)
+
+
+def _migrate(checkout: Checkout, database: Database, stage: str) -> None:
+    ended = checkout.syzygy("migrate", "--local", "--database", database.url("postgres"), stage)
+    if ended.code != 0:
+        raise Violation(f"migrate {stage} exits {ended.code}", ended.err)
