@@ -295,6 +295,7 @@ class Splits {
       return laid_out(format, migrations, migration, std::move(*split), *scoped);
     }
     const auto as_typed = [&](const migration::SplitOptions& typed) -> Result<migration::SplitVerdict> {
+      if (!typed.unclear) return attempt(typed);
       const auto assumed = migration::with_scoped_answers(migration, typed, attempt);
       if (!assumed) return std::unexpected(assumed.error());
       return attempt(*assumed);

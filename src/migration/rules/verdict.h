@@ -34,8 +34,8 @@ struct Objection {
   std::string statement;  // its beginning, on one line; empty if the objection is about the whole file
   std::string problem;    // "renames column name of table users to title: old code uses only the old name, ..."
   std::string question;   // of kNeedsDecision: "Does new code work with the old type?"
-  std::string
-      fix;  // what to run or write, as sentences without the last full stop; empty: `problem` is the whole message
+  // What to run or write, as sentences without the last full stop. Empty if `problem` is the whole message.
+  std::string fix;
   std::string alternative;          // the part of `fix` that changes the migration by hand; may be empty
   std::string consequences;         // of an unknown stage: like consequences_of_markers()
   Stage stage = Stage::kPreDeploy;  // of the migration, if it has one
@@ -71,7 +71,7 @@ ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std
                              const VerdictOptions& options);
 
 // What a stage marker in migrations[index] would leave broken or would accept, a line each and each after a newline:
-// "With pre_deploy: 0002.sql:1:20: drops column ...". REQUIRES: as judge_release(), with only that migration pending.
+// "With pre_deploy: 0002.sql:1:20: drops column ...". It is judged as a release of its own.
 std::string consequences_of_markers(const std::vector<Migration>& migrations, std::size_t index,
                                     const VerdictOptions& options);
 
