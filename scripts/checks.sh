@@ -29,6 +29,7 @@ fleet         | -          | simulated weeks of releases against the release gat
 team          | -          | a team that releases with the jobs of deploy/ci, and follows every message (SYZYGY_TEAM_RELEASES, 200)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 pgbouncer     | both       | a rename and a key change behind a PgBouncer that keeps prepared statements
+advice        | newest     | each command, flag and marker that check and split print, followed to a release
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
 rows          | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
@@ -199,6 +200,11 @@ check_pgbouncer() {
     export SYZYGY_TEST_PGBOUNCER=$PWD/build/pgbouncer/pgbouncer
   fi
   in_venv -m unittest -v tests.e2e.pgbouncer.test_prepared_statements
+}
+
+check_advice() {
+  prepare_programs long
+  in_venv -m tests.e2e.advice_oracle
 }
 
 check_backfill() {
