@@ -96,6 +96,8 @@ class Release:
             return [flags]
         if "--stage" in split.err and "--stage" not in given:
             return [["--stage", stage] for stage in STAGES]
+        if confirmations := [answer for answer in re.findall(r"If so, pass --stage (\d+=\w+)", split.err) if answer not in given]:
+            return [[word for answer in dict.fromkeys(confirmations) for word in ("--stage", answer)]]
         return [["--organize"]] if "--organize" in split.err and "--organize" not in given else []
 
     def _split_applies(self, expected: Snapshot) -> bool:
