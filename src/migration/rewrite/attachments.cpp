@@ -14,14 +14,14 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr const char* kGeneratedColumn = "generated column";
+constexpr const char* kGeneratedKind = "generated column";
 
 bool has_column(const ColumnUser& user, const ObjectName& table, const std::string& column) {
   return std::ranges::any_of(user.columns, [&](const UsedColumn& used) { return used.is(table, column); });
 }
 
 bool is_generated_column(const ColumnUser& user, const Action& action) {
-  return user.kind == kGeneratedColumn && user.object.name == action.part && same_object(user.table, action.object);
+  return user.kind == kGeneratedKind && user.object.name == action.part && same_object(user.table, action.object);
 }
 
 // Whether the action creates, drops, alters or renames the user itself.
@@ -232,7 +232,7 @@ void Attachments::read_columns(const JsonValue& node, const Analysis& analysis, 
       const std::string_view type = postgres::view(item.front(), "contype");
       if (type == "CONSTR_DEFAULT" && calls_nextval(value)) numbered_.push_back({table, name});
       if (type == "CONSTR_GENERATED")
-        add({kGeneratedColumn, {ObjectKind::kNone, "", name}, table, used_columns(value, table, analysis, schema)});
+        add({kGeneratedKind, {ObjectKind::kNone, "", name}, table, used_columns(value, table, analysis, schema)});
     }
     return false;
   });
