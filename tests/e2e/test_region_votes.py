@@ -82,6 +82,13 @@ class IdleRegions(TwoRegions):
         self.stop(self.shop.instance("eu", "v2"))
         self.ends(0, self.shop.run("", "v2", *advised, SYZYGY_RELEASE=""), "1 applied")
 
+    def test_nor_does_the_retry_of_a_job_that_was_cancelled_before_its_vote(self):
+        self.scale_to_zero("eu")
+        self.pre_deploy("eu", "v2")
+        self.pre_deploy("eu", "v1")
+        self.pre_deploy("eu", "v2")
+        self.deployed("eu", "v2", "not voting")
+
     def test_the_schedule_does_not_restore_the_vote_during_a_rollback(self):
         self.deploy("eu", "v2")
         self.pre_deploy("eu", "v1")

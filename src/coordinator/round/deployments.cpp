@@ -82,4 +82,11 @@ std::vector<ReleaseName> barred_releases(const Record& record, const PartyName& 
   return barred;
 }
 
+void note_begun_release(Record& record, const PartyName& party, const ReleaseName& release) {
+  const auto found = record.annex.deployments.find(party);
+  if (found == record.annex.deployments.end() || !found->second.undone.contains(release)) {
+    note_voted_release(record, party, release);
+  }
+}
+
 }  // namespace syzygy::round

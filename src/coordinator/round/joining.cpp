@@ -539,6 +539,7 @@ StepSet learn_set(Draft& draft, const Join& join) {
                                 join.manifest.has_value());
   if (narrows) narrow_ballot(draft, join.party, join.release, steps);
   if (join.manifest && (votes || narrows)) undo_votes(draft.record, join.party, steps);
+  if (is_pre_deploy(join)) note_begun_release(draft.record, join.party, join.release);
   if (!votes) return {};
   if (!is_pre_deploy(join)) {
     note_voted_release(draft.record, join.party, join.release);
