@@ -1,7 +1,7 @@
 # Weeks of continuous delivery against the real round code (docs/simulation.md).
 # The operator's advice is compiled in, because syzygy_api would also link the engine and syzygy_round. Both programs share these objects,
 # and each links its own round library.
-set(advice cause.cpp cause_text.cpp gathering_cause.cpp lock_wait.cpp release_cause.cpp release_status.cpp)
+set(advice alerts.cpp cause.cpp cause_text.cpp gathering_cause.cpp lock_wait.cpp release_cause.cpp release_status.cpp)
 list(TRANSFORM advice PREPEND ${CMAKE_SOURCE_DIR}/src/coordinator/api/)
 add_library(syzygy_fleet_advice OBJECT ${advice})
 add_library(syzygy_fleet OBJECT
