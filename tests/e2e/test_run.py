@@ -158,6 +158,9 @@ class Terminal(ShopTest):
         """Returns the process ID of `syzygy run`."""
         return int(self.type(b"$SYZYGY run -- $PYTHON -u reader.py " + suffix + b"\n", rb"parent (\d+)\s")[1])
 
+    def wait_for_reader(self, run):
+        wait_until("the command reads from the terminal", lambda: (group := os.tcgetpgrp(self.terminal)) != run and state_of(group) == "S")
+
     def finish(self, run):
         """The shell must get its terminal back."""
         os.kill(run, signal.SIGTERM)
@@ -178,6 +181,7 @@ class Terminal(ShopTest):
         for suffix in (b"", b"| cat"):
             with self.subTest(suffix):
                 run = self.start_reader(suffix)
+                self.wait_for_reader(run)
                 self.type(b"\x1a", b"Stopped")
                 self.type(b"fg\n", b"reader.py")
                 self.type(b"a line\n", b"read a line\\s+serving")

@@ -4,6 +4,8 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <utility>
+
 namespace syzygy::cli {
 namespace {
 
@@ -39,7 +41,7 @@ void JobControl::command_stopped(int signal) {
   if (!has_terminal() || (!needs_terminal && signal != SIGTSTP)) return;
   uses_terminal_ = uses_terminal_ || needs_terminal;
   reclaim();
-  if (!needs_terminal) {
+  if (std::exchange(suspends_, false) || !needs_terminal) {
     suspend_own_group();
   } else if (!is_foreground(::getpgrp())) {
     ::raise(SIGSTOP);

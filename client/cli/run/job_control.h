@@ -20,6 +20,8 @@ class JobControl {
 
   // The command leads `group`. An interactive one gets the terminal now, and any other when it first needs it.
   void started(pid_t group);
+  // SIGTSTP was passed on. It has no effect on a command that has just stopped for the terminal.
+  void suspension_forwarded() { suspends_ = true; }
   // Returns once the command has been continued, unless `signal` is not one of the terminal's.
   void command_stopped(int signal);
   // Takes the terminal back, if the command has it.
@@ -34,6 +36,7 @@ class JobControl {
   int terminal_ = -1;
   pid_t group_ = -1;
   bool uses_terminal_ = false;
+  bool suspends_ = false;  // the command's next stop counts as one by SIGTSTP
 };
 
 }  // namespace syzygy::cli

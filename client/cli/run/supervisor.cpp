@@ -133,6 +133,7 @@ void Supervisor::forward(int signal, bool from_terminal) {
   if (from_terminal && (signal == SIGTTIN || signal == SIGTTOU)) {
     job_.own_group_stopped();
   } else if (command_ > 0) {
+    if (signal == SIGTSTP) job_.suspension_forwarded();
     ::kill(from_terminal ? -command_ : command_, signal);
   } else if (signal == SIGTSTP) {
     job_.command_stopped(signal);
