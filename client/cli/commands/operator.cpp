@@ -5,6 +5,7 @@
 
 #include "base/escaping.h"
 #include "base/reasons.h"
+#include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
@@ -133,6 +134,16 @@ Result<std::vector<history::KnownStep>> directory_for(const Settings& settings, 
   return history::known_steps(*directory);
 }
 
+// Django reads only its own table, so it would run a step again that is recorded here. Its IDs are APP.NAME.
+Result<void> check_not_of_django(const history::Snapshot& snapshot, const Step& step) {
+  const std::string& id = step.id.value;
+  const bool names_app = id.contains('.') && id.find_first_of("0123456789") != 0;
+  if (!names_app || std::ranges::count(snapshot.foreign, "Django", &history::ForeignHistory::tool) == 0) return {};
+  return failure(ErrorCode::kInvalidArgument, "DJANGO_STEP",
+                 shown(id) + " must also be recorded in Django's history; instead, run: python manage.py " +
+                     "syzygyresolve " + for_shell(shown(id)) + " --as succeeded");
+}
+
 // The operator has verified that the interrupted step is complete. If later steps never began, the round becomes
 // FAILED instead, because a success would tell `wait` that they are applied. REQUIRES: claimed and attested.
 Result<void> record_interrupted(const Context& context, applier::Target& target, const Plan& plan,
@@ -144,6 +155,7 @@ Result<void> record_interrupted(const Context& context, applier::Target& target,
     if (!snapshot) break;
     const history::BegunStep* mark = applier::unfinished(*snapshot, step.id);
     if (mark == nullptr || mark->direction != step.direction) continue;
+    if (auto own = check_not_of_django(*snapshot, step); !own) return own;
     auto directory = directory_for(context.settings, *snapshot, step);
     if (!directory) return std::unexpected(directory.error());
     run.directory = std::move(*directory);

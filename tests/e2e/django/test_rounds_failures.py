@@ -170,6 +170,25 @@ class FailuresTest(RoundsCase):
         self.ended(shop, shop.together())
         self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill", "0003_size"], 1))
 
+    def test_the_program_does_not_record_a_migration_that_django_would_repeat(self) -> None:
+        shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
+        clusters = shop.together(SHOP_SQL=HOLD)
+        clusters.pop(shop.applier(clusters)).stop(signal.SIGKILL)
+        shop.release()
+        self.ended(shop, clusters, 84)
+        resolve = subprocess.run(
+            [os.environ["SYZYGY"], "resolve", "--target", shop.target, "--daemon", self.daemon.grpc, "--reason", "the row is there",
+             "--as", "succeeded", "--attest-stopped", "--database", f"postgresql://postgres@127.0.0.1:{self.postgres.port}/{shop.database}"],
+            capture_output=True, text=True, timeout=60,
+        )  # fmt: skip
+        self.assertEqual(resolve.returncode, 2, resolve.stderr)
+        (advice,) = re.findall(r"instead, run: python (.*)", resolve.stderr)
+        subprocess.run(
+            [sys.executable, *advice.split()], cwd=shop.scratch.path, env=shop.environment("eu-west"), check=True, capture_output=True
+        )
+        self.ended(shop, shop.together())
+        self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill"], 1))
+
     def test_outside_a_transaction_stopped(self) -> None:
         """A pod that is evicted and starts again does not run the first half a second time, until an operator allows it."""
         shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
