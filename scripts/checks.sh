@@ -231,7 +231,8 @@ check_faults() {
 check_formats() {
   install_packages java tools
   prepare_programs dev
-  SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-10} in_venv -m unittest -v tests.e2e.test_format_oracle
+  SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-10} in_venv -m unittest -v \
+    tests.e2e.test_format_oracle tests.e2e.test_format_steps
 }
 
 check_capture() {

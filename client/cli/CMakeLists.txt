@@ -21,6 +21,7 @@ syzygy_library(syzygy_cli
   commands/capture.cpp run/captured_checks.cpp run/tool_history.cpp
   commands/withdraw.cpp lint/merged_directory.cpp run/amended_steps.cpp run/merged_checks.cpp
   commands/verify.cpp lint/report.cpp
+  commands/abandon.cpp run/steps_checks.cpp
   commands/drift.cpp commands/schema.cpp output/drift_report.cpp run/replay_setup.cpp run/schema_file.cpp run/schema_stamp.cpp
   output/row_report.cpp run/row_checks.cpp run/inspected_target.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp

@@ -84,8 +84,8 @@ bool only_shows(const syzygy::cli::Invocation& invocation) {
 
 // These commands start by reading files and planning. Both can be slow, and neither checks the StopSource.
 bool begins_with_reading(const std::string& command) {
-  static const std::set<std::string> kThese{"plan",    "lint", "check",      "explain", "split",
-                                            "migrate", "wait", "can-deploy", "list",    "redo"};
+  static const std::set<std::string> kThese{"plan", "lint",       "check", "explain", "split",  "migrate",
+                                            "wait", "can-deploy", "list",  "redo",    "abandon"};
   return kThese.contains(command);
 }
 

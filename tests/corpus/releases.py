@@ -53,7 +53,8 @@ class Release:
             return Outcome.REFUSED if not applies else Outcome.DECISION if flags else Outcome.AFTER_SPLIT
         for stage in STAGES:
             with self._staged(stage):
-                if not self._problems():
+                # Where split refuses, the user also accepts the lock with an ignore comment.
+                if all(problem["reason"] == "STEPS_MISSING" for problem in self._problems()):
                     self._deploy(self.database)
                     return Outcome.DECISION
         self._migrate(self.database)

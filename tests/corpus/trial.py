@@ -108,7 +108,9 @@ class Trial:
         if [step["file"] for step in plan["steps"]] != [f"{self.checkout.directory}/{one.path}" for one in self.migrations]:
             raise Fault(f"syzygy plan has other files, or another order, than {self.project.format}")
         if self.options.released:
-            released = Program(self.options.released, self.checkout.root).run(*command, codes=(0, REFUSED))
+            config = self.checkout.root / "released.toml"
+            config.write_text((self.checkout.root / "syzygy.toml").read_text().replace("steps_files = true\n", ""))
+            released = Program(self.options.released, self.checkout.root).run(*command, "--config", config.name, codes=(0, REFUSED))
             if released.code == REFUSED:
                 self.report.notes.append("the released program refuses this directory, so the plans are not compared")
             elif differences := plan_differences(released.json(), plan):

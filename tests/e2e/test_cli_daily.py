@@ -31,7 +31,8 @@ class Init(ProjectTest):
             with self.subTest(directory):
                 project = self.repository(*noise, *(f"{directory}/{name}" for name in files))
                 self.ends(0, project.run("init"))
-                self.assertEqual(tomllib.loads((project.root / "syzygy.toml").read_text()), {"dir": directory, "format": format_name})
+                written = tomllib.loads((project.root / "syzygy.toml").read_text())
+                self.assertEqual(written, {"dir": directory, "format": format_name, "steps_files": True})
 
     def test_it_asks_when_it_cannot_tell(self):
         for directories in (["migrations/postgres", "migrations/sqlite"], ["my docs/examples"]):

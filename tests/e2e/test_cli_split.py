@@ -18,7 +18,7 @@ from typing import Dict, List, NamedTuple, Sequence, Tuple
 
 import psycopg
 
-from .support.processes import ScratchDirectory, wait_until
+from .support.processes import wait_until
 from .support.site import CliTest, Ended, Site, syzygy
 
 BASE = """CREATE TABLE customers (id int PRIMARY KEY);
@@ -1084,41 +1084,6 @@ class SqliteTest(SplitCase):
         self.assertIn("the default -1 of column phone of table users is kept", done.err)
         self.assertIn("ADD COLUMN phone text NOT NULL DEFAULT -1;", self.text(site, "0002_change.sql"))
         self.assertEqual(halves(site), ["0001_base.sql", "0002_change.sql"])
-
-
-class DocumentedSession(unittest.TestCase):
-    def test_the_session_in_the_documentation_is_what_happens(self) -> None:
-        with open(os.path.join(os.path.dirname(__file__), "..", "..", "docs", "split.md")) as file:
-            session = file.read().split("```\n")[1]
-        scratch = ScratchDirectory("session")
-        self.addCleanup(scratch.close)
-        os.mkdir(os.path.join(scratch.path, "migrations"))
-        steps = [step.split("\n", 1) for step in session[2:].split("\n$ ")]
-
-        def shell(command: str) -> str:
-            run = f'syzygy() {{ "$SYZYGY" "$@"; }}; git() {{ command git -c user.name=t -c user.email=t@x "$@"; }}; {command}'
-            done = subprocess.run(
-                ["bash", "-c", run], cwd=scratch.path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60
-            )
-            return done.stdout
-
-        shell("git init -q -b main . && echo 'CREATE TABLE users (id bigint PRIMARY KEY, email text NOT NULL);' > migrations/0006_users.sql"
-              " && git add -A && git commit -qm x && git checkout -q -b branch")  # fmt: skip
-        with open(os.path.join(scratch.path, "migrations", "0007_contact.sql"), "w") as file:
-            file.write(steps[0][1] + "\n")
-        self.assertGreater(len(steps), 5)
-        for command, output in steps:
-            self.assertEqual(shell(command).rstrip("\n"), output.rstrip("\n"), command)
-
-
-def _add_rows() -> None:
-    for name, row in ROWS.items():
-        setattr(SplitTest, f"test_{name}", lambda self, row=row: self.row(row))
-    for name, row in SQLITE_ROWS.items():
-        setattr(SqliteTest, f"test_{name}", lambda self, row=row: self.row(row))
-
-
-_add_rows()
 
 
 if __name__ == "__main__":

@@ -26,6 +26,7 @@ regions = ["eu", "us"]' >> syzygy.toml
 export SYZYGY_REGION=eu SYZYGY_RELEASE=v2
 syzygyd --store memory: 2> ../daemon.log &
 """
+WITH_STEPS = "echo 'steps_files = true' >> syzygy.toml\n"
 STOP_DAEMON = "kill %1\n"
 
 
@@ -68,7 +69,10 @@ class Pages(ExampleTest):
         self.follow([sh(PROJECT, REGIONS, before), *blocks, sh(STOP_DAEMON)], DATABASE_URL=self.url)
 
     def test_the_readmes_rename(self):
-        self.locally(examples("README.md", ""))
+        self.locally(examples("README.md", ""), WITH_STEPS)
+
+    def test_steps_files(self):
+        self.locally(examples("docs/steps.md", "The daily routine with Prisma or Drizzle", "Abandon a half-finished change"), WITH_STEPS)
 
     def test_a_lock_wait(self):
         report = """\

@@ -57,7 +57,7 @@ class Recipes(ExampleTest):
             done = subprocess.run(["bash", "-ec", script], cwd=here, env=env, capture_output=True, text=True, timeout=BOUND)
             self.assertEqual(done.returncode, 0, f"{script}\n{done.stdout}{done.stderr}")
 
-        shell(f"git init -q -b main; mkdir migrations\n{script_of(introduction)}syzygy migrate --local; git add .; git commit -qm shop")
+        shell(f"git init -q -b main; syzygy init\n{script_of(introduction)}syzygy migrate --local; git add .; git commit -qm shop")
         shell(f"{script_of(recipe)}syzygy check --base main; syzygy lint --since main; syzygy migrate --local --pre-deploy")
         table = rows(recipe)
         self.assertTrue(table)

@@ -9,16 +9,11 @@ import shutil
 from pathlib import Path
 from random import Random
 
-from .format_oracle.formats import HEAVY, LIGHT, Format
+from .format_oracle.formats import Format, chosen
 from .support.repository import Repository
 from .support.site import CliTest, Site, syzygy
 
 MIGRATIONS = 6
-
-
-def chosen() -> list[Format]:
-    names = os.environ.get("SYZYGY_FORMATS", "").split()
-    return [one for one in LIGHT + HEAVY if one.name in names or "all" in names] if names else list(LIGHT)
 
 
 class Oracle(CliTest):

@@ -31,11 +31,14 @@ PROJECT = {
     "0004_total.sql": "ALTER TABLE orders ADD COLUMN total bigint; UPDATE orders SET total = quantity * 100::bigint;",
     "0005_drop.sql": "ALTER TABLE orders DROP COLUMN remark;",
 }
-# Follows the real `split`, and disables the triggers that it writes.
-WITHOUT_TRIGGERS = """
+# Follows the real `split`, and disables the triggers that it writes. The sum is renewed, or `check` would report the edit.
+WITHOUT_TRIGGERS = r"""
 "$program" "$@" || exit
-if [ "$1" = split ]; then
-  find "${2%/*.sql}" -name '*.sql' -exec sed -i -E 's/ENABLE ALWAYS TRIGGER/DISABLE TRIGGER/' {} +
+steps=${2%.sql}.steps
+if [ "$1" = split ] && [ -f "$steps" ]; then
+  sed -i -E 's/ENABLE ALWAYS TRIGGER/DISABLE TRIGGER/' "$steps"
+  sum=$(sed -E '/^-- syzygy:steps /d; s/^\s+|\s+$//g; /^$/d' "$steps" | sha256sum | cut -c 1-16)
+  sed -i -E "/^-- syzygy:steps /s/ sum .*/ sum $sum/" "$steps"
 fi
 """
 

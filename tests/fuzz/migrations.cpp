@@ -14,6 +14,7 @@
 #include "migration/source/markers.h"
 #include "migration/source/order.h"
 #include "migration/source/source.h"
+#include "migration/source/steps.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/conditions.h"
@@ -233,6 +234,22 @@ SYZYGY_FUZZ_TARGET(markers) {
       text.substr(marked->up.text.size(), text.size() - marked->up.text.size() - marked->down->text.size());
   require(between.contains("syzygy:") && std::ranges::count(between, '\n') <= 1, "one line is between them", between);
   require(marked->down->first_line == line_of(text, marked->up.text.size()) + 1, "the way down begins in its line");
+}
+
+SYZYGY_FUZZ_TARGET(steps_file) {
+  migration::Migration original;
+  original.up.content = migration::source_of_steps(input);
+  const auto read = [&](std::string_view bytes) {
+    return migration::read_steps_file(migration::Dialect::kPostgres, std::string(bytes), "a.steps", original);
+  };
+  const migration::StepsFile file = read(input);
+  require(file.steps.empty() == file.refusal.has_value(), "a steps file has steps, or says why not", input);
+  if (file.refusal) return;
+  for (std::size_t number = 1; const migration::GeneratedStep& step : file.steps) {
+    const auto checksum = migration::read_step_checksum(step.up.content);
+    require(checksum && checksum->number == number++ && checksum->count == file.steps.size(),
+            "the checksum of a step gives its place", input);
+  }
 }
 
 SYZYGY_FUZZ_TARGET(journal) {

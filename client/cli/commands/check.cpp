@@ -23,10 +23,13 @@
 #include "client/cli/run/replay_setup.h"
 #include "client/cli/run/row_checks.h"
 #include "client/cli/run/schema_file.h"
+#include "client/cli/run/steps_checks.h"
+#include "migration/rules/steps_lint.h"
 #include "migration/rules/verdict.h"
 #include "migration/source/amendment.h"
 #include "migration/source/detect.h"
 #include "migration/source/formats.h"
+#include "migration/source/steps.h"
 #include "migration/source/text.h"
 
 namespace syzygy::cli {
@@ -61,6 +64,7 @@ Result<migration::Listing> as_merged(const Settings& settings, const std::string
       }
       continue;
     }
+    if (migration::may_be_steps_file(name)) listing->others[name] = bytes;
     if (!is_migration(name)) continue;
     auto text = migration::clean_text(bytes, name);
     if (!text) continue;  // not this branch's problem
@@ -76,9 +80,10 @@ Result<migration::Listing> as_merged(const Settings& settings, const std::string
 }
 
 bool is_pending(const Settings& settings, const BranchFiles& files, const migration::Migration& migration) {
-  const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
-  return files.added.contains(name) ||
-         (files.changed.contains(name) && (migration.repeatable || migration::is_amended(migration.up)));
+  const migration::Script& up = original_of(migration).up;
+  const std::string name = fs::path(up.path).lexically_relative(settings.dir).string();
+  return files.added.contains(name) || changes_steps(settings, files, migration) ||
+         (files.changed.contains(name) && (migration.repeatable || migration::is_amended(up)));
 }
 
 std::string reason_of(const migration::Objection& objection) {
@@ -117,15 +122,21 @@ void judge(const Settings& settings, const std::vector<migration::Migration>& mi
   const std::vector<bool> pending = pending_of(settings, migrations, files);
   const migration::ReleaseVerdict verdict =
       migration::judge_release(migrations, pending, {.dialect = options.dialect, .stages = settings.stages});
-  report.lint = migration::lint(migrations, pending, options);
+  report.lint = migration::lint_with_steps(migrations, pending, options);
   report.presentation = adapt_to_format(format, migrations, pending, report.lint);
   for (const migration::Objection& one : verdict.objections) {
     report.problems.push_back(problem_of(one));
+    if (const auto* about = migration::find_migration(migrations, one.id); about != nullptr && about->step > 0)
+      report.problems.back().message += "\n" + edit_advice(*about->steps_file);
     std::erase_if(report.lint.findings, [&](const migration::Finding& finding) {
       // The advice of any other finding would complete the loss.
       return finding.file == one.file &&
              (one.loses_data || (finding.rule->id == one.rule && finding.place.line == one.place.line));
     });
+  }
+  for (const Error& missing : missing_steps_files(settings, migrations, pending)) {
+    const auto is_its = [&](const CheckProblem& one) { return one.file == missing.metadata.at("file"); };
+    if (std::ranges::none_of(report.problems, is_its)) report.problems.push_back(problem_of(missing));
   }
   std::erase_if(report.lint.findings,
                 [](const migration::Finding& finding) { return finding.ignored_because.has_value(); });
@@ -146,11 +157,16 @@ bool make_plans(const Settings& settings, const std::vector<migration::Migration
   std::vector<migration::AppliedStep> applied;
   for (const migration::Migration& migration : migrations) {
     if (!is_pending(settings, files, migration)) applied.push_back({migration.id, "", std::nullopt});
+    // A merged migration can get its steps later. If the next ones have overtaken it, `migrate` says so.
+    const std::string name = fs::path(original_of(migration).up.path).lexically_relative(settings.dir).string();
+    request.allow_out_of_order |= !files.added.contains(name) && changes_steps(settings, files, migration);
   }
   const auto described = [&](const migration::PlannedStep& step) {
     const migration::Migration* migration = migration::find_migration(migrations, step.step.id);
     if (migration == nullptr) return CheckedFile{step.file, ""};
-    return CheckedFile{step.file, migration_summary(request.dialect, *migration), amendment_note(migration->up)};
+    const migration::Script& up = original_of(*migration).up;
+    return CheckedFile{up.path, migration_summary(request.dialect, *migration), amendment_note(up),
+                       migration->step > 0};
   };
   auto before = migration::make_plan(migrations, applied, request);
   if (!before) {
@@ -177,7 +193,7 @@ bool make_plans(const Settings& settings, const std::vector<migration::Migration
   for (const migration::PlannedStep& step : after->steps) {
     verdict.after.push_back(described(step));
     if (verdict.first_irreversible.empty() && step.step.stage != Stage::kPreDeploy)
-      verdict.first_irreversible = step.file;
+      verdict.first_irreversible = verdict.after.back().path;
   }
   return true;
 }
@@ -239,7 +255,11 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   const auto migrations = migration::read_listing(*listing, source);
   if (!migrations) {
     report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), *listing)));
-  } else if (make_plans(settings, *migrations, *files, report)) {
+    return kExitOk;
+  }
+  for (const Error& fault : faults_of_steps_files(settings, *files, *listing, *migrations))
+    report.problems.push_back(problem_of(fault));
+  if (make_plans(settings, *migrations, *files, report)) {
     const auto format = migration::choose_format(*listing, settings.format);
     judge(settings, *migrations, *files, format ? std::string((*format)->name) : "", *options, report);
   } else {

@@ -42,6 +42,7 @@ int run_command(const Context& context, const InitArgs& args);
 int run_command(const Context& context, const NewArgs& args);
 int run_command(const Context& context, const ListArgs& args);
 int run_command(const Context& context, const RedoArgs& args);
+int run_command(const Context& given, const AbandonArgs& args);
 int run_command(const Context& context, const CaptureArgs& args);
 int run_command(const Context& context, const WithdrawArgs& args);
 int run_command(const Context& context, const LintArgs& args);

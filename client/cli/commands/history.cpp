@@ -16,6 +16,7 @@
 #include "client/cli/run/migrations.h"
 #include "history/foreign.h"
 #include "history/ledger.h"
+#include "history/undo_record.h"
 #include "migration/source/amendment.h"
 
 namespace syzygy::cli {
@@ -81,6 +82,7 @@ int of_database(const Context& context) {
   if (!history) return fail(context, kExitDatabase, history.error());
   auto audit = (*target)->audit();
   if (!audit) return fail(context, kExitDatabase, audit.error());
+  std::erase_if(*audit, history::is_undo_entry);
   const auto snapshot = (*target)->snapshot();
   if (!snapshot) return fail(context, kExitDatabase, snapshot.error());
   if (context.settings.output == "json") {

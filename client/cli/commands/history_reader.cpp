@@ -6,6 +6,7 @@
 #include "base/step_order.h"
 #include "client/cli/run/accepted.h"
 #include "client/cli/run/migrations.h"
+#include "migration/plan/applied_steps.h"
 
 namespace syzygy::cli {
 
@@ -33,7 +34,7 @@ Result<Outstanding> HistoryReader::outstanding() {
   if (auto refusal = applier::refuses_unadopted(*snapshot, history::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
   history_ = applied_steps_for(directory_, *snapshot, target);
-  to_compare_ = with_backfills_as_pre_deploy(target);
+  to_compare_ = migration::with_implied_steps(directory_, with_backfills_as_pre_deploy(target));
   migration::PlanRequest request = request_;
   request.first_deployment = snapshot->first_deployment;
   request.server_version = snapshot->server_version;

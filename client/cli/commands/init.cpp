@@ -4,6 +4,8 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
+#include <iterator>
 
 #include "base/escaping.h"
 #include "base/shell.h"
@@ -18,6 +20,7 @@ namespace syzygy::cli {
 namespace {
 
 constexpr const char* kConfigurationFile = "syzygy.toml";
+constexpr const char* kAttributesFile = ".gitattributes";
 
 constexpr const char* kCapturedDirectory = "sql-migrations";
 
@@ -31,7 +34,21 @@ std::string configuration_text(const migration::DetectedProject& project, const 
   return "# Each key is a flag of syzygy. On a development machine, set DATABASE_URL and run: syzygy migrate "
          "--local\n" +
          toml_line("dir", project.directory.c_str()) + toml_line("format", project.format.c_str()) +
-         (settings.dialect.empty() ? "" : toml_line("dialect", settings.dialect.c_str()));
+         (settings.dialect.empty() ? "" : toml_line("dialect", settings.dialect.c_str())) +
+         "# split leaves each migration as it is, and writes a file of steps beside it. Earlier versions refuse "
+         "this.\n" +
+         toml_line("steps_files", true);
+}
+
+// Makes GitHub and GitLab show the steps files as generated. False if the attributes were not changed.
+bool mark_steps_as_generated() {
+  std::ifstream in(kAttributesFile, std::ios::binary);
+  const std::string old{std::istreambuf_iterator<char>(in), {}};
+  if (old.contains("*.steps ")) return false;
+  std::ofstream out(kAttributesFile, std::ios::binary | std::ios::app);
+  out << (old.empty() || old.ends_with('\n') ? "" : "\n")
+      << "*.steps linguist-generated gitlab-generated linguist-language=SQL\n";
+  return out.flush().good();
 }
 
 std::string capture_section(const capture::Preset& preset) {
@@ -94,6 +111,7 @@ int run_command(const Context& context, const InitArgs&) {
                 std::string("cannot write syzygy.toml: ") + std::strerror(failed) +
                     "; run this command in a directory that this user can write to");
   }
+  const char* attributes = mark_steps_as_generated() ? "; .gitattributes marks *.steps as generated" : "";
   const std::string evidence = shown(project->evidence);
   const std::string next =
       preset ? "syzygy capture, which records " + preset->name +
@@ -105,7 +123,9 @@ int run_command(const Context& context, const InitArgs&) {
   print_result(s,
                {{"file", kConfigurationFile}, {"dir", directory}, {"format", project->format}, {"evidence", evidence}},
                "wrote syzygy.toml: dir " + directory + ", format " + project->format +
-                   (evidence.empty() ? "" : " (detected from " + evidence + ")") + "\nnext: " + next);
+                   (evidence.empty() ? "" : " (detected from " + evidence + ")") +
+                   "\nsteps_files is on, so every region needs this version of syzygy or a later one" + attributes +
+                   "\nnext: " + next);
   return kExitOk;
 }
 

@@ -23,6 +23,7 @@
 #include "client/cli/run/run_end.h"
 #include "client/cli/run/step_gate.h"
 #include "client/cli/run/summaries.h"
+#include "migration/plan/applied_steps.h"
 
 namespace syzygy::cli {
 
@@ -81,10 +82,12 @@ Pending NativeRunner::to_pending(const CurrentPlan& current, const db::Identity&
     pending.plan->mutable_steps(i++)->set_name(whole_name(step));
   pending.binding = binding_of(identity, context_.settings.application);
   pending.snapshot = snapshot_of(current.snapshot, current.snapshot.recent, current.plan.last_known);
-  if (auto applied =
-          applied_list_of(applied_steps_for(migrations_.directory(), current.snapshot, migrations_.target()))) {
-    *pending.snapshot->mutable_applied() = std::move(*applied);
-  }
+  std::vector<migration::AppliedStep> history =
+      applied_steps_for(migrations_.directory(), current.snapshot, migrations_.target());
+  const std::size_t recorded = history.size();
+  history = migration::with_implied_steps(migrations_.directory(), std::move(history));
+  for (std::size_t i = recorded; i < history.size(); ++i) pending.snapshot->add_standing(history[i].id.value);
+  if (auto applied = applied_list_of(history)) *pending.snapshot->mutable_applied() = std::move(*applied);
   if (const Settings& s = context_.settings; !relied_on_ && s.revert_to.empty() && (s.vote || !s.release.empty())) {
     pending.manifest = manifest_of(migrations_.directory(), stage_hints(current.plan));
   }

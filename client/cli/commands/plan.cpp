@@ -16,6 +16,7 @@
 #include "migration/rules/tool_syntax.h"
 #include "migration/source/formats.h"
 #include "migration/source/project.h"
+#include "migration/source/steps.h"
 #include "migration/stage/unmatched.h"
 
 namespace syzygy::cli {
@@ -61,9 +62,12 @@ Result<std::vector<migration::AppliedStep>> assumed_applied(const Settings& sett
   if (args.since.empty() && settings.revert_to.empty()) return applied;
   const auto changed = args.since.empty() ? std::set<std::string>{} : changed_since(settings.dir, args.since);
   if (!changed) return std::unexpected(changed.error());
+  const auto is_changed = [&](const std::string& path) {
+    return changed->contains(fs::path(path).lexically_relative(settings.dir).string());
+  };
   for (const migration::Migration& migration : migrations) {
-    const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
-    if (!changed->contains(name)) applied.push_back({migration.id, migration.up.content, std::nullopt});
+    if (std::ranges::none_of(files_of(migration), is_changed))
+      applied.push_back({migration.id, migration.up.content, std::nullopt});
   }
   return applied;
 }

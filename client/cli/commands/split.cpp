@@ -13,6 +13,7 @@
 
 #include "base/escaping.h"
 #include "base/name.h"
+#include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/catalogue.h"
 #include "client/cli/lint/git.h"
@@ -27,8 +28,10 @@
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/split_verdict.h"
 #include "migration/rewrite/staged_write.h"
+#include "migration/rewrite/steps_layout.h"
 #include "migration/schema/replay.h"
 #include "migration/source/order.h"
+#include "migration/source/steps.h"
 #include "migration/source/text.h"
 #include "migration/sql/sqlite_replay.h"
 
@@ -57,18 +60,18 @@ int finish(const Context& context, const SplitArgs& args) {
 fs::path directory_of(const fs::path& file) {
   fs::path directory = file.parent_path();
   const fs::path name = file.filename();
-  if (!directory.empty() && (name == "migration.sql" || name == "up.sql" || name == "down.sql")) {
+  if (!directory.empty() && (name.stem() == "migration" || name.stem() == "up" || name == "down.sql")) {
     directory = directory.parent_path();
   }
   return directory.empty() ? "." : directory;
 }
 
-// The migration whose up or down script is this file.
-const migration::Migration* migration_of(const std::vector<migration::Migration>& migrations, const fs::path& file) {
+// The migration whose up script, down script or steps are in this file.
+migration::Migration* migration_of(std::vector<migration::Migration>& migrations, const fs::path& file) {
   std::error_code error;
   const auto same = [&](const std::string& path) { return fs::equivalent(path, file, error) && !error; };
   const auto found = std::ranges::find_if(migrations, [&](const migration::Migration& migration) {
-    return same(migration.up.path) || (migration.down && same(migration.down->path));
+    return std::ranges::any_of(files_of(migration), same) || (migration.down && same(migration.down->path));
   });
   return found == migrations.end() ? nullptr : &*found;
 }
@@ -103,6 +106,25 @@ Result<migration::SplitOptions> options_of(const Settings& settings, const Split
     options.defaults[named ? name : ""] = expression;
   }
   return options;
+}
+
+// The flags that shape the steps, for the command that writes them again. `options` has the prompted defaults too.
+// --stage is left out: once the migration is edited, it might answer a question that the author has not seen.
+std::string answers_of(const migration::SplitOptions& options) {
+  std::string flags;
+  for (const auto& [given, flag] : {std::pair{options.organize, " --organize"},
+                                    {options.bridge_renames, " --bridge-renames"},
+                                    {options.allow_triggers, " --allow-triggers"},
+                                    {options.allow_published, " --allow-published"},
+                                    {options.drop_defaults, " --drop-defaults"}}) {
+    if (given) flags += flag;
+  }
+  for (const auto& [column, expression] : options.defaults) {
+    const bool is_plain = column.find_first_of(" '\"()=") == std::string::npos;
+    const std::string name = is_plain ? column : "\"" + column + "\"";
+    flags += " --default " + for_shell(column.empty() ? expression : name + "=" + expression);
+  }
+  return flags;
 }
 
 // Replays the files to get SQLite's tables before the migration, and the migration's net effects.
@@ -157,6 +179,7 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
     const std::vector<migration::AppliedStep> history = history::applied_steps(*snapshot);
     std::vector<migration::Migration> matched = migrations;
     migration::match_history(matched, history);
+    matched = migration::as_written(std::move(matched));
     const migration::DirectoryOrder order(matched);
     for (const migration::AppliedStep& step : history) {
       if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
@@ -227,6 +250,10 @@ void add_to_listing(const migration::LaidFile& laid, migration::Listing& listing
   place->bytes = place->text == laid.bytes ? "" : laid.bytes;
 }
 
+bool has_current_steps(const migration::Migration& migration) {
+  return migration.steps_file && !migration.steps_file->refusal && !migration.steps_file->edited;
+}
+
 // A split that is not written yet.
 struct Draft {
   migration::SplitResult split;
@@ -246,19 +273,29 @@ class Splits {
         listing_(std::move(listing)) {}
 
   [[nodiscard]] const std::vector<migration::LaidFile>& files() const { return files_; }
+  // The steps files of migrations that no longer need any.
+  [[nodiscard]] const std::vector<std::string>& obsolete() const { return obsolete_; }
 
   // Reports what it finds, and returns an exit code.
   int add(const fs::path& file) {
     const auto format = migration::choose_format(listing_, settings_.format);
     if (!format) return fail(context_, plan_exit_code(format.error()), format.error().message);
-    const auto migrations = migration::read_listing(listing_, source_options(settings_));
+    auto migrations = migration::read_listing(listing_, source_options(settings_));
     if (!migrations) return fail(context_, plan_exit_code(migrations.error()), migrations.error().message);
-    const migration::Migration* migration = migration_of(*migrations, file);
+    writes_steps_ = settings_.steps_files || migration::has_steps_files(*migrations);
+    *migrations = migration::as_written(std::move(*migrations));
+    migration::Migration* migration = migration_of(*migrations, file);
     if (migration == nullptr) {
       return fail(context_, kExitPlan,
                   printable(file.string(), 4096) + " is not a migration of directory " + settings_.dir +
                       " (read in format " + std::string((*format)->name) + "); check --dir and --format");
     }
+    if (has_current_steps(*migration) && answers_of(options_).empty() && args_.answers.empty()) {
+      context_.reporter.info(migration->up.path + ": nothing to split: " + migration->steps_file->path +
+                             " is up to date");
+      return kExitOk;
+    }
+    if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
     migration::SplitOptions options = options_;
     const auto schema = schema_before(context_, *migrations, *migration, options.effects);
     if (!schema) return fail(context_, plan_exit_code(schema.error()), schema.error().message);
@@ -282,6 +319,9 @@ class Splits {
       if (!passed) return fail(context_, plan_exit_code(passed.error()), passed.error().message);
     }
     report(*draft, file, migration->up.path);
+    if (!writes_steps_ && !draft->files.empty() && !migration::tool_can_run(**format, draft->split))
+      warn_about_tool(**format);
+    if (draft->split.parts.empty() && migration->steps_file) obsolete_.push_back(migration->steps_file->path);
     for (migration::LaidFile& one : draft->files) keep_file(std::move(one));
     return kExitOk;
   }
@@ -333,8 +373,11 @@ class Splits {
     const std::vector<migration::SplitSource> sources = std::move(split.sources);
     if (split.parts.empty())
       return Draft{std::move(split), {}, migration::judge_split(migration, migrations, paths, sources, options)};
-    auto laid = migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split);
+    auto laid = writes_steps_
+                    ? steps_file_of(format, migration, split, options)
+                    : migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split);
     if (!laid) return std::unexpected(laid.error());
+    if (laid->empty() && writes_steps_) return Draft{std::move(split), {}, {}};
     migration::Listing listing = listing_;
     for (const migration::LaidFile& one : *laid) {
       add_to_listing(one, listing);
@@ -344,6 +387,25 @@ class Splits {
     if (!after) return std::unexpected(after.error());
     return Draft{std::move(split), std::move(*laid),
                  migration::judge_split(migration, *after, paths, sources, options)};
+  }
+
+  // None if the file is there already.
+  [[nodiscard]] Result<std::vector<migration::LaidFile>> steps_file_of(const migration::Format& format,
+                                                                       const migration::Migration& migration,
+                                                                       const migration::SplitResult& split,
+                                                                       const migration::SplitOptions& options) const {
+    auto file = migration::lay_out_steps(listing_, format, migration, split, answers_of(options));
+    if (!file) return std::unexpected(file.error());
+    if (file->bytes == file->was) return std::vector<migration::LaidFile>{};
+    return std::vector{std::move(*file)};
+  }
+
+  void warn_about_tool(const migration::Format& format) const {
+    context_.reporter.warn(std::string(format.name) +
+                           " runs migrations in a transaction, so it cannot apply the files that split writes for "
+                           "this one. Use syzygy migrate --local on development and test databases. Or restore the "
+                           "migration, add steps_files = true to syzygy.toml and split it again, which leaves the "
+                           "tool's files as they are");
   }
 
   void report(const Draft& draft, const fs::path& file, const std::string& path) const {
@@ -376,6 +438,8 @@ class Splits {
   migration::SplitOptions options_;
   migration::Listing listing_;  // as it will be
   std::vector<migration::LaidFile> files_;
+  std::vector<std::string> obsolete_;
+  bool writes_steps_ = false;  // instead of migrations
 };
 
 // The files of the branch's new migrations, in order. A stage marker is the author's decision, or that of an earlier
@@ -385,10 +449,10 @@ Result<std::vector<fs::path>> unmarked_files(const Settings& settings, const mig
   const auto migrations = migration::read_listing(listing, source_options(settings));
   if (!migrations) return std::unexpected(migrations.error());
   std::vector<fs::path> files;
-  for (const migration::Migration& migration : *migrations) {
+  for (const migration::Migration& migration : migration::as_written(*migrations)) {
     const fs::path path(migration.up.path);
-    if (!migration.up.stage && branch.added.contains(path.lexically_relative(settings.dir).string()))
-      files.push_back(path);
+    const bool is_open = migration.steps_file ? !has_current_steps(migration) : !migration.up.stage;
+    if (is_open && branch.added.contains(path.lexically_relative(settings.dir).string())) files.push_back(path);
   }
   return files;
 }
@@ -416,6 +480,20 @@ int write_split_files(const Context& context, const fs::path& directory,
     context.reporter.info((laid.replaces ? "rewrote " : "wrote ") + (directory / laid.name).string());
   }
   return kExitOk;
+}
+
+int remove_steps_files(const Context& context, const SplitArgs& args, const std::vector<std::string>& paths) {
+  for (const std::string& path : paths) {
+    std::error_code error;
+    if (args.check || args.diff) {
+      context.reporter.info(path + " is no longer needed, and split would remove it");
+    } else if (fs::remove(path, error)) {
+      context.reporter.info("removed " + path + ", which is no longer needed");
+    } else {
+      return fail(context, kExitPlan, "cannot remove " + path + ": " + error.message() + "; remove it by hand");
+    }
+  }
+  return args.check && !paths.empty() ? kExitFindings : kExitOk;
 }
 
 // Sets the directory from the file, unless --dir contains it. Returns an exit code.
@@ -482,6 +560,7 @@ int run_command(const Context& context, const SplitArgs& args) {
     if (code != kExitOk && code != kExitPlan) return code;
     refused = std::max(refused, code);
   }
+  refused = std::max(refused, remove_steps_files(context, args, splits.obsolete()));
   if (splits.files().empty()) return refused;
   const int code = args.check  ? kExitFindings
                    : args.diff ? show_diff(context, listing->path, splits.files())

@@ -20,6 +20,7 @@
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/replay_setup.h"
+#include "migration/source/steps.h"
 #include "migration/sql/builtins.h"
 #include "schema/down.h"
 #include "verify/findings.h"
@@ -41,7 +42,7 @@ Result<std::vector<std::string>> merged_ids(const std::string& path, const schem
   }
   std::vector<std::string> ids;
   for (const migration::Migration& one : directory) {
-    const std::string name = std::filesystem::path(one.up.path).lexically_relative(path).string();
+    const std::string name = std::filesystem::path(original_of(one).up.path).lexically_relative(path).string();
     if (!files->added.contains(name)) ids.push_back(one.id.value);
   }
   return ids;
@@ -195,6 +196,9 @@ Result<void> add_downs(const Context& context, VerificationInput& input, VerifyR
   std::vector<migration::AppliedStep> history;
   for (const std::string& id : input.applied) history.push_back({StepId{id}, "", std::nullopt});
   migration::match_history(directory, history);
+  // A down migration reverts the whole migration.
+  directory = migration::as_written(std::move(directory));
+  std::erase_if(history, [](const migration::AppliedStep& row) { return migration::is_later_step(row.id); });
   const migration::PlanRequest request = replay_request(context);
   const auto current = input.dump ? schema::Steps{} : schema::steps_of_history(directory, history, request);
   const auto pending = current ? schema::pending_steps(directory, history, request) : std::unexpected(current.error());

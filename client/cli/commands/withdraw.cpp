@@ -17,6 +17,7 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/detect.h"
 #include "migration/source/drizzle.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::cli {
 namespace {
@@ -56,7 +57,7 @@ class Amender {
       : settings_(settings), merged_(merged), listing_(std::move(listing)), reason_(trim(settings.reason)) {}
 
   Result<const Migration*> amend(const std::string& id, bool corrected) {
-    const Migration* before = migration::find_migration(merged_.migrations, StepId{id});
+    const Migration* before = migration::find_migration(merged_.migrations, migration::migration_id(StepId{id}));
     if (before == nullptr) {
       return failure(ErrorCode::kFailedPrecondition, "STEP_UNKNOWN",
                      shown(merged_.base + " has no migration " + id + " in " + settings_.dir) +
@@ -194,6 +195,13 @@ void warn_of_tool(const Context& context, const migration::Format& format) {
   }
 }
 
+// Removes the steps of a withdrawn migration. Returns the lines to print.
+std::string settle_steps(const migration::StepsFile& file, bool corrected) {
+  if (corrected) return "  to write its steps again, run: " + file.split_command() + "\n";
+  std::error_code error;  // `check` reports a file that remains
+  return std::filesystem::remove(file.path, error) ? "  removed " + shown(file.path) + "\n" : "";
+}
+
 }  // namespace
 
 int run_command(const Context& context, const WithdrawArgs& args) {
@@ -210,10 +218,12 @@ int run_command(const Context& context, const WithdrawArgs& args) {
   const char* verb = args.corrected ? "corrected" : "withdrawn";
   boost::json::array ids;
   std::string text;
+  std::vector<const migration::StepsFile*> outdated;
   for (const std::string& id : args.migrations) {
     const auto amended = amender.amend(id, args.corrected);
     if (!amended) return fail(context, kExitPlan, amended.error());
     ids.emplace_back((*amended)->id.value);
+    if ((*amended)->steps_file) outdated.push_back((*amended)->steps_file.get());
     text += shown((*amended)->id.value) + " is " + verb + "\n";
   }
   const std::vector<migration::StagedFile> files = std::move(amender).files();
@@ -225,6 +235,7 @@ int run_command(const Context& context, const WithdrawArgs& args) {
     paths.emplace_back(path);
     text += "  wrote " + path + "\n";
   }
+  for (const migration::StepsFile* file : outdated) text += settle_steps(*file, args.corrected);
   warn_of_tool(context, *merged->format);
   print_result(s, {{verb, ids}, {"written", paths}},
                text + "next: commit and deploy this. Until then, the earlier text can still run");

@@ -167,6 +167,12 @@ struct ListArgs {};
 
 struct RedoArgs {};
 
+struct AbandonArgs {
+  std::string migration;
+  bool ignore_gate = false;
+  bool by_hand = false;
+};
+
 struct LintArgs {
   std::vector<std::string> paths;  // a directory, or files of one
   std::string since;
@@ -252,6 +258,6 @@ using Arguments =
     std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs,
                  SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs, SeverArgs, LeaveArgs,
                  ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs,
-                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs, CaptureArgs, WithdrawArgs>;
+                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs, CaptureArgs, WithdrawArgs, AbandonArgs>;
 
 }  // namespace syzygy::cli

@@ -199,11 +199,16 @@ std::string read_tool(const toml::table& file, capture::Tool& tool) {
   return {};
 }
 
-std::string read_startup(const toml::table& file, std::optional<bool>& migrates) {
-  const toml::node* node = file.get("migrates_at_startup");
-  if (node == nullptr) return {};
-  migrates = node->value_exact<bool>();
-  return migrates ? "" : "migrates_at_startup in syzygy.toml must be true or false";
+// Facts about the project. They have no flags, so that no command can see them differently.
+constexpr std::array<std::string_view, 2> kProjectKeys = {"migrates_at_startup", "steps_files"};
+
+std::string read_project_keys(const toml::table& file, Settings& settings) {
+  for (const std::string_view key : kProjectKeys) {
+    if (file[key] && !file[key].is_boolean()) return std::string(key) + " in syzygy.toml must be true or false";
+  }
+  settings.migrates_at_startup = file["migrates_at_startup"].value<bool>();
+  settings.steps_files = file["steps_files"].value_or(false);
+  return {};
 }
 
 // Accepts lock-timeout, the spelling of flags and of the daemon's file, for lock_timeout. A section such as
@@ -292,13 +297,13 @@ std::string unknown_key(const toml::table& file, const std::map<std::string, std
   for (const auto& [command, known] : keys) all.insert(known.begin(), known.end());
   for (const auto& [node, value] : file) {
     const std::string key(node.str());
-    if (key == "stages" || key == "migrates_at_startup") continue;
+    if (key == "stages" || std::ranges::count(kProjectKeys, key) > 0) continue;
     if (const auto section = keys.find(key); section != keys.end() && value.is_table()) {
       for (const auto& [inner, unused] : *value.as_table()) {
         if (key == "lint" && inner.str() == "severity") continue;
         if (key == "capture" && std::ranges::count(kToolKeys, inner.str()) > 0) continue;
-        if (inner.str() == "migrates_at_startup") {
-          return "migrates_at_startup is under [" + key + "] in syzygy.toml; move it to the first line";
+        if (std::ranges::count(kProjectKeys, inner.str()) > 0) {
+          return std::string(inner.str()) + " is under [" + key + "] in syzygy.toml; move it to the first line";
         }
         if (!section->second.contains(std::string(inner.str()))) {
           return "the key " + std::string(inner.str()) + " under [" + key +
@@ -320,7 +325,7 @@ std::string read_tables(const toml::table& file, Settings& settings) {
   if (std::string wrong = read_stages(file, settings.stages); !wrong.empty()) return wrong;
   if (std::string wrong = read_left_out(file, settings.left_out); !wrong.empty()) return wrong;
   if (std::string wrong = read_tool(file, settings.tool); !wrong.empty()) return wrong;
-  if (std::string wrong = read_startup(file, settings.migrates_at_startup); !wrong.empty()) return wrong;
+  if (std::string wrong = read_project_keys(file, settings); !wrong.empty()) return wrong;
   return read_severities(file, settings.lint_severities);
 }
 

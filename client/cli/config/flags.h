@@ -121,7 +121,7 @@ inline constexpr const char* kExitCodesHelp =
 void declare_runs(CLI::App& app, Commands& commands, Settings& s);       // migrate, exec, wait, vote, ...
 void declare_operators(CLI::App& app, Commands& commands, Settings& s);  // status, target, history, ...
 void declare_files(CLI::App& app, Commands& commands, Settings& s);      // lint, explain, plan, split, check
-void declare_local(CLI::App& app, Commands& commands, Settings& s);      // init, new, list, redo
+void declare_local(CLI::App& app, Commands& commands, Settings& s);      // init, new, list, redo, abandon
 void declare_schemas(CLI::App& app, Commands& commands, Settings& s);    // schema, drift
 
 // Completes the settings of a command that can run without a daemon, once every source has been read. Returns an

@@ -1,4 +1,4 @@
-// Commands for development, which need no daemon: init, new, withdraw, list, redo. Also the rules of migrate --local.
+// Commands that need no daemon: init, new, withdraw, list, redo, abandon. Also the rules of migrate --local.
 #include "base/text.h"
 #include "client/cli/config/flags.h"
 
@@ -9,7 +9,7 @@ namespace {
 // application happens to set would change what the command does.
 bool reads_database_url(const Settings& s) {
   if (s.command == "history") return !s.subcommand.empty() || s.target.empty();
-  return s.local || s.command == "list" || s.command == "backfill" || s.command == "drift";
+  return s.local || s.command == "list" || s.command == "abandon" || s.command == "backfill" || s.command == "drift";
 }
 
 // A project that lists its regions has chosen DATABASE_URL for its deployments too, unless it passes --database "".
@@ -125,6 +125,20 @@ Without --database, DATABASE_URL is used. Exit codes: 0 success; 2 usage; 65 inv
 Without --database, DATABASE_URL is used. The file may have changed since it was applied.
 Exit codes: 0 success; 2 usage; 65 no down migration, or invalid migrations; 66 database error; 80 the migration failed;
 82 a daemon coordinates the database.)");
+
+  auto& abandonment = commands.arguments_of<AbandonArgs>("abandon");
+  CLI::App* abandon = add_project("abandon", "Take back the applied steps of a half-finished migration");
+  Flags& abandon_flags = commands.flags.at("abandon");
+  abandon->add_option("migration", abandonment.migration, "The migration, e.g. 0042")->required();
+  abandon->add_flag("--ignore-gate", abandonment.ignore_gate, "No release that has the migration is running");
+  abandon->add_flag("--by-hand", abandonment.by_hand, "The steps were undone by hand: only record that");
+  add_target(abandon_flags, s);
+  add_actor(abandon_flags, s);
+  abandon->footer(R"(Example:
+  syzygy abandon 0042 --database postgresql://orders@db/orders --dir migrations --reason "old rows do not convert"
+
+It needs no daemon, and refuses if a step has changed existing data or added a column that may hold some.
+Without --database, DATABASE_URL is used. Exit codes: 0 success; 2 usage; 65 refused; 66 database error; 80 a statement failed.)");
 }
 
 }  // namespace syzygy::cli

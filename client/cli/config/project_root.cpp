@@ -21,6 +21,7 @@ struct NeedsDirectory {
   bool operator()(const WithdrawArgs&) const { return true; }
   bool operator()(const ListArgs&) const { return true; }
   bool operator()(const RedoArgs&) const { return true; }
+  bool operator()(const AbandonArgs&) const { return true; }
   bool operator()(const VerifyArgs&) const { return true; }
   bool operator()(const SchemaArgs&) const { return true; }
   bool operator()(const DriftArgs&) const { return true; }

@@ -71,6 +71,7 @@ struct Settings {
   // The migrations, and which of them to plan.
   std::string dir;
   std::vector<std::string> left_out;  // top-level `exclude` in syzygy.toml: files that every command ignores
+  bool steps_files = false;           // only in syzygy.toml: `split` leaves a migration as it is, and writes its steps
   std::string format;
   std::vector<std::string> placeholders;  // NAME=VALUE, of Flyway
   std::string dialect;                    // "postgresql", "sqlite"; empty: by the database's URL

@@ -18,7 +18,9 @@
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/rules/linter.h"
+#include "migration/rules/steps_lint.h"
 #include "migration/source/files.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::cli {
 namespace {
@@ -139,25 +141,30 @@ struct FileSelection {
   }
 };
 
-// Deselects the migrations that --database has applied, and lets the rules see its catalog, which is kept in
-// `catalogue`.
-Result<void> consult_database(const Context& context, std::vector<migration::Migration>& migrations,
-                              std::vector<bool>& selected, Catalogue& catalogue, migration::LintOptions& options) {
-  const auto applied = applied_in(context);
-  if (!applied) return std::unexpected(applied.error());
-  migration::match_history(migrations, *applied);
-  for (std::size_t i = 0; i < migrations.size(); ++i) {
-    const auto is_this = [&](const migration::AppliedStep& step) { return same_id(step.id, migrations[i].id); };
-    selected[i] = selected[i] && std::ranges::none_of(*applied, is_this);
-  }
-  if (options.dialect != migration::Dialect::kPostgres) return {};
+// Returns the migrations that --database has applied, and lets the rules see its catalog, which is kept in `catalogue`.
+Result<std::vector<migration::AppliedStep>> consult_database(const Context& context, Catalogue& catalogue,
+                                                             migration::LintOptions& options) {
+  auto applied = applied_in(context);
+  if (!applied || options.dialect != migration::Dialect::kPostgres) return applied;
   auto read = read_catalogue(context.settings.database, context.settings.password_command);
   if (!read) return std::unexpected(read.error());
   catalogue = std::move(*read);
   options.catalogue = &catalogue.schema;
   options.server = catalogue.server;
   options.server_known = true;
-  return {};
+  return applied;
+}
+
+std::vector<bool> select_pending(const std::vector<migration::Migration>& migrations, const FileSelection& files,
+                                 const std::vector<migration::AppliedStep>& applied) {
+  std::vector<bool> selected;
+  selected.reserve(migrations.size());
+  for (const migration::Migration& migration : migrations) {
+    const auto is_this = [&](const migration::AppliedStep& step) { return same_id(step.id, migration.id); };
+    const auto is_chosen = [&](const std::string& path) { return files.contains(path); };
+    selected.push_back(std::ranges::any_of(files_of(migration), is_chosen) && std::ranges::none_of(applied, is_this));
+  }
+  return selected;
 }
 
 }  // namespace
@@ -183,16 +190,19 @@ int run_command(const Context& context, const LintArgs& args) {
     if (!since) return refuse(context, since.error().message);
     files.changed = std::move(*since);
   }
-  std::vector<bool> selected;
-  for (const migration::Migration& migration : migrations) selected.push_back(files.contains(migration.up.path));
   Catalogue catalogue;
+  std::vector<migration::AppliedStep> applied;
   if (!settings.database.empty()) {
-    const auto consulted = consult_database(context, migrations, selected, catalogue, *options);
+    auto consulted = consult_database(context, catalogue, *options);
     if (!consulted) return refuse(context, consulted.error().message);
+    applied = std::move(*consulted);
+    migration::match_history(migrations, applied);
   }
+  const std::vector<bool> selected = select_pending(migrations, files, applied);
 
   options->unseen = !listing->refused.empty();
-  const auto report = std::make_shared<migration::LintReport>(migration::lint(migrations, selected, *options));
+  const auto report =
+      std::make_shared<migration::LintReport>(migration::lint_with_steps(migrations, selected, *options));
   keep(report);
   for (const Error& error : listing->refused) {
     auto finding = migration::refused_file(error, *options);

@@ -6,6 +6,7 @@
 #include "client/cli/run/migrations.h"
 #include "migration/plan/stage_decider.h"
 #include "migration/source/amended_files.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::cli {
 namespace {
@@ -16,6 +17,7 @@ std::set<std::string> edited_files(const Settings& settings, const BranchFiles& 
   std::set<std::string> names = files.changed;
   names.insert(files.removed.begin(), files.removed.end());
   std::erase_if(names, [&](const std::string& name) {
+    if (migration::may_be_steps_file(name)) return false;
     const bool is_read = name.ends_with(".sql") || migration::wanted_beside(name);
     return !is_read || name.starts_with('.') || name.contains("/.") ||
            left_out.contains((std::filesystem::path(settings.dir) / name).string());
@@ -48,7 +50,9 @@ Result<std::vector<migration::Migration>> read_edited(const Settings& settings, 
   migration::SourceOptions options = source_options(settings);
   for (const std::string& name : removed) options.leave_out.insert((listing.path / name).string());
   if (listing.others.contains("atlas.sum")) listing.others["atlas.sum"] = migration::atlas_sum(listing);
-  return migration::read_listing(listing, options);
+  auto read = migration::read_listing(listing, options);
+  if (!read) return read;
+  return migration::as_written(std::move(*read));
 }
 
 const migration::Migration* with_same_file(const std::vector<migration::Migration>& directory,
@@ -61,6 +65,7 @@ const migration::Migration* with_same_file(const std::vector<migration::Migratio
 std::optional<Stage> stage_in(const Settings& settings, const std::vector<migration::Migration>& directory,
                               const migration::Migration& migration) {
   if (migration.up.cannot_run) return std::nullopt;
+  if (migration.steps_file && !migration.steps_file->refusal) return migration.steps_file->steps.front().up.stage;
   const migration::PlanRequest request = plan_request(settings);
   migration::planning::StageDecider stages(directory, request, std::nullopt, false);
   const migration::StageDecision& decision = stages.decision_of(migration);

@@ -17,7 +17,8 @@ namespace syzygy::cli {
 Result<migration::Listing> listing_at_merge_base(const Settings& settings, const std::string& base,
                                                  const BranchFiles& files, migration::Listing listing);
 
-// As read_listing(), but atlas.sum may be outdated, and Drizzle's journal may still list the `removed` files.
+// As read_listing(), but with the migrations as written. atlas.sum may be outdated, and Drizzle's journal may still
+// list the `removed` files.
 Result<std::vector<migration::Migration>> read_edited(const Settings& settings, migration::Listing listing,
                                                       const std::set<std::string>& removed = {});
 
@@ -25,7 +26,8 @@ Result<std::vector<migration::Migration>> read_edited(const Settings& settings, 
 const migration::Migration* with_same_file(const std::vector<migration::Migration>& directory,
                                            const migration::Migration& migration);
 
-// nullopt if it is unclear. REQUIRES: `migration` is an element of `directory`.
+// That of its first step, if it has steps; nullopt if it is unclear. REQUIRES: `migration` is an element of
+// `directory`.
 std::optional<Stage> stage_in(const Settings& settings, const std::vector<migration::Migration>& directory,
                               const migration::Migration& migration);
 

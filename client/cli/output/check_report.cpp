@@ -39,7 +39,17 @@ std::string base_name(const std::filesystem::path& path) {
 
 std::string file_names(const std::vector<CheckedFile>& files) {
   std::string text;
-  for (const CheckedFile& file : files) text += (text.empty() ? "" : ", ") + base_name(file.path) + file.note;
+  const CheckedFile* previous = nullptr;
+  for (const CheckedFile& file : files) {
+    if (previous != nullptr && previous->path == file.path) {
+      text += "\n                 " + file.summary;
+    } else {
+      const char* separator = previous != nullptr && previous->is_step ? "\n               " : ", ";
+      text += (previous == nullptr ? "" : separator) + base_name(file.path) + file.note;
+      if (file.is_step) text += ":\n                 " + file.summary;
+    }
+    previous = &file;
+  }
   return text.empty() ? "nothing" : text;
 }
 
@@ -55,7 +65,11 @@ std::string rollback_window(const CheckReport& report, const std::string& file) 
   const std::string condition = start_condition(report);
   if (report.first_irreversible.empty())
     return condition.empty() ? "at any time: the previous release is compatible with every migration" : condition;
-  return "until " + file + " starts: it and the later files assume that the previous release is gone" +
+  const auto is_its_step = [&](const CheckedFile& one) { return one.is_step && one.path == report.first_irreversible; };
+  const std::string start = std::ranges::any_of(report.after, is_its_step)
+                                ? "the post-deploy steps of " + file + " start: they"
+                                : file + " starts: it";
+  return "until " + start + " and the later files assume that the previous release is gone" +
          (condition.empty() ? "" : ". Before that, " + condition);
 }
 
@@ -137,7 +151,9 @@ std::string check_as_json(const CheckReport& report) {
   namespace json = boost::json;
   const auto paths = [](const std::vector<CheckedFile>& files) {
     json::array list;
-    for (const CheckedFile& file : files) list.emplace_back(file.path);
+    for (const CheckedFile& file : files) {
+      if (list.empty() || list.back().as_string() != file.path) list.emplace_back(file.path);
+    }
     return list;
   };
   json::array problems;

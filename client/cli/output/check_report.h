@@ -25,6 +25,7 @@ struct CheckedFile {
   std::string path;
   std::string summary;    // may be empty
   std::string note = {};  // follows its name: " (withdrawn)"
+  bool is_step = false;   // of the migration in `path`
 };
 
 struct CheckReport {

@@ -17,7 +17,9 @@
 #include "client/cli/run/release_verdict.h"
 #include "client/cli/run/schema_file.h"
 #include "client/cli/run/tool_history.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/plan/single_step.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::cli {
 namespace {
@@ -88,7 +90,7 @@ std::string direct_summary(const Settings& settings, const migration::MigrationP
   if (reverted > 0 && reverted < steps.size()) {
     return count_text(reverted, true) + ", " + count_text(steps.size() - reverted, false);
   }
-  return count_text(steps.size(), !settings.revert_to.empty()) + deferred_text(plan);
+  return count_text(steps.size(), reverted > 0 || !settings.revert_to.empty()) + deferred_text(plan);
 }
 
 class DirectRun {
@@ -221,9 +223,11 @@ class DirectRun {
     const std::vector<migration::Migration>& all = migrations_.directory();
     if (step.step.direction != Direction::kUp || !step.statements.empty() || step.step.id != all.back().id) return;
     if (!all.back().up.captured.records.empty()) return;
-    context_.reporter.warn(step.file + " has no statements, and is now recorded as applied. Before you edit it, run: " +
-                           migration::suggest(migration::suggested::kMigrate, command_flags(s_),
-                                              {"--revert-to", all.size() > 1 ? all[all.size() - 2].id.value : "zero"}));
+    context_.reporter.warn(
+        step.file + " has no statements, and is now recorded as applied. Before you edit it, run: " +
+        migration::suggest(
+            migration::suggested::kMigrate, command_flags(s_),
+            {"--revert-to", all.size() > 1 ? migration::migration_id(all[all.size() - 2].id).value : "zero"}));
   }
 
   const Context& context_;
@@ -237,12 +241,12 @@ class DirectRun {
 bool is_edit_of_last(const Error& error, const history::Snapshot& snapshot, Migrations& migrations) {
   const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   const migration::AppliedStep* last = migration::last_applied(applied);
-  if (error.reason != "STEP_CHANGED" || last == nullptr || !same_id(StepId{error.metadata.at("id")}, last->id)) {
+  if (error.reason != "STEP_CHANGED" || last == nullptr) return false;
+  const StepId id{error.metadata.at("id")};
+  if (!migration::belongs_to(last->id, id) || migration::whole_migrations(applied).half_finished.contains(id))
     return false;
-  }
   const auto then = migrations.target().local_step(*last);
-  return then &&
-         !migration::is_another_migration(*migration::find_migration(migrations.directory(), last->id), *last, *then);
+  return then && !migration::is_another_migration(*migration::find_migration(migrations.directory(), id), *last, *then);
 }
 
 }  // namespace

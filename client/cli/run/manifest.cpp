@@ -1,11 +1,13 @@
 #include "client/cli/run/manifest.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <utility>
 
 #include "base/name.h"
 #include "client/cli/run/convert.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::cli {
 namespace {
@@ -33,6 +35,11 @@ StageHints stage_hints(const migration::MigrationPlan& plan) {
 }
 
 std::optional<v1::Manifest> manifest_of(const std::vector<migration::Migration>& directory, const StageHints& hints) {
+  // A release contains the steps, also for a database that has applied their original.
+  const auto is_original = [](const migration::Migration& one) {
+    return one.step == 0 && one.steps_file && !one.steps_file->steps.empty();
+  };
+  if (std::ranges::any_of(directory, is_original)) return manifest_of(migration::as_steps(directory), hints);
   if (directory.size() > kPlanStepsMax) return std::nullopt;
   v1::Manifest manifest;
   bool lowest = true;  // no later migration has an id below the floor

@@ -12,6 +12,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/drizzle.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::cli {
 namespace {
@@ -114,7 +115,9 @@ class MergedChecker {
     const std::string restore = "restore it (" + restoring(before) + ")";
     if (migration::is_withdrawn(before.up)) return "\nIt was withdrawn, and only keeps its number; " + restore + ".";
     const std::string undo = restore + " and undo it in a new migration. " + kRestoredWillRun;
-    if (stage_in(settings_, merged, before) == Stage::kPreDeploy) {
+    const migration::StepsFile* file = before.steps_file.get();
+    const bool ends_later = file != nullptr && !file->refusal && file->steps.back().up.stage == Stage::kPostDeploy;
+    if (!ends_later && stage_in(settings_, merged, before) == Stage::kPreDeploy) {
       return "\nIt is pre-deploy, so it is applied wherever its release was deployed. In that case, " + undo +
              "\nIf it has failed or was never deployed, withdraw it: " + withdrawal(before);
     }
@@ -142,7 +145,7 @@ class MergedChecker {
 
   // Checking out the file that lists the migrations would drop the branch's own entries.
   [[nodiscard]] std::string restoring(const Migration& before) const {
-    std::vector<std::string> paths{before.up.path};
+    std::vector<std::string> paths = files_of(before);
     if (before.down && before.down->path != before.up.path) paths.push_back(before.down->path);
     const std::string journal(migration::kDrizzleJournal);
     const bool lacks_entry = files_.changed.contains(journal) && current(before) == nullptr;

@@ -155,6 +155,18 @@ migration::ProjectSchemas schemas_for(const Context& context, const migration::P
   return schemas;
 }
 
+// The steps file of a migration that is applied, and was deleted in a squash, does no harm.
+std::optional<Error> refuses_orphans(const std::vector<migration::OrphanedSteps>& orphans,
+                                     const std::vector<migration::AppliedStep>& applied) {
+  for (const migration::OrphanedSteps& orphan : orphans) {
+    const auto is_its_migration = [&](const migration::AppliedStep& row) {
+      return row.content.starts_with(orphan.source) || migration::is_step_of(row.content, orphan.source);
+    };
+    if (std::ranges::none_of(applied, is_its_migration)) return orphan.error;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 migration::SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes) {
@@ -200,6 +212,7 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   migrations.directory_ = std::move(*directory);
   for (const std::string& why : migration::unmatched(settings.stages, migrations.directory_))
     context.reporter.warn(why);
+  migrations.orphans_ = migration::orphaned_steps(*listing, source, migrations.directory_);
   migration::Project project = migration::project_of(*listing, source);
   listing = migration::Listing{};  // its texts may be large
   migrations.format_ = project.format;
@@ -222,7 +235,8 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
     migrations.default_schema_ = std::move(*check);
   }
   const auto shares = [](const migration::Migration& one) { return !one.number.empty() && one.id.value != one.number; };
-  if (std::ranges::any_of(migrations.directory_, shares)) {  // not every command goes on to plan
+  // Not every command goes on to plan.
+  if (std::ranges::any_of(migrations.directory_, shares) || migration::has_steps_files(migrations.directory_)) {
     const auto snapshot = migrations.target_->snapshot();
     if (!snapshot) return std::unexpected(snapshot.error());
     migration::match_history(migrations.directory_, history::applied_steps(*snapshot));
@@ -238,6 +252,7 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
     return std::unexpected(clear.error());
   }
   const std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
+  if (auto refusal = refuses_orphans(orphans_, applied)) return std::unexpected(std::move(*refusal));
   migration::PlanRequest request = request_;
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;

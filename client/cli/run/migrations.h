@@ -18,6 +18,7 @@
 #include "migration/plan/plan.h"
 #include "migration/plan/tool_steps.h"
 #include "migration/source/source.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::cli {
 
@@ -86,6 +87,7 @@ class Migrations {
 
   std::unique_ptr<applier::Target> target_;
   std::vector<migration::Migration> directory_;
+  std::vector<migration::OrphanedSteps> orphans_;
   migration::PlanRequest request_;
   db::TargetOptions options_;
   migration::ToolStepRules tool_rules_;

@@ -7,6 +7,7 @@
 
 #include "base/reasons.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/steps_checks.h"
 #include "migration/rules/verdict.h"
 
 namespace syzygy::cli {
@@ -37,15 +38,36 @@ std::vector<std::string> objection_texts(std::span<const migration::Objection> o
   return texts;
 }
 
-}  // namespace
+// A plan of both stages is not judged otherwise, but in an image without its steps files it would run a plain rename.
+Result<void> require_steps(const Settings& settings, const std::vector<migration::Migration>& directory,
+                           const std::vector<bool>& pending) {
+  if (!settings.steps_files || settings.local) return {};
+  std::vector<Error> missing = missing_steps_files(settings, directory, pending);
+  if (!settings.pre_deploy && !settings.post_deploy) {
+    const migration::VerdictOptions options{.dialect = dialect_of(settings), .stages = settings.stages};
+    for (const migration::Objection& one : migration::judge_release(directory, pending, options).objections) {
+      if (!one.stops_migrate || !one.split_has_recipe) continue;
+      missing.push_back({ErrorCode::kFailedPrecondition,
+                         "STEPS_MISSING",
+                         describe(one),
+                         {{"id", one.id.value}, {"file", one.file}, {"line", std::to_string(one.place.line)}},
+                         std::nullopt});
+    }
+  }
+  if (missing.empty()) return {};
+  std::string message =
+      "a pending migration needs a steps file, so none is applied. If the repository has it, check that the image "
+      "includes the files *.steps";
+  for (const Error& one : missing) message += "\n" + one.message;
+  missing.front().message = std::move(message);
+  return std::unexpected(std::move(missing.front()));
+}
 
-Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
-                           const migration::MigrationPlan& plan) {
+Result<void> require_verdict(const Context& context, const std::vector<migration::Migration>& directory,
+                             const std::vector<bool>& pending) {
   const Settings& settings = context.settings;
-  if (!settings.pre_deploy || !settings.revert_to.empty() || !plan.first_deployment_reason.empty()) return {};
-  const migration::ReleaseVerdict verdict =
-      migration::judge_release(directory, release_of(directory, plan),
-                               {.dialect = dialect_of(settings), .stages = settings.stages, .quit = context.quit});
+  const migration::ReleaseVerdict verdict = migration::judge_release(
+      directory, pending, {.dialect = dialect_of(settings), .stages = settings.stages, .quit = context.quit});
   if (context.quit.stop_requested()) {
     return failure(ErrorCode::kCancelled, reasons::kStopped,
                    "interrupted while planning; nothing was applied. Rerun this command to continue");
@@ -63,6 +85,18 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
   const migration::Objection& first = refused.front();
   return failure(ErrorCode::kFailedPrecondition, "BREAKS_RELEASE", std::move(message),
                  {{"id", first.id.value}, {"file", first.file}, {"line", std::to_string(first.place.line)}});
+}
+
+}  // namespace
+
+Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
+                           const migration::MigrationPlan& plan) {
+  const Settings& settings = context.settings;
+  if (!settings.revert_to.empty() || !plan.first_deployment_reason.empty()) return {};
+  const std::vector<bool> pending = release_of(directory, plan);
+  if (auto ships = settings.pre_deploy ? require_verdict(context, directory, pending) : Result<void>{}; !ships)
+    return ships;
+  return require_steps(settings, directory, pending);
 }
 
 Error with_losses_first(Error refusal, const std::vector<migration::Migration>& directory,

@@ -1,5 +1,6 @@
 #include "client/cli/run/row_checks.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/escaping.h"
@@ -8,6 +9,7 @@
 #include "client/cli/run/inspected_target.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/replay_setup.h"
+#include "migration/source/steps.h"
 #include "schema/drift.h"
 
 namespace syzygy::cli {
@@ -22,6 +24,11 @@ Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Durati
   snapshot->backfills.clear();  // a queued one has yet to write its rows, so it counts as pending
   const auto applied = applied_in(*database, *snapshot, files->directory);
   if (!applied) return std::unexpected(applied.error());
+  // The author's statements say what the rows must satisfy.
+  const auto has_not_begun = [&](const StepId& id) {
+    return std::ranges::none_of(*applied, [&](const migration::AppliedStep& row) { return same_id(row.id, id); });
+  };
+  files->directory = migration::as_written(std::move(files->directory), has_not_begun);
   const auto pending = schema::pending_steps(files->directory, *applied, replay_request(context));
   if (!pending) return std::unexpected(pending.error());
   const auto default_schema = database->target->default_schema();

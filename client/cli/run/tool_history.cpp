@@ -31,6 +31,7 @@ history::ListingGoal goal_after(const migration::MigrationPlan& plan, const Sett
   history::ListingGoal goal;
   for (const migration::Migration& migration : directory) {
     if (due.contains(migration.id)) break;
+    if (migration.step > 1) continue;  // the tool knows only the migration
     ++goal.count;
     const bool may_be_queued = migration.up.backfill && migration.up.backfill->background;
     if (deferred.contains(migration.id) || may_be_queued) goal.deferred.push_back(migration.id);
@@ -47,7 +48,8 @@ Result<history::ListingChange> record_deferred(const Settings& settings, Migrati
     if (!current) return std::unexpected(current.error());
     goal = goal_after(current->plan, settings, directory);
   } else if (const migration::Migration* last = migration::find_migration(directory, StepId{settings.revert_to})) {
-    goal.count = static_cast<std::size_t>(last - directory.data()) + 1;
+    const auto is_first = [](const migration::Migration& one) { return one.step <= 1; };
+    goal.count = static_cast<std::size_t>(std::count_if(directory.data(), last + 1, is_first));
   }
   return migrations.target().record_ahead(migrations.known(), goal, actor_of(settings));
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "migration/source/amendment.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::migration::planning {
 namespace {
@@ -85,7 +86,7 @@ Result<void> AppliedHistory::check_unchanged() const {
   for (const Migration& migration : migrations_) {
     const auto applied = applied_.find(migration.id);
     if (applied == applied_.end() || applied->second->content.empty()) continue;
-    if (migration.up.cannot_run) continue;
+    if (migration.up.cannot_run || read_step_checksum(applied->second->content)) continue;  // see check_steps()
     if (!same_file(applied->second->content, migration.up.content)) changed.push_back(&migration);
   }
   if (changed.empty()) return {};
@@ -170,10 +171,13 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
 }
 
 Result<void> AppliedHistory::check_number(const Migration& migration, const Read& read) const {
-  if (migration.repeatable || read.statements.empty()) return {};
+  if (migration.repeatable || read.statements.empty() || migration.step > 1) return {};
+  const Script& written = original_of(migration).up;
   for (const StepId& gone : not_in_directory_) {
-    if (is_repeatable(gone) || applied_.at(gone)->content != migration.up.content) continue;
-    const std::string& path = migration.up.path;
+    const std::string& content = applied_.at(gone)->content;
+    if (is_repeatable(gone) || is_later_step(gone)) continue;
+    if (content != written.content && !is_step_of(content, written.content)) continue;
+    const std::string& path = written.path;
     const std::string& id = migration.id.value;
     const auto at = path.find(id, path.rfind('/') + 1);
     const std::string back = at == std::string::npos ? "" : std::string(path).replace(at, id.size(), gone.value);

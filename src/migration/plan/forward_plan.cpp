@@ -11,6 +11,7 @@
 #include "migration/plan/stage_decider.h"
 #include "migration/plan/stage_question.h"
 #include "migration/source/amendment.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::migration::planning {
 namespace {
@@ -43,6 +44,7 @@ class ForwardPlanner {
     if (last == nullptr) last = history_.order().find(StepId{request_.to->value + std::string(kBaselineSuffix)});
     if (last == nullptr) return unknown_step(migrations_, "--to", *request_.to);
     std::size_t count = static_cast<std::size_t>(last - migrations_.data()) + 1;
+    while (last->step == 1 && count < migrations_.size() && migrations_[count].step > 1) ++count;
     // Flyway's B3__ also brings a database to version 3.
     while (count < migrations_.size() && migrations_[count].baseline &&
            same_id(migrations_[count].id, StepId{last->id.value + std::string(kBaselineSuffix)})) {
@@ -132,8 +134,9 @@ class ForwardPlanner {
   [[nodiscard]] std::string or_withdraw(const Error& refusal) const {
     const auto deferred = refusal.metadata.find("depends_on");
     if (request_.stage != PlanStage::kPreDeploy || !refusal.metadata.contains("depends_on_file")) return "";
-    return "\nIf " + deferred->second + " must not run after all, withdraw it: " +
-           suggest(suggested::kWithdraw, request_.command_flags, {deferred->second});
+    const std::string id = migration_id(StepId{deferred->second}).value;
+    return "\nIf " + id +
+           " must not run after all, withdraw it: " + suggest(suggested::kWithdraw, request_.command_flags, {id});
   }
 
   [[nodiscard]] std::string or_all_stages() const {

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "migration/plan/applied_history.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/plan/forward_plan.h"
 #include "migration/plan/revert_plan.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::migration {
 namespace {
@@ -25,13 +27,29 @@ MigrationPlan without_steps(const std::vector<Migration>& migrations, const plan
   return result;
 }
 
+// A migration that ran in steps is reverted as a whole, by its own down migration.
+Result<void> plan_revert_as_written(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
+                                    const PlanRequest& request, MigrationPlan& result) {
+  const WholeMigrations whole = whole_migrations(applied);
+  const std::vector<Migration> copy = has_steps_files(migrations) ? as_written(migrations) : std::vector<Migration>{};
+  const std::vector<Migration>& written = copy.empty() ? migrations : copy;
+  const planning::AppliedHistory history(written, whole.applied, request);
+  const StepId last = request.revert_to.value_or(StepId{});
+  const bool reverts_all = last.value == "zero";
+  for (const StepId& id : whole.half_finished) {
+    if (reverts_all || history.order().precedes(last, id))
+      return cannot_revert_half_finished(id, request.command_flags);
+  }
+  return planning::plan_revert(written, history, request, result);
+}
+
 }  // namespace
 
 void match_history(std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied) {
   std::vector<RecordedId> history;
   history.reserve(applied.size());
   for (const AppliedStep& step : applied) history.push_back({step.id.value, step.content});
-  assign_ids(migrations, history);
+  match_steps(migrations, history);
 }
 
 bool may_wait_for_backfill(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
@@ -50,10 +68,11 @@ Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const 
     return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID",
                    "--to and --revert-to cannot be used together; pass only one");
   }
+  if (auto same = check_steps(migrations, applied, request.command_flags); !same) return std::unexpected(same.error());
   const planning::AppliedHistory history(migrations, applied, request);
   if (auto same = history.check_unchanged(); !same) return std::unexpected(same.error());
   MigrationPlan result = without_steps(migrations, history, request);
-  const auto done = request.revert_to ? planning::plan_revert(migrations, history, request, result)
+  const auto done = request.revert_to ? plan_revert_as_written(migrations, applied, request, result)
                                       : planning::plan_forwards(migrations, applied, history, request, result);
   if (request.quit.stop_requested()) return planning::stopped();  // stages from an interrupted replay are unreliable
   if (!done) return std::unexpected(done.error());

@@ -100,7 +100,8 @@ struct MigrationPlan {
   std::optional<StepId> newer;           // the last of not_in_directory, if it follows all of the directory
 };
 
-// Gives migrations that share a number the ids under which they were applied (assign_ids()).
+// Gives migrations that share a number the ids under which they were applied (assign_ids()), and replaces the steps of
+// a migration whose original was applied (match_steps()), which changes the number of migrations.
 void match_history(std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied);
 
 // Whether a background backfill is queued or pending. Only then does make_plan() use PlanRequest::definitions.
@@ -111,7 +112,8 @@ bool may_wait_for_backfill(const std::vector<Migration>& migrations, const std::
 // followed by the queued backfills. Errors: kFailedPrecondition or kInvalidArgument; reasons STEP_CHANGED,
 // STEP_AMENDED, OUT_OF_ORDER, STAGE_AMBIGUOUS (never of a plan of both stages), PLAN_AMBIGUOUS, STEP_UNKNOWN,
 // BACKFILL_EDITED, BACKFILL_INCOMPLETE, DOWN_MISSING, REVERT_LEAVES_CHILD, REVERT_NOT_IN_DIRECTORY, PLAN_INVALID (to
-// and revert_to together, too many steps), STOPPED (kCancelled), and those of splitting and transactions.
+// and revert_to together, too many steps), STOPPED (kCancelled), and those of splitting, transactions and
+// applied_steps.h.
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                 const PlanRequest& request);
 

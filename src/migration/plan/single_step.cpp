@@ -5,7 +5,9 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/source/order.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::migration {
 namespace {
@@ -22,6 +24,9 @@ auto has_id(const StepId& id) {
   return [&id](const AppliedStep& step) { return same_id(step.id, id); };
 }
 
+// Without the words that the name of a step ends with.
+std::string_view name_as_written(std::string_view name) { return name.substr(0, name.find(" (")); }
+
 // The plan of that migration alone, whatever else is pending.
 Result<MigrationPlan> plan_only_up(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                    const Migration& migration, const PlanRequest& request) {
@@ -30,20 +35,22 @@ Result<MigrationPlan> plan_only_up(const std::vector<Migration>& migrations, con
   up.allow_out_of_order = true;
   auto plan = make_plan(migrations, applied, up);
   if (!plan) return plan;
-  std::erase_if(plan->steps, [&](const PlannedStep& step) { return !same_id(step.step.id, migration.id); });
+  std::erase_if(plan->steps, [&](const PlannedStep& step) { return !belongs_to(step.step.id, migration.id); });
   if (plan->steps.empty()) {
     return failure(ErrorCode::kFailedPrecondition, "PLAN_INVALID",
                    migration.up.path + ": migration " + migration.id.value +
                        " would not run in this database, because a baseline replaces it or it is a baseline that is "
                        "not needed; make the change in a new migration");
   }
-  plan->plan.steps = {plan->steps.front().step};
+  plan->plan.steps.clear();
+  for (const PlannedStep& step : plan->steps) plan->plan.steps.push_back(step.step);
   return plan;
 }
 
 // The plan that reverts that migration alone, whatever its file now contains.
 Result<MigrationPlan> plan_only_down(std::vector<Migration> migrations, const std::vector<AppliedStep>& applied,
-                                     std::size_t index, bool has_effects, const PlanRequest& request) {
+                                     const StepId& id, bool has_effects, const PlanRequest& request) {
+  const auto index = static_cast<std::size_t>(find_migration(migrations, id) - migrations.data());
   Migration& migration = migrations[index];
   if (!has_effects) {
     migration.down.emplace();
@@ -85,7 +92,8 @@ const AppliedStep* last_applied(const std::vector<AppliedStep>& applied) {
 }
 
 bool is_another_migration(const Migration& file, const AppliedStep& applied, const std::optional<AppliedFile>& then) {
-  return then && then->has_statements && then->name != file.name && !same_file(applied.content, file.up.content);
+  return then && then->has_statements && name_as_written(then->name) != name_as_written(file.name) &&
+         !same_file(applied.content, file.up.content);
 }
 
 Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, std::vector<AppliedStep> applied,
@@ -100,27 +108,30 @@ Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, s
                    "no migration of this directory is applied, so there is nothing to redo. To apply them, run: " +
                        suggest(suggested::kMigrate, request.command_flags));
   }
-  const Migration* last = find_migration(migrations, row->id);
+  const Migration* last = find_migration(migrations, migration_id(row->id));
   if (last == nullptr || is_another_migration(*last, *row, then)) return file_is_gone(*row, then, last);
 
   const bool has_effects = then ? then->has_statements : row->content != sha256_hex("");
-  auto revert =
-      plan_only_down(migrations, applied, static_cast<std::size_t>(last - migrations.data()), has_effects, request);
+  const WholeMigrations whole = whole_migrations(applied);
+  if (whole.half_finished.contains(last->id)) return cannot_revert_half_finished(last->id, request.command_flags);
+  auto revert = plan_only_down(as_written(migrations), whole.applied, last->id, has_effects, request);
   if (!revert && revert.error().reason != "DOWN_MISSING") return revert;
   // The second half is planned before the first runs, so that a mistake in the file reverts nothing.
-  std::erase_if(applied, has_id(last->id));
+  std::erase_if(applied, [&](const AppliedStep& step) { return belongs_to(step.id, last->id); });
   auto again = plan_only_up(migrations, applied, *last, request);
   if (!again) return again;
   if (!revert || (has_effects && revert->steps.back().statements.empty() && !again->steps.front().statements.empty())) {
     return failure(ErrorCode::kFailedPrecondition, "DOWN_MISSING",
-                   last->up.path + ": migration " + last->id.value +
+                   original_of(*last).up.path + ": migration " + last->id.value +
                        " has no down migration, so it cannot be redone. Write the statements that undo it in the "
                        "directory's format (-- syzygy:down, -- +goose Down, -- migrate:down, or a down file), or make "
                        "the change in a new migration",
                    {{"id", last->id.value}, {"file", last->up.path}});
   }
-  revert->plan.steps.push_back(again->steps.front().step);
-  revert->steps.push_back(std::move(again->steps.front()));
+  for (PlannedStep& step : again->steps) {
+    revert->plan.steps.push_back(step.step);
+    revert->steps.push_back(std::move(step));
+  }
   return revert;
 }
 
@@ -135,6 +146,10 @@ Result<Step> step_to_mark(const std::vector<Migration>& migrations, std::vector<
   if (std::ranges::any_of(applied, has_id(migration->id))) {
     return failure(ErrorCode::kAlreadyExists, "STEP_APPLIED",
                    "migration " + migration->id.value + " is already applied; nothing was changed");
+  }
+  if (migration->step == 1) {  // the database has what the original would have done
+    const auto is_this = [&](const StepId& one) { return same_id(one, id); };
+    return step_to_mark(as_written(migrations, is_this), std::move(applied), id, request);
   }
   // A file that cannot run has no checksum, and none is compared with it.
   const std::string& content = migration->up.content;

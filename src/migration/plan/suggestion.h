@@ -27,6 +27,7 @@ struct Command {
   unsigned groups = 0;  // of the flags that it needs
 };
 
+inline constexpr Command kAbandon{"abandon", kTarget | kDatabase | kDirectory | kReason};
 inline constexpr Command kBackfillCancel{"backfill cancel", kTarget | kDatabase | kDaemon | kReason};
 inline constexpr Command kBackfillResume{"backfill resume", kTarget | kDatabase | kDaemon};
 inline constexpr Command kBackfillRun{"backfill run", kTarget | kDatabase | kDirectory | kDaemon};

@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "migration/rewrite/undo.h"
 #include "migration/rules/ignore.h"
 #include "migration/source/formats.h"
 #include "migration/sql/readers.h"
@@ -248,6 +249,7 @@ Result<void> check_parts(const SplitDraft& draft) {
 
 Result<void> write_files(SplitDraft& draft) {
   write_up(draft);
+  for (DraftFile& file : draft.files) file.part.undo = undo_of(draft, file);
   if (draft.migration.down) {
     if (auto down = write_down(draft); !down) return down;
   }

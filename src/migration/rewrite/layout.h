@@ -16,6 +16,12 @@
 
 namespace syzygy::migration {
 
+// The comments with which a part begins: what it does, where it comes from, and its stage.
+std::string header_of(const SplitPart& part, const SplitResult& split, const std::string& lineage = {});
+
+// Whether the format's own tool can run the files that lay_out() writes.
+bool tool_can_run(const Format& format, const SplitResult& split);
+
 // REQUIRES: `migrations` are those of the listing, `migration` one of them, the split has parts. Errors
 // (kFailedPrecondition): reason SPLIT_NO_NUMBER, and those of writing.h.
 Result<std::vector<LaidFile>> lay_out(const Listing& listing, std::string_view format, Dialect dialect,

@@ -17,6 +17,7 @@
 #include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
+#include "migration/source/steps_file.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 
@@ -69,7 +70,8 @@ struct SplitPart {
   std::string down;
   bool down_no_transaction = false;
   std::vector<Purpose> purposes = {};  // of its statements
-  bool answered = false;               // one of SplitOptions::answers names its stage, which the file records
+  Undo undo = {.obstacle = "runs statements that have no automatic undo"};
+  bool answered = false;  // one of SplitOptions::answers names its stage, which the file records
 };
 
 // SQL of the result, and the author's statement that it comes from.

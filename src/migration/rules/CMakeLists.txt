@@ -1,5 +1,5 @@
 # One hazard per file; registry.cpp lists them.
-syzygy_library(syzygy_migration_rules enabled_rules.cpp ignore.cpp linter.cpp tool_syntax.cpp page.cpp registry.cpp messages.cpp
+syzygy_library(syzygy_migration_rules enabled_rules.cpp ignore.cpp linter.cpp steps_lint.cpp tool_syntax.cpp page.cpp registry.cpp messages.cpp
   add_not_null_column.cpp attach_partition.cpp bad_ignore.cpp char_column.cpp check_scan.cpp cluster.cpp
   column_twice.cpp create_index.cpp create_partition.cpp create_trigger.cpp default_dropped_at_once.cpp
   delete_everything.cpp detach_partition.cpp domain_column.cpp domain_constraint.cpp drop_cascade.cpp drop_column.cpp

@@ -240,7 +240,9 @@ std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migration
     const Waiver waiver =
         std::ranges::binary_search(unwaived, index) ? Waiver::kNone : waiver_of(migration, decision, options);
     std::vector<Objection> objections;
-    for (; finding != report.findings.end() && finding->file == migration.up.path; ++finding) {
+    // The steps of a migration share a file.
+    for (; finding != report.findings.end() && finding->file == migration.up.path && finding->id == migration.id;
+         ++finding) {
       if (auto objection = objection_to(*finding, decision, waiver, options))
         objections.push_back(std::move(*objection));
     }
@@ -366,6 +368,8 @@ ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std
   }
   return verdict;
 }
+
+bool is_release_hazard(const Rule& rule) { return hazard_of(&rule) != nullptr; }
 
 std::string consequences_of_markers(const std::vector<Migration>& migrations, std::size_t index,
                                     const VerdictOptions& options) {

@@ -20,6 +20,8 @@
 
 namespace syzygy::migration {
 
+struct Rule;
+
 inline constexpr std::size_t kObjectionStatementBytesMax = 160;
 
 // From best to worst.
@@ -69,6 +71,9 @@ struct VerdictOptions {
 // REQUIRES: equal sizes, read_directory()'s order, and pending migrations that can be split into statements.
 ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
                              const VerdictOptions& options);
+
+// Whether the findings of this rule are objections.
+bool is_release_hazard(const Rule& rule);
 
 // What a stage marker in migrations[index] would leave broken or would accept, a line each and each after a newline:
 // "With pre_deploy: 0002.sql:1:20: drops column ...". It is judged as a release of its own.

@@ -8,6 +8,7 @@
 #include "migration/source/order.h"
 #include "migration/source/other_tools.h"
 #include "migration/source/source.h"
+#include "migration/source/steps.h"
 #include "migration/source/text.h"
 
 namespace syzygy::migration {
@@ -76,7 +77,7 @@ class Lister {
                       "run syzygy split --finish " +
                           path.string());
       }
-      if (name.starts_with('.')) continue;  // an editor's swap file, .gitkeep
+      if (name.starts_with('.') && !may_be_steps_file(name)) continue;  // an editor's swap file, .gitkeep
       if (deep_ && depth < kDepthMax && entry.is_directory(error) && !entry.is_symlink(error)) {
         if (auto done = folder(entry.path(), prefix + name + "/", depth + 1); !done) return done;
         continue;
@@ -101,7 +102,9 @@ class Lister {
                         " files (the limit); squash the old ones into one, or give another --dir");
     }
     if (ending != ".sql" || holds_sql(entry)) {
-      auto bytes = wanted_beside(name) ? read(entry.path()) : Result<std::string>("");
+      std::error_code error;
+      const bool wanted = wanted_beside(name) || (may_be_steps_file(name) && entry.is_regular_file(error));
+      auto bytes = wanted ? read(entry.path()) : Result<std::string>("");
       if (!bytes) return std::unexpected(bytes.error());
       listing_.others.emplace(holds_sql(entry) ? name + "/" : name, std::move(*bytes));
       return {};
@@ -351,6 +354,7 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
                       std::to_string(kMigrationsMax) + "; squash the old ones into one");
   }
   if (auto done = order_and_identify(*migrations, **format); !done) return std::unexpected(done.error());
+  take_steps_files(listing, options.dialect, *migrations);
   return migrations;
 }
 

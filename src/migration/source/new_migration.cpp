@@ -7,6 +7,7 @@
 
 #include "base/name.h"
 #include "migration/source/detect.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::migration {
 namespace {
@@ -129,7 +130,7 @@ Result<NewMigration> new_migration(const std::filesystem::path& directory, const
   const Format& format = **chosen;
   std::vector<Migration> migrations;
   if (auto read = read_listing(*listing, of_format)) {
-    migrations = std::move(*read);
+    migrations = as_written(std::move(*read));
   } else if (read.error().reason != "MIGRATIONS_EMPTY") {
     return std::unexpected(read.error());
   }

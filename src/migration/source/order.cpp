@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "migration/source/step_identity.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -58,7 +60,8 @@ const Migration* holder_of_number(const std::vector<Migration*>& group, const Re
   const Migration* first = nullptr;
   for (const Migration* one : group) {
     if (recorded.contains(long_id(*one))) continue;
-    if (applied != recorded.end() && applied->second == one->up.content) return one;
+    const std::string& content = one->up.content;
+    if (applied != recorded.end() && (applied->second == content || is_step_of(applied->second, content))) return one;
     if (first == nullptr) first = one;
   }
   return first;

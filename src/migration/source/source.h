@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <filesystem>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -51,6 +52,8 @@ struct Script {
   friend bool operator==(const Script&, const Script&) = default;
 };
 
+struct StepsFile;
+
 struct Migration {
   StepId id;         // its number as written: "0004", "20240131093000", "1.2"; repeatable: "R__views@5d41402abc4b"
   std::string name;  // "add_email"; may be empty
@@ -70,6 +73,9 @@ struct Migration {
   bool text_order = false;    // its tool sorts versions as text
   bool any_order = false;     // refinery's U4__, which may be applied after later migrations
   bool records_text = false;  // its tool's history stores the statements (Supabase)
+  // The migration's steps file, if it has one. `step` counts from 1; it is 0 if this is the original (steps.h).
+  std::shared_ptr<const StepsFile> steps_file = nullptr;
+  std::size_t step = 0;
 
   friend bool operator==(const Migration&, const Migration&) = default;
 };
@@ -85,7 +91,8 @@ struct SourceOptions {
   std::vector<std::string>* notes = nullptr;  // receives a line for each skipped file
 };
 
-// Returns the migrations in their tool's order (order.h), never none. Errors (kInvalidArgument, kFailedPrecondition,
+// Returns the migrations in their tool's order (order.h), never none, and in place of one that has a steps file its
+// steps (steps.h). Errors (kInvalidArgument, kFailedPrecondition,
 // kPermissionDenied, kResourceExhausted; reasons MIGRATIONS_MISSING, _EMPTY, _UNREADABLE, _TWO_OF_ONE_NUMBER,
 // _BAD_NAME, _BAD_MARKER, _BAD_TEXT, _TOO_LARGE, _FORMAT, _CHECKSUM; metadata "path", "line") name the files and a fix,
 // and map to exit code 65. Errors about one file are also lint findings: see rules/fingerprint.h before rewording one.

@@ -11,6 +11,7 @@
 #include "db/pacing.h"
 #include "history/captured_table.h"
 #include "history/foreign.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
 namespace {
@@ -216,6 +217,7 @@ std::string left_unfinished(const history::BegunStep& mark, const migration::Com
 std::string kept_table_stays(const history::Snapshot& snapshot) {
   const history::AppliedRow* last = nullptr;
   for (const history::AppliedRow& row : snapshot.applied) {
+    if (migration::is_later_step(row.step.id)) continue;
     if (last == nullptr || compare_ids(row.step.id.value, last->step.id.value) > 0) last = &row;
   }
   for (const history::ForeignHistory& kept : snapshot.foreign) {

@@ -14,6 +14,7 @@
 #include "capture/workbench.h"
 #include "db/pacing.h"
 #include "history/captured_table.h"
+#include "migration/source/steps_file.h"
 #include "schema/compare.h"
 
 namespace syzygy::capture {
@@ -34,6 +35,8 @@ Result<schema::Directory> read_with(const CaptureOptions& options, const std::ve
   migration::Listing listing = options.listing;
   for (const CapturedFile& file : files) listing.files.push_back({file.name, listing.path / file.name, file.text, {}});
   if (listing.files.empty()) return schema::Directory{};
+  // The tool is compared with the originals, also while their steps are outdated.
+  std::erase_if(listing.others, [](const auto& other) { return migration::may_be_steps_file(other.first); });
   auto directory = migration::read_listing(listing, {.format = std::string(migration::kPlain.name)});
   if (!directory) return std::unexpected(with_capture_advice(directory.error(), listing));
   const auto table = history::captured_table_of(*directory);

@@ -9,6 +9,7 @@
 #include "history/foreign/tool.h"
 #include "history/ledger.h"
 #include "migration/source/order.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::history {
 namespace {
@@ -290,6 +291,7 @@ std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable&
                                        Duration took, const std::string& who) {
   const ForeignTool* tool = foreign_tool(kept.tool);
   if (tool == nullptr || tool->keep == nullptr) return {};
+  if (migration::is_later_step(step.id)) return {};  // the first step has written the row
   const KnownStep* found = find(directory, step.id);
   const KeptStep done{.db = db,
                       .table = kept.table,
@@ -307,7 +309,7 @@ std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable&
 
 ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const std::vector<StepId>& applied) {
   std::set<std::string> keys;
-  for (const StepId& id : applied) keys.insert(step_key(id));
+  for (const StepId& id : applied) keys.insert(step_key(migration::migration_id(id)));
   std::size_t prefix = 0;
   while (prefix < directory.size() && keys.erase(step_key(directory[prefix].id)) != 0) ++prefix;
   // A single version cannot represent a step that is applied above a gap, or that this directory lacks.

@@ -6,6 +6,8 @@
 
 #include "db/pacing.h"
 #include "db/shared_sql.h"
+#include "history/undo_record.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::history {
 namespace {
@@ -490,6 +492,9 @@ db::Sql<void> Ledger::forget_claims() {
 db::Sql<void> Ledger::write_begun(const RunInfo& run, const Step& step) {
   if (auto gone = forget_begun(step.id); !gone) return gone;
   if (auto noted = note_if_amended(run, step); !noted) return noted;
+  if (const auto undo = undo_entry(run, step)) {
+    if (auto noted = write_audit(*undo); !noted) return noted;
+  }
   return write(ledger_sql(db_, "begin step"),
                {application_, step_key(step.id), step.id.value, std::string(to_string(step.direction)), run.round.value,
                 text_of(run.token), run.incarnation.value});
@@ -534,7 +539,28 @@ db::Sql<void> Ledger::write_reverted(const std::string& key, std::string_view wh
                {application_, key});
 }
 
+db::Sql<void> Ledger::write_later_steps_reverted(const StepId& id, const std::string& who) {
+  const std::string prefix = step_key(id) + std::string(migration::kStepInfix);
+  const std::string later = "substr(key, 1, length(cast($2 as text))) = $2";
+  const std::string history = t("history");
+  auto done = write("delete from " + t("begun") + " where application = $1 and " + later, {application_, prefix});
+  if (!done) return done;
+  done = write("insert into " + history +
+                   " (application, step, key, direction, stage, content, who, at, took_ms, round, token, adopted) "
+                   "select application, step, key, 'down', '', '', $3, " +
+                   db_.now() + ", 0, '', 0, true from " + history + " where " + kIsApplied + " and " + later +
+                   " order by seq desc",
+               {application_, prefix, who});
+  if (!done) return done;
+  return write("update " + history + " set reverted_by = (select max(seq) from " + history +
+                   " where application = $1) where " + kIsApplied + " and " + later,
+               {application_, prefix});
+}
+
 db::Sql<void> Ledger::write_history(const RunInfo& run, const Step& step, Duration took) {
+  if (step.direction == Direction::kDown) {
+    if (auto reverted = write_later_steps_reverted(step.id, run.who); !reverted) return reverted;
+  }
   const std::string key = step_key(step.id);
   std::string insert = ledger_sql(db_, "history");
   fill_in(insert, "$8", db_.took(took));
@@ -566,6 +592,7 @@ db::Sql<void> Ledger::write_adopted(const KnownStep& step, std::string_view who)
 
 db::Sql<void> Ledger::write_adopted_revert(const StepId& id, std::string_view who) {
   if (auto gone = forget_begun(id); !gone) return gone;
+  if (auto reverted = write_later_steps_reverted(id, std::string(who)); !reverted) return reverted;
   auto done = write("insert into " + t("history") +
                         " (application, step, key, direction, stage, content, who, at, took_ms, round, token, adopted) "
                         "values ($1, $2, $3, 'down', '', '', $4, " +

@@ -141,6 +141,8 @@ class Ledger {
   [[nodiscard]] std::string first_deployment_sql() const;
   // Marks the applied steps that match `which` as reverted by the newest row of `key`. Both may use $1 and $2 = `key`.
   db::Sql<void> write_reverted(const std::string& key, std::string_view which);
+  // A migration that ran in steps is reverted as a whole, under the ID of its first step.
+  db::Sql<void> write_later_steps_reverted(const StepId& id, const std::string& who);
   db::Sql<void> reset_copied_fence(const Fence& copied, const std::string& minted);
   db::Sql<std::optional<Fence>> read_fence(const std::string& suffix);
   [[nodiscard]] std::string t(std::string_view name) const { return db_.table(name); }

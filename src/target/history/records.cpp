@@ -4,18 +4,24 @@
 
 #include "migration/rewrite/lineage.h"
 #include "migration/source/amendment.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::history {
 
 std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& directory) {
   std::vector<KnownStep> steps;
   steps.reserve(directory.size());
-  for (const migration::Migration& migration : directory) {
-    steps.push_back({migration.id, migration.up.content, migration.name, migration.script, migration.checksum,
+  for (const migration::Migration& entry : directory) {
+    if (entry.step > 1) continue;
+    const migration::Migration& migration = original_of(entry);
+    steps.push_back({entry.id, migration.up.content, migration.name, migration.script, migration.checksum,
                      migration.statements, migration.repeatable, migration.text_order});
     if (migration.records_text && !migration.up.cannot_run) steps.back().text = migration.up.text;
     steps.back().captured = migration.up.captured;
     steps.back().backfill = migration.up.backfill.has_value();
+    if (entry.steps_file) {
+      for (const migration::GeneratedStep& step : entry.steps_file->steps) steps.back().undos.push_back(step.undo);
+    }
     steps.back().amended = migration::is_amended(migration.up);
     const auto lineage =
         migration.up.captured.records.empty() ? std::nullopt : migration::lineage_of(migration.up.text);

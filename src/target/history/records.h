@@ -16,10 +16,12 @@
 #include "history/backfill_record.h"
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
+#include "migration/source/steps_file.h"
 
 namespace syzygy::history {
 
 // A migration of the directory, for other tools' tables and for adopting them. Its version is the number in its id.
+// Those tools know no steps, so one that has a steps file is listed as its author wrote it.
 struct KnownStep {
   StepId id;
   std::string content;  // of the up direction
@@ -33,8 +35,9 @@ struct KnownStep {
   std::optional<std::string> text = std::nullopt;  // of the up direction, if its tool records it
   migration::Captured captured = {};
   bool backfill = false;
-  std::vector<StepId> split_into = {};  // of a captured migration: the further files that `split` made of it
-  bool amended = false;                 // it replaces an earlier text (migration/source/amendment.h)
+  std::vector<StepId> split_into = {};      // of a captured migration: the further files that `split` made of it
+  bool amended = false;                     // it replaces an earlier text (migration/source/amendment.h)
+  std::vector<migration::Undo> undos = {};  // of its steps
 };
 std::vector<KnownStep> known_steps(const std::vector<migration::Migration>& directory);
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "migration/plan/applied_steps.h"
 #include "migration/source/order.h"
 
 namespace syzygy::schema {
@@ -80,12 +81,15 @@ Result<Steps> pending_steps(const Directory& directory, const std::vector<migrat
 
 Result<Steps> steps_of_history(const Directory& directory, const std::vector<migration::AppliedStep>& applied,
                                const migration::PlanRequest& request) {
+  if (auto same = migration::check_steps(directory, applied, request.command_flags); !same)
+    return std::unexpected(same.error());
   const auto positions = applied_files(directory, applied, request.command_flags);
   if (!positions) return std::unexpected(positions.error());
   Directory files;
   std::map<std::string, std::size_t> position_of_id;
   for (const auto& [file, position] : *positions) {
     files.push_back(*file);
+    if (file->step == 0) files.back().steps_file.reset();  // it has no effect where the original was applied
     position_of_id.emplace(file->id.value, position);
   }
   auto steps = pending_steps(files, {}, request);

@@ -7,6 +7,7 @@
 
 #include "base/name.h"
 #include "migration/source/order.h"
+#include "migration/source/step_identity.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/script_analysis.h"
 #include "workload/mentions.h"
@@ -45,8 +46,9 @@ Result<std::vector<std::string>> ids_up_to(const std::vector<migration::Migratio
                    "--from " + printable(last) +
                        " is not a migration in the directory; pass the id of the last applied one, or zero if none is");
   }
-  for (const migration::Migration* migration = directory.data(); migration <= found; ++migration)
-    ids.push_back(migration->id.value);
+  for (const migration::Migration& migration : directory) {
+    if (&migration <= found || migration::belongs_to(migration.id, found->id)) ids.push_back(migration.id.value);
+  }
   return ids;
 }
 

@@ -106,12 +106,13 @@ class Capturing(AlembicTest):
         self.ends(0, project.syzygy("check"))
         self.capture(project, "--check")
 
-        # A database that the tool has migrated has every part of the split.
+        # A database that the tool has migrated has the original, so its steps do not run.
         database = self.database()
         self.ends(0, project.migrate(database))
-        self.ends(0, project.syzygy("history", "adopt", database=database), "adopted 4 migrations")
+        self.ends(0, project.syzygy("history", "adopt", database=database), "adopted 3 migrations")
+        self.ends(0, project.syzygy("migrate", "--local", database=database), "nothing to do")
 
-        (drop,) = project.files("0031*")
+        (drop,) = project.files("*both*.sql")
         drop.write_text(drop.read_text().replace("fax", "name"))
         self.assertIn("column fax", self.capture(project, "--check", code=1).out)
         project.write(2, "both", 'op.drop_column("accounts", "balance")')

@@ -49,6 +49,12 @@ class Format:
     def names(self, random: Random, count: int) -> list[str]:
         return _named(random, _numbers(random, count))
 
+    def ordinary_id(self, number: int) -> str:
+        return f"{number:04}"
+
+    def ordinary_name(self, number: int) -> str:
+        return f"{self.ordinary_id(number)}_change"
+
     def command(self, directory: Path, url: str) -> list[str]:
         """Applies everything that is pending."""
         raise NotImplementedError
@@ -148,6 +154,9 @@ class NodePgMigrate(Format):
         names = _with_twins(random, [random.choice([f"{1706693400 + s}000", f"202401310930{s:02}000"]) for s in seconds])
         return [name.replace("'", "") for name in names]  # the tool does not quote the name in its own row
 
+    def ordinary_id(self, number: int) -> str:
+        return f"{1706693400000 + number}"
+
     def command(self, directory: Path, url: str) -> list[str]:
         return ["node-pg-migrate", "up", "--migrations-dir", str(directory)]
 
@@ -223,6 +232,9 @@ class Flyway(Format):
         parts = ("", "", ".1", "_2", ".10", "_0_3")
         return [f"{random.choice(['', '', 'old/'])}V{n}{random.choice(parts)}__{random.choice(_TITLES)}" for n in _numbers(random, count)]
 
+    def ordinary_name(self, number: int) -> str:
+        return f"V{self.ordinary_id(number)}__change"
+
     def command(self, directory: Path, url: str) -> list[str]:
         address = url.split("@")[1]
         return [*tools.flyway(), str(_HERE / "FlywayMigrate.java"), str(directory), f"jdbc:postgresql://{address}"]
@@ -230,3 +242,8 @@ class Flyway(Format):
 
 LIGHT = (Goose(), GolangMigrate(), Dbmate(), SqlMigrate(), Tern(), NodePgMigrate(), Drizzle())
 HEAVY = (Prisma(), Supabase(), Atlas(), Flyway())
+
+
+def chosen() -> list[Format]:
+    names = os.environ.get("SYZYGY_FORMATS", "").split()
+    return [one for one in LIGHT + HEAVY if one.name in names or "all" in names] if names else list(LIGHT)

@@ -42,6 +42,12 @@ class File:
         return [piece for piece in pieces if _code(piece)]
 
 
+def steps_in(name: str, text: str, stage: str) -> list[File]:
+    """The steps of one stage in the text of a steps file."""
+    steps = re.findall(r"^-- syzygy:step (\d+)\n(.*?)^-- syzygy:(?:undo|irreversible)", text, re.MULTILINE | re.DOTALL)
+    return [File(f"{name}, step {number}", step) for number, step in steps if f"\n-- syzygy:stage {stage}\n" in step]
+
+
 def as_one_transaction(file: File) -> str:
     """Its statements in a form that can be rolled back."""
     statements = (text for text in file.statements() if not re.match(r"(BEGIN|COMMIT|END|VACUUM)\b", _code(text), re.IGNORECASE))

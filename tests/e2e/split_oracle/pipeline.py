@@ -1,13 +1,13 @@
 """What the author and CI do with a migration: `syzygy split` and `syzygy check`."""
 
 import json
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from ..support.site import Ended
 from .cases import Case
-from .migrations import File
+from .migrations import File, steps_in
 from .results import Trace, Violation
-from .workspace import CHANGE_FILE, NEXT_FILE, SETUP_FILE, Files, Workspace
+from .workspace import CHANGE_FILE, NEXT_FILE, SETUP_FILE, STEPS_FILE, Files, Workspace
 
 REFUSED = 65
 _STAGES = ("post_deploy", "pre_deploy")
@@ -27,6 +27,7 @@ class Release:
     post_deploy: list[File]
     flags: list[str] | None  # of `split`; None if the migration ships without it
     accepts_race: bool = False  # --stage answers only the question about simultaneous upserts, which races.py tests
+    directory: Files = field(default_factory=dict)
 
     def has_flag(self, word: str) -> bool:
         return word in (self.flags or [])
@@ -57,6 +58,8 @@ def prepare_release(workspace: Workspace, case: Case, database: str, trace: Trac
         if files != original:
             raise Violation("split fails", "it refused, but changed the files")
         return refusal
+    if {name: text for name, text in files.items() if name != STEPS_FILE} != original:
+        raise Violation("split fails", "it changed the author's files")
     return replace(accepted(_check(workspace, case, files, flags, trace)), accepts_race=accepts_race)
 
 
@@ -105,5 +108,8 @@ def _check(workspace: Workspace, case: Case, files: Files, flags: list[str] | No
     trace(f"==== syzygy check: {report}")
     if isinstance(report, Refusal):
         return report
-    pre_deploy, post_deploy = ([File(name, files[name]) for name in names if name != NEXT_FILE] for names in report)
-    return Release(pre_deploy, post_deploy, flags)
+    if STEPS_FILE in files:
+        pre_deploy, post_deploy = (steps_in(STEPS_FILE, files[STEPS_FILE], stage) for stage in ("pre_deploy", "post_deploy"))
+    else:
+        pre_deploy, post_deploy = ([File(name, files[name]) for name in names if name != NEXT_FILE] for names in report)
+    return Release(pre_deploy, post_deploy, flags, directory=files)

@@ -12,12 +12,12 @@ import psycopg
 
 from ..support.processes import BOUND
 from .cases import Migrator
-from .migrations import File, run_statements
+from .migrations import File, run_statements, steps_in
 from .pipeline import stages_of
 from .servers import Servers
 from .snapshot import query
 from .tables import OWNER
-from .workspace import CHANGE_FILE, SETUP_FILE
+from .workspace import CHANGE_FILE, SETUP_FILE, STEPS_FILE
 
 _MIGRATOR = Migrator(OWNER, "UTC", "ISO, MDY")
 _SETUP = """
@@ -51,8 +51,8 @@ def race_release(servers: Servers, change: str, stage: str) -> RaceOutcome:
     servers.subject.clear()
     assert run_statements(servers.subject, _MIGRATOR, File(SETUP_FILE, _SETUP)) is None
     outcomes: list[bool] = []
-    for name in (*stages[0], *stages[1]):
-        failure = run_statements(servers.subject, _MIGRATOR, File(name, files[name]))
+    for step in (*steps_in(STEPS_FILE, files[STEPS_FILE], "pre_deploy"), *steps_in(STEPS_FILE, files[STEPS_FILE], "post_deploy")):
+        failure = run_statements(servers.subject, _MIGRATOR, step)
         assert failure is None, failure
         outcomes.append(_race(servers, len(outcomes)))
     return RaceOutcome(question, outcomes.count(False), len(outcomes))

@@ -56,7 +56,7 @@ class _Trial:
         self._oid = query(subject.client, f"SELECT {literal(self._change.table.qualified())}::regclass::oid AS oid")[0]["oid"]
         self._initial_columns = self._columns()
         self._invariants = Invariants(subject, self._change, self._oid)
-        self._files = {SETUP_FILE: case.setup} | {file.name: file.text for file in release.pre_deploy + release.post_deploy}
+        self._files = dict(release.directory)
         self._post_deploy = False
         self._next_release_applied = False
 

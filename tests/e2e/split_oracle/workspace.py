@@ -12,7 +12,8 @@ from ..support.processes import BOUND, ScratchDirectory
 from ..support.site import Ended, syzygy
 
 SETUP_FILE, CHANGE_FILE, NEXT_FILE = "0001_setup.sql", "0002_change.sql", "0900_next_release.sql"
-_CONFIGURATION = '[stages]\nnew_constraint = "post_deploy"\n'  # the generated new code never upserts on a new key
+STEPS_FILE = "0002_change.steps"
+_CONFIGURATION = 'steps_files = true\n[stages]\nnew_constraint = "post_deploy"\n'  # the generated new code never upserts on a new key
 _REMEMBERED_RUNS = 32  # more than one case needs
 
 Files = Mapping[str, str]  # text by name

@@ -6,8 +6,21 @@
 #include "applier/history/errors.h"
 #include "base/kill_point.h"
 #include "history/accepted_change.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
+namespace {
+
+// Under the original's checksum the remaining steps would count as applied, and under a new one they might not fit.
+Error cannot_accept_steps(const StepId& step, const migration::CommandFlags& flags) {
+  const std::string id = migration::migration_id(step).value;
+  return history_error("STEPS_BEGUN", "Migration " + id +
+                                          " was applied in steps, which must stay as they are. Restore the migration "
+                                          "and its steps file. If it is half finished, you can abandon it instead: " +
+                                          migration::suggest(migration::suggested::kAbandon, flags, {id}));
+}
+
+}  // namespace
 
 Result<std::string> HistoryEditor::accept(const StepId& step, const std::string& content, std::string_view who,
                                           std::string_view reason) {
@@ -34,6 +47,10 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
           return unknown();
         }
         std::string was = row->step.content;
+        if (migration::read_step_checksum(was)) {
+          db_.rollback();
+          return Result<std::string>{std::unexpected(cannot_accept_steps(step, options_.command_flags))};
+        }
         if (auto done = ledger_.write_content(step, content); !done) return std::unexpected(done.error());
         auto logged = ledger_.write_audit({"accept", row->step.id, history::AcceptedChange{was, content}.detail(),
                                            std::string(who), std::string(reason), Instant{}, (*fence)->claim.token});

@@ -4,6 +4,7 @@
 
 #include "applier/repeat.h"
 #include "history/captured_table.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
 namespace {
@@ -131,7 +132,7 @@ db::Sql<void> ToolHistory::write_kept_row(const history::RunInfo& run, const Ste
 std::vector<StepId> ToolHistory::applied_after(const Step& step) const {
   if (cache_->table.empty()) return {};
   std::vector<StepId> applied = cache_->applied;
-  std::erase_if(applied, [&](const StepId& id) { return same_id(id, step.id); });
+  std::erase_if(applied, [&](const StepId& id) { return migration::belongs_to(id, step.id); });
   if (step.direction == Direction::kUp) applied.push_back(step.id);
   return applied;
 }

@@ -1,5 +1,7 @@
 #include "applier/history/writer.h"
 
+#include "history/undo_record.h"
+
 namespace syzygy::applier {
 
 db::Sql<void> HistoryWriter::write_done(const history::RunInfo& run, const Step& step, bool last, Duration took,
@@ -17,6 +19,7 @@ db::Sql<void> HistoryWriter::write_applied(const history::RunInfo& run, const St
   auto done = tool_history_.require_current();
   if (done) done = ledger_.forget_begun(step.id);
   if (done) done = ledger_.write_history(run, step, took);
+  if (const auto undo = done ? history::undo_entry(run, step) : std::nullopt) done = ledger_.write_audit(*undo);
   return done ? tool_history_.write_row(run, step, took, waits) : done;
 }
 

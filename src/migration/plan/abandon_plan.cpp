@@ -1,0 +1,155 @@
+#include "migration/plan/abandon_plan.h"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/name.h"
+#include "base/sha256.h"
+#include "migration/plan/applied_steps.h"
+#include "migration/plan/planned_steps.h"
+#include "migration/source/steps.h"
+#include "migration/sql/generated/validation.h"
+
+namespace syzygy::migration {
+namespace {
+
+std::unexpected<Error> cannot_abandon(const Migration& migration, const StepId& step, const std::string& obstacle,
+                                      const CommandFlags& flags) {
+  const std::string& path = original_of(migration).up.path;
+  return planning::refuse("CANNOT_ABANDON",
+                          "migration " + migration.id.value + " cannot be abandoned: step " + step.value + " " +
+                              shown(obstacle) +
+                              ". Nothing was changed. Apply the remaining steps, and undo the change in a new "
+                              "migration. To correct a step that has not begun, edit " +
+                              path + " and run syzygy split again.\nOr undo the applied steps by hand, and then run: " +
+                              suggest(suggested::kAbandon, flags, {migration.id.value, "--by-hand"}),
+                          {{"id", migration.id.value}, {"file", path}});
+}
+
+std::string as_literal(std::string_view text) {
+  std::string literal = "'";
+  for (const char c : text) literal.append(c == '\'' ? 2 : 1, c);
+  return literal + "'";
+}
+
+std::string run_if(const std::string& query, const std::string& statement) {
+  return "DO $syzygy_undo$ BEGIN IF EXISTS (" + query + ") THEN " + statement + "; END IF; END $syzygy_undo$;\n";
+}
+
+// A failed step leaves at most an invalid index. A valid one of that name may be why it failed, and is not ours.
+std::string undo_of_failure(const Undo& undo) {
+  constexpr std::string_view kDropIndex = "DROP INDEX IF EXISTS ";
+  std::string sql;
+  for (const Statement& statement :
+       split_statements(Dialect::kPostgres, undo.sql, "").value_or(std::vector<Statement>{})) {
+    if (!statement.text.starts_with(kDropIndex)) continue;
+    sql += run_if("SELECT FROM pg_index WHERE NOT indisvalid AND indexrelid = to_regclass(" +
+                      as_literal(statement.text.substr(kDropIndex.size())) + ")",
+                  statement.text);
+  }
+  return sql;
+}
+
+// The statements that take back the steps, last step first.
+Result<Undo> undo_of_steps(const Migration& migration, const std::vector<AppliedStep>& steps,
+                           const Abandonment& abandonment, const CommandFlags& flags) {
+  Undo all;
+  if (abandonment.by_hand) return all;
+  for (const StepId& id : abandonment.begun) {
+    const auto undo = abandonment.undos.find(id);
+    if (!is_later_step(id) || undo == abandonment.undos.end()) continue;
+    if (!undo->second.obstacle.empty())
+      return cannot_abandon(migration, id, "has begun, and it " + undo->second.obstacle, flags);
+    all.sql += undo_of_failure(undo->second);
+  }
+  for (const AppliedStep& step : std::views::reverse(steps)) {
+    const auto undo = abandonment.undos.find(step.id);
+    if (undo == abandonment.undos.end())
+      return cannot_abandon(migration, step.id, "has no record of how to undo it", flags);
+    if (!undo->second.obstacle.empty()) return cannot_abandon(migration, step.id, undo->second.obstacle, flags);
+    all.sql += undo->second.sql;
+    all.in_use = all.in_use || undo->second.in_use;
+  }
+  return all;
+}
+
+// No instance of the new release starts while one of its pre-deploy steps is pending.
+bool may_be_deployed(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& steps) {
+  const Migration* last = find_migration(migrations, steps.back().id);
+  const Migration* next = find_migration(migrations, step_id(steps.front().id, steps.size() + 1));
+  return last == nullptr || next == nullptr || last->up.content != steps.back().content ||
+         next->up.stage != Stage::kPreDeploy;
+}
+
+// A validation reads a whole table and commits by itself, so it runs before the transaction that takes the locks.
+Result<Script> script_of_undo(Dialect dialect, const std::string& sql, const std::string& path) {
+  const auto statements = split_statements(dialect, sql, path);
+  if (!statements) return std::unexpected(statements.error());
+  std::string validations;
+  std::string changes;
+  for (const Statement& statement : *statements) {
+    const auto validation = read_validation(statement.text);
+    if (validation) {  // its own failure would count as an unknown outcome
+      validations +=
+          run_if("SELECT FROM " + validation->table + " WHERE NOT " + validation->check,
+                 "RAISE EXCEPTION 'the change cannot be abandoned yet' USING HINT = " + as_literal(validation->hint));
+    }
+    (validation ? validations : changes) += statement.text + ";\n";
+  }
+  Script script;
+  script.path = path;
+  script.no_transaction = !validations.empty();
+  script.text = validations.empty() ? changes : validations + "BEGIN;\n" + changes + "COMMIT;\n";
+  script.content = sha256_hex(script.text);
+  return script;
+}
+
+}  // namespace
+
+Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations,
+                                        const std::vector<AppliedStep>& applied, const Abandonment& abandonment,
+                                        const PlanRequest& request) {
+  const Migration* migration = find_migration(migrations, migration_id(abandonment.id));
+  if (migration == nullptr) {
+    return planning::refuse("STEP_UNKNOWN",
+                            "the directory has no migration " + printable(abandonment.id.value) +
+                                ". Check the ID, and run this command in a checkout that has the migration",
+                            {{"id", abandonment.id.value}});
+  }
+  std::vector<AppliedStep> steps = applied;
+  std::erase_if(steps, [&](const AppliedStep& row) { return !same_id(migration_id(row.id), migration->id); });
+  const bool ran_in_steps = !steps.empty() && read_step_checksum(steps.front().content).has_value();
+  if (abandonment.by_hand ? !ran_in_steps : whole_migrations(steps).half_finished.empty()) {
+    return planning::refuse(
+        "NOT_HALF_FINISHED",
+        "migration " + migration->id.value +
+            (steps.empty() ? " has no applied step, so there is nothing to abandon"
+                           : " is completely applied. Undo it in a new migration, or revert it with --revert-to"),
+        {{"id", migration->id.value}});
+  }
+  const auto undo = undo_of_steps(*migration, steps, abandonment, request.command_flags);
+  if (!undo) return std::unexpected(undo.error());
+  if (undo->in_use && !abandonment.ignore_gate && may_be_deployed(migrations, steps)) {
+    return planning::refuse(
+        "ABANDON_IN_USE",
+        "the pre-deploy steps of migration " + migration->id.value +
+            " are applied, so a running release may use what they added. Nothing was changed. "
+            "Once no instance of a release that has this migration is running, run: " +
+            suggest(suggested::kAbandon, request.command_flags, {migration->id.value, "--ignore-gate"}),
+        {{"id", migration->id.value}});
+  }
+  const auto script = script_of_undo(request.dialect, undo->sql, "the undo of " + original_of(*migration).up.path);
+  auto read = script ? planning::read_script(request, *script) : std::unexpected(script.error());
+  if (!read) return std::unexpected(read.error());
+  MigrationPlan plan;
+  plan.plan.target = request.target;
+  plan.steps.push_back(planning::planned(original_of(*migration), steps.front().id, Direction::kDown, *script,
+                                         std::move(*read), {Stage::kPreDeploy, StageSource::kInverse, "abandoned"},
+                                         PlanStage::kAll));
+  plan.plan.steps.push_back(plan.steps.front().step);
+  return plan;
+}
+
+}  // namespace syzygy::migration
