@@ -86,10 +86,6 @@ Result<migration::SplitOptions> options_of(const Settings& settings, const Split
   options.drop_defaults = args.drop_defaults;
   options.stages = settings.stages;
   if (auto read = migration::read_answers(args.answers, options); !read) return std::unexpected(read.error());
-  if (!options.answers.empty() && !args.since.empty()) {
-    return failure(ErrorCode::kInvalidArgument, "SPLIT_REFUSED",
-                   "--stage LINE=STAGE is about one file; pass that file instead of --since");
-  }
   for (const std::string& given : args.bridging_defaults) {
     // COLUMN=EXPRESSION or "A Column"=EXPRESSION. In a bare expression, an = does not follow a plain name.
     const bool quoted = given.starts_with('"') && given.find("\"=") != std::string::npos;
@@ -549,6 +545,8 @@ int run_command(const Context& context, const SplitArgs& args) {
                               "revision that the branch will be merged into, or one file",
                               files.size(), shown(args.since), kBranchMigrationsMax));
     }
+    if (files.size() > 1 && !options->answers.empty())
+      return fail(context, kExitUsage, "--stage LINE=STAGE is about one file; pass that file instead of --since");
     if (files.empty())
       context.reporter.info("no migration without a stage marker was added since " + shown(args.since));
   }
