@@ -27,6 +27,24 @@ class Writing(StepsTest):
         self.ends(0, project.run("split", SOURCE), "is up to date")
         self.ends(0, project.run("new", "next"), "0003_next.sql")
 
+    def test_a_column_added_if_not_exists_keeps_its_constraints(self):
+        for constraint in ("CHECK (boss > 0)", "REFERENCES users"):
+            with self.subTest(constraint):
+                change = f"ALTER TABLE users ADD COLUMN IF NOT EXISTS boss int NOT NULL DEFAULT 1 {constraint};\n"
+                project, laptop = self.started(), self.started(base=USERS + change)
+                self.split(project, change)
+                self.ends(0, project.run(*LOCAL), "0002+step2")
+                self.assertEqual(self.schema(project), self.schema(laptop))
+
+    def test_a_line_is_answered_for_a_branch_only_if_it_has_one_migration(self):
+        project = self.started()
+        (project.root / SOURCE).write_text(INDEX + "UPDATE users SET visits = 0;\n")
+        answer = ("split", "--since", "main", "--stage", "2=post_deploy")
+        (project.dir / "0003_next.sql").write_text(RENAME)
+        self.ends(2, project.run(*answer), "pass that file")
+        (project.dir / "0003_next.sql").unlink()
+        self.ends(0, project.run(*answer), STEPS)
+
     def test_two_branches_merge_without_a_conflict(self):
         project = self.started()
         for branch, name, change in (("one", "0010_a.sql", RENAME), ("two", "0011_b.sql", INDEX)):

@@ -61,7 +61,9 @@ bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step,
   const std::string alter = "ALTER TABLE " + table_of(action);
   std::vector<std::string> names;  // as the server would choose them
   for (const Action& part : parts_of(action)) names.push_back(name_for(part, names));
-  for (const Apart& apart : column_constraints_apart(statement_, action.position, names)) {
+  const std::vector<Apart> constraints = column_constraints_apart(statement_, action.position, names);
+  if (constraints.size() != names.size()) return false;
+  for (const Apart& apart : constraints) {
     const std::string drop = alter + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
     // Before the deployment the column is NULL in every row, so validation cannot fail.
     if (stage == Stage::kPostDeploy && append_check(pieces, stage, action, apart)) continue;

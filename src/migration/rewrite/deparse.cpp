@@ -321,6 +321,7 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
     constraint->skip_validation = unique ? 0 : 1;
     constraint->initially_valid = 0;
     command->subtype = PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint;
+    command->missing_ok = 0;  // ADD CONSTRAINT has no IF NOT EXISTS
     command->def = column->constraints[i];
     if (auto text = tree->write()) apart.push_back({std::move(*text), constraint->conname, unique});
   }
