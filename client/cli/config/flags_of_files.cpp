@@ -115,8 +115,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   flags->yes("--organize", args.organize, "Only sort the statements by stage, without rewriting them");
   flags->each("--default", args.bridging_defaults,
               "Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION");
-  flags->each("--stage", args.answers,
-              "Answer split's question with pre_deploy or post_deploy; LINE=STAGE answers one of several");
+  flags->each("--stage", args.answers, "Answer split's question about a stage; LINE=STAGE answers one of several")
+      ->type_name("TEXT:{post_deploy,pre_deploy}");
   flags->yes("--bridge-renames", args.bridge_renames,
              "Keep both names working until the post-deploy migration drops the old one");
   flags->yes("--allow-triggers", args.allow_triggers,
