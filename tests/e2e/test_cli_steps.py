@@ -36,6 +36,13 @@ class Writing(StepsTest):
                 self.ends(0, project.run(*LOCAL), "0002+step2")
                 self.assertEqual(self.schema(project), self.schema(laptop))
 
+    def test_a_type_is_dropped_after_the_table_that_uses_it(self):
+        moods = "CREATE TYPE mood AS ENUM ('calm'); CREATE TABLE days (mood mood); CREATE INDEX by_mood ON days (mood);\n"
+        project = self.started(base=USERS + INDEX + moods)
+        self.split(project, "DROP INDEX users_visits;\nDROP INDEX by_mood;\nDROP TABLE days;\nDROP TYPE mood;\n", *LATE)
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql("SELECT to_regtype('mood')"), [(None,)])
+
     def test_a_line_is_answered_for_a_branch_only_if_it_has_one_migration(self):
         project = self.started()
         (project.root / SOURCE).write_text(INDEX + "UPDATE users SET visits = 0;\n")

@@ -257,13 +257,23 @@ void move_delayed(std::vector<Piece>& pieces) {
   }
 }
 
+// The DROP of a table or column does not name the types, sequences and functions that its columns use.
+bool may_be_freed_by(const Piece& drop, const Piece& earlier) {
+  const auto drops_what_columns_use = [](const Action& action) {
+    return drops(action, ObjectKind::kType) || drops(action, ObjectKind::kDomain) ||
+           drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
+  };
+  return !drop.ends_bridge && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
+         std::ranges::any_of(earlier.analysis.actions, removes_name);
+}
+
 // Whether `piece` cannot run before the earlier one.
 bool depends_on(const Piece& piece, const Piece& earlier) {
   // A validation or a unique index must see the rows as the migration has left them so far.
   const bool reads_its_rows = (piece.scans || piece.outside) && changes_rows(earlier);
   const bool picks_index = (piece.adopts && earlier.outside) || may_bind_to_dropped_index(earlier, piece);
   return earlier.command == piece.command || piece.follows_all || reads_its_rows || picks_index ||
-         must_precede(earlier, piece) || annotates(piece, earlier);
+         must_precede(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier);
 }
 
 // Whether the piece ends something that the previous release needs. It must not run if the migration can still fail.
