@@ -67,7 +67,7 @@ class Conversion:
 
     def remove(self) -> Iterator[str]:
         if self._finished_by:
-            raise Refused(f"it needs its steps to keep both releases working. Delete it and {self._finished_by}, and make the change anew")
+            raise Refused(f"it needs its steps to keep both releases working. Delete it and {self._finished_by}, and repeat the change")
         save(self._path, self._migration, None, {})
         yield f"{self._migration} now runs as written"
 
