@@ -31,12 +31,17 @@ PROJECT = {
     "0004_total.sql": "ALTER TABLE orders ADD COLUMN total bigint; UPDATE orders SET total = quantity * 100::bigint;",
     "0005_drop.sql": "ALTER TABLE orders DROP COLUMN remark;",
 }
-# Follows the real `split`, and disables the triggers that it writes. The sum is renewed, or `check` would report the edit.
+# Follows the real `split`, and disables the triggers that it writes, in a steps file or in numbered files. A steps file gets a new sum, or
+# `check` would report the edit.
 WITHOUT_TRIGGERS = r"""
 "$program" "$@" || exit
+[ "$1" = split ] || exit 0
+edit='s/ENABLE ALWAYS TRIGGER/DISABLE TRIGGER/'
 steps=${2%.sql}.steps
-if [ "$1" = split ] && [ -f "$steps" ]; then
-  sed -i -E 's/ENABLE ALWAYS TRIGGER/DISABLE TRIGGER/' "$steps"
+if [ -d "$2" ]; then
+  sed -i -E "$edit" "$2"/*.sql
+elif [ -f "$steps" ]; then
+  sed -i -E "$edit" "$steps"
   sum=$(sed -E '/^-- syzygy:steps /d; s/^\s+|\s+$//g; /^$/d' "$steps" | sha256sum | cut -c 1-16)
   sed -i -E "/^-- syzygy:steps /s/ sum .*/ sum $sum/" "$steps"
 fi
