@@ -19,8 +19,8 @@ foreach(folder IN ITEMS
     src/coordinator/access src/coordinator/round src/coordinator/store src/coordinator/engine src/coordinator/api src/coordinator/notify
     src/coordinator/transport/listen src/coordinator/transport/wire src/coordinator/transport/grpc src/coordinator/transport/http
     src/migration
-    src/target/db src/target/history src/target/applier src/target/workload src/target/scratch src/target/verify src/target/schema src/target/rows
-    src/target/capture
+    src/database/db src/database/history src/database/applier src/database/workload src/database/scratch
+    src/database/verify src/database/schema src/database/rows src/database/capture
     daemon client/cpp client/cli client/python tests)
   if(folder MATCHES "^(tests|client/python)$" AND NOT BUILD_TESTING)
     continue()

@@ -23,7 +23,7 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 # A header is included by its component, as in "round/step.h", whichever group of src/ the component is in.
 target_include_directories(syzygy_options INTERFACE
-  ${CMAKE_SOURCE_DIR}/src/shared ${CMAKE_SOURCE_DIR}/src/coordinator ${CMAKE_SOURCE_DIR}/src/target ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR})
+  ${CMAKE_SOURCE_DIR}/src/shared ${CMAKE_SOURCE_DIR}/src/coordinator ${CMAKE_SOURCE_DIR}/src/database ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR})
 if(SYZYGY_KILL_POINTS)
   target_compile_definitions(syzygy_options INTERFACE SYZYGY_KILL_POINTS=1)
 endif()

@@ -137,7 +137,7 @@ check_no_skips() {
 
 check_claims() {
   install_test_packages
-  build dev migration_truth_test migration_target_test
+  build dev migration_truth_test migration_servers_test
   SYZYGY_TEST_RERUN=0 run_tests dev --label-regex '^claims$'
 }
 

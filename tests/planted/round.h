@@ -171,7 +171,7 @@ namespace syzygy::round {
 
 // Guards without a row above, and where they are held instead.
 #define SYZYGY_GUARDS_ELSEWHERE(X) \
-  X("5", "the fence in the target: tests/migration/target; here the walk checks it for every bug") \
+  X("5", "the fence in the target: tests/migration/servers; here the walk checks it for every bug") \
   X("8", "a reply before its commit is the engine's to plant: engine.h, tests/sim") \
   X("21", "a hint trusted as truth is the engine's to plant: engine.h, tests/sim") \
   X("ROUND_UNKNOWN", "nothing to act on: without it the process would stop") \

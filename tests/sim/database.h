@@ -1,5 +1,5 @@
 // database.h - the target: a fence row, a history, outcomes, marks of steps outside a transaction, the locks of its
-// sessions. What src/migration/target does with a real one, in the fewest lines.
+// sessions. What src/database does with a real one, in the fewest lines.
 //
 // Everything here happens at the server, at once; how requests come and answers go (and get lost) is the client's side
 // (Client::query). A session outlives its client for a while: what it has begun it may still commit.
@@ -98,7 +98,7 @@ class Database {
   [[nodiscard]] bool quiet() const { return !row_locked() && !step_locked() && begun_.empty(); }
   void back_up();
   // kSame: the files as they were. kCopied: a dump in a new database, which says so (prepare() in
-  // src/migration/target). kAnew: nothing stands.
+  // src/database). kAnew: nothing stands.
   enum class Instead : std::uint8_t { kSame, kCopied, kAnew };
   void put_back(Instead what);
 

@@ -1,7 +1,7 @@
 """The fence in the target, for migrations that Django runs on its own connection.
 
 A process with a stale token changes nothing. An atomic migration first locks the fence row and checks the claim. Any other holds the step
-lock, and leaves a mark until it is done. The tables, locks and rules are those of ``syzygy migrate`` (src/target/applier). A waiting process polls
+lock, and leaves a mark until it is done. The tables, locks and rules are those of ``syzygy migrate`` (src/database/applier). A waiting process polls
 with short transactions, and keeps none open.
 """
 

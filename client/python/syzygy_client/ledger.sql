@@ -1,5 +1,5 @@
 -- The tables that Syzygy keeps in a target, and the statements that read and write them: of the syzygy command
--- (src/target/history/ledger.cpp, which has some more of its own) and of its Python client.
+-- (src/database/history/ledger.cpp, which has some more of its own) and of its Python client.
 --
 -- "--- NAME" begins a statement, which ends where the next one begins; a layout is several, each ended by ";" and a line's end. Every
 -- parameter is text. {schema} stands before a table's name; {now} is an expression for a column of type {at}, {ms} such a column, `at`, in

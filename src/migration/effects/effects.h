@@ -2,7 +2,7 @@
 //
 // This is the one model that lint, split, the applier, backfills and the workload share. Each part of it lists every
 // kind of operation, so a new kind does not compile until its effects are written. Where the schema does not know an
-// object, the worst is assumed. tests/migration/target/effects_oracle_test.cpp compares it with the server. Pure.
+// object, the worst is assumed. tests/migration/servers/effects_oracle_test.cpp compares it with the server. Pure.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 
 #include "applier/compare.h"
 #include "migration/rewrite/backfill.h"
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 #include "tests/support/postgres.h"
 
 namespace syzygy::applier {

@@ -12,7 +12,7 @@
 
 #include "applier/compare.h"
 #include "db/postgres/connect.h"
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 #include "tests/support/postgres.h"
 #include "tests/support/slowness.h"
 #include "tests/support/tcp_proxy.h"

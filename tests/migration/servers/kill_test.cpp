@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "applier/compare.h"
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 #include "tests/paths.h"
 
 #ifndef SYZYGY_KILL_POINTS
@@ -25,7 +25,7 @@ class Killed : public testing::TestWithParam<Kind> {
   void kill_at(const std::string& point, const std::string& action) const {
     Forked client([&] {
       ::setenv("SYZYGY_KILL_AT", point.c_str(), 1);
-      ::execl(test::build_path("tests/migration/target/kill_client").c_str(), "kill_client", url_.c_str(),
+      ::execl(test::build_path("tests/migration/servers/kill_client").c_str(), "kill_client", url_.c_str(),
               action.c_str(), nullptr);
       ::_exit(127);
     });

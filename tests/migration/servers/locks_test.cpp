@@ -6,7 +6,7 @@
 
 #include "db/postgres/watch.h"
 #include "db/table_locks.h"
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 #include "tests/support/postgres.h"
 
 namespace syzygy::applier {

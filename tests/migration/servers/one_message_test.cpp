@@ -4,7 +4,7 @@
 
 #include "applier/statements.h"
 #include "db/postgres/message.h"
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 #include "tests/support/postgres.h"
 
 namespace syzygy::applier {

@@ -1,4 +1,4 @@
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 
 #include <signal.h>
 #include <sqlite3.h>

@@ -17,7 +17,7 @@
 #include "db/table_locks.h"
 #include "migration/effects/effects.h"
 #include "migration/sql/statements.h"
-#include "tests/migration/target/effects_statements.h"
+#include "tests/migration/servers/effects_statements.h"
 #include "tests/paths.h"
 #include "tests/support/postgres.h"
 

@@ -2,7 +2,7 @@
 #include "history/foreign.h"
 
 #include "history/ledger.h"
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 
 namespace syzygy::applier {
 namespace {

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <thread>
 
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 
 namespace syzygy::applier {
 namespace {

@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "applier/compare.h"
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 
 namespace syzygy::applier {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <string>
 
-#include "tests/migration/target/suite.h"
+#include "tests/migration/servers/suite.h"
 
 int main(int argc, char** argv) {
   using namespace syzygy;
