@@ -140,6 +140,14 @@ TEST(RestatedColumns, CauseNoRefusal) {
               ElementsAre(AllOf(pre_deploy("varchar(20)"), Not(HasSubstr("NULL")))));
 }
 
+TEST(RestatedColumns, BecomeRequiredAfterTheirNewDefaultAndType) {
+  const std::string table = "CREATE TABLE t (id int PRIMARY KEY, a varchar(9))";
+  const std::string required = "ALTER TABLE t ALTER a SET NOT NULL;";
+  EXPECT_THAT(files_of(table, required + "ALTER TABLE t ALTER a SET DEFAULT 'x'; ALTER TABLE t ALTER a TYPE text"),
+              ElementsAre(AllOf(pre_deploy("SET DEFAULT 'x'"), HasSubstr("TYPE text")), post_deploy("NOT VALID"),
+                          post_deploy("SET NOT NULL")));
+}
+
 TEST(RerunnableIndexes, GetAStageUnlessTheyReplaceAKnownOne) {
   const std::string table = "CREATE TABLE IF NOT EXISTS t (a int);";
   Migration migration;

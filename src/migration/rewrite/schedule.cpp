@@ -78,6 +78,15 @@ bool is_indifferent_to_nulls(const Piece& earlier, const Piece& later) {
          });
 }
 
+// Sequelize sets NOT NULL before the default and the type. Neither of those changes which rows hold NULL.
+bool keeps_nulls(const Piece& earlier, const Piece& later) {
+  return std::ranges::all_of(earlier.analysis.actions, &Action::is<op::SetNotNull>) &&
+         std::ranges::all_of(later.analysis.actions, [](const Action& action) {
+           const auto* const changed = action.as<op::AlterColumnType>();
+           return changed != nullptr ? !changed->converts : action.is<op::SetDefault, op::DropDefault>();
+         });
+}
+
 // A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
 bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
   const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
@@ -375,8 +384,8 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
       second.get<op::CreateRoutine>().returns.contains("trigger") && before.exists(second.object)) {
     return "the trigger could call the new definition of " + describe(second.object);
   }
-  if (commute(earlier, later) || index_other_columns(first, second) || is_indifferent_to_nulls(earlier, later))
-    return {};
+  if (commute(earlier, later) || index_other_columns(first, second)) return {};
+  if (is_indifferent_to_nulls(earlier, later) || keeps_nulls(earlier, later)) return {};
   // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
   if (later.swaps && is_indifferent_to_types(earlier)) return {};
   if (std::ranges::all_of(later.analysis.actions, defines_routine)) {

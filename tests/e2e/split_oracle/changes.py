@@ -377,6 +377,8 @@ def _add_constrained(rng: Random, table: Table) -> Edit:
             ["ADD COLUMN size int DEFAULT 2 NOT NULL REFERENCES parents (id)"],
             ["ADD COLUMN size int REFERENCES parents"],
             ["ADD COLUMN size int UNIQUE"],
+            ["ADD COLUMN IF NOT EXISTS size int CHECK (size > 0)"],
+            ["ADD COLUMN IF NOT EXISTS size int DEFAULT 2 REFERENCES parents (id)"],
             ["ADD CONSTRAINT sized CHECK (size IS NULL OR size > 0)", "ADD COLUMN size int"],
             ["ADD CONSTRAINT sized FOREIGN KEY (size) REFERENCES parents (id)", "ADD COLUMN size int"],
             ["ALTER COLUMN size SET NOT NULL", "ADD COLUMN size int DEFAULT 1"],
@@ -472,6 +474,10 @@ def _set_not_null(rng: Random, table: Table) -> Edit:
         fill = f"UPDATE {table.sql} SET {column.sql} = {column.type.values[0]} WHERE {column.sql} IS NULL"
         statements = [fill, f"ALTER TABLE {table.sql} {subcommand}"]
         return Edit("fill_then_not_null", [], statements, [column], needs_new_code=True, cleaned=column.name)
+    if rng.random() < 0.3:  # as Sequelize writes it
+        restated = (f"SET DEFAULT {rng.choice(column.type.values)}", f"TYPE {column.type.sql}")
+        statements = [f"ALTER TABLE {table.sql} ALTER COLUMN {column.sql} {action}" for action in restated]
+        return Edit("restate_column", [subcommand], statements, [column], new_default=column.name)
     return Edit("set_not_null", [subcommand], columns=[column])
 
 
