@@ -2,9 +2,12 @@
 
 It keeps the old and the new form of a table side by side: what changes a column copies it, and keeps both equal by triggers, until
 `complete` drops the old one, once nobody reads it any more. This application does, so only what takes nothing away is completed here.
+
+SYZYGY_BENCH_PGROLL names a pgroll program to measure instead of the pinned version.
 """
 
 import json
+import os
 import sys
 from pathlib import Path
 
@@ -31,7 +34,7 @@ OPERATIONS = {
     "a NOT NULL": {
         "alter_column": {"table": "orders", "column": "customer_id", "nullable": False, "up": "customer_id", "down": "customer_id"}
     },
-    "an index": {"create_index": {"name": "by_customer", "table": "orders", "columns": {"customer_id": {}}}},
+    "an index": {"create_index": {"name": "by_customer", "table": "orders", "columns": [{"column": "customer_id"}]}},
     "a type change": {
         "alter_column": {
             "table": "orders",
@@ -50,7 +53,7 @@ def install(bench: Bench, row: str) -> str | None:
     from tests.e2e.support.tools import InstallError, pgroll
 
     try:
-        return pgroll()
+        return os.environ.get("SYZYGY_BENCH_PGROLL") or pgroll()
     except InstallError as error:
         print(error, file=sys.stderr)
         bench.line(f"{row}: pgroll", "not measured", "could not be installed")

@@ -55,7 +55,7 @@ _ATLAS = ("atlasgo=1.1.0",)
 _MAVEN_COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
 _FLYWAY = ("org.flywaydb:flyway-database-postgresql:11.14.1", "org.postgresql:postgresql:42.7.7")
 _HELM = GoProgram("helm.sh/helm/v4/cmd/helm@v4.2.4")
-_PGROLL = GoProgram("github.com/xataio/pgroll@v0.14.0", cgo=True, optimized=True)
+_PGROLL = GoProgram("github.com/xataio/pgroll@v0.16.2", cgo=True, optimized=True)
 _ALEMBIC = ("alembic==1.20.1", "SQLAlchemy[asyncio]==2.1.10", "psycopg[binary]==3.3.11", "asyncpg==0.32.0")
 _NODE_ORMS = ("knex@3.3.0", "typeorm@1.1.4", "pg@8.16.3")
 _APP_SERVERS = ("gunicorn==27.0.1", "pyuwsgi==2.0.31", "celery==5.7.0", "uvicorn==0.58.0")
