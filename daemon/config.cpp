@@ -15,6 +15,7 @@
 #include "address/address.h"
 #include "base/duration.h"
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "base/text_decoding.h"
@@ -95,7 +96,7 @@ Set one_of(Enum Config::* field, std::map<std::string, Enum, std::less<>> values
     const auto found = values.find(value);
     if (found == values.end()) {
       std::string known;
-      for (const auto& [name, meaning] : values) known += (known.empty() ? "" : ", ") + name;
+      for (const auto& [name, meaning] : values) append_item(known, ", ", name);
       return bad("it must be one of " + known);
     }
     config.*field = found->second;
@@ -402,7 +403,7 @@ Result<void> check_listening(const Config& config) {
     }
     std::string lacks;
     if (!config.tls) lacks = "TLS (--tls-cert, --tls-key)";
-    if (config.token.empty()) lacks += std::string(lacks.empty() ? "" : " and ") + "a token (--token-file)";
+    if (config.token.empty()) append_item(lacks, " and ", "a token (--token-file)");
     return bad(fmt::format(
         "{} {} is reachable from other machines and requires {}. Add the missing flags, or listen on 127.0.0.1. To "
         "skip this check, use --insecure-listen; anyone who can reach an unprotected port can control your migrations.",
@@ -514,7 +515,7 @@ Result<void> read_tokens(Config& config) {
   config.token.clear();
   bool certificates = false;
   for (const std::string& line : file->credentials) {
-    config.token += (config.token.empty() ? "" : "\n") + line;
+    append_item(config.token, "\n", line);
     certificates = certificates || (access::is_entry(line) && access::read_entry(line)->by_certificate());
   }
   if (certificates && config.tls_client_ca_file.empty()) {

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "address/address.h"
+#include "base/join.h"
 #include "base/kill_point.h"
 #include "base/name.h"
 #include "base/reasons.h"
@@ -283,8 +284,7 @@ Result<void> require_unused(store::Store& store) {
   }
   if (!others) return std::unexpected(others.error());
   if (others->empty()) return {};
-  std::string names;
-  for (const std::string& other : *others) names += (names.empty() ? "" : ", ") + other;
+  const std::string names = join_text(*others, ", ");
   return failure(ErrorCode::kFailedPrecondition, reasons::kStoreInUse,
                  fmt::format("{} is in use: {}. Stop every syzygyd that uses it, in every cluster, and rerun this "
                              "command. Waiting pipelines will keep waiting.",

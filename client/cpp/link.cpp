@@ -10,6 +10,7 @@
 #include <random>
 #include <string_view>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "base/reasons.h"
 #include "client/cpp/credentials.h"
@@ -206,7 +207,7 @@ std::optional<Error> Link::hopeless(const DaemonLine& line, const Failed& why, B
   trouble.reason = seen.answer == Answer::kWantsTls || seen.answer == Answer::kNoTls ? "TLS_MISMATCH" : "TLS_REFUSED";
   if (!std::ranges::all_of(troubles_, &Trouble::mismatch)) return std::nullopt;
   Error error{ErrorCode::kUnavailable, trouble.reason, {}, {}, std::nullopt};
-  for (const auto& t : troubles_) error.message += (error.message.empty() ? "" : " ") + t.said;
+  for (const auto& t : troubles_) append_item(error.message, " ", t.said);
   return error;
 }
 

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/owned_fd.h"
 #include "client/cpp/credentials.h"
 #include "client/cpp/probe_until.h"
 
@@ -42,23 +43,6 @@ struct Until {
     }
     return false;
   }
-};
-
-class Socket {
- public:
-  explicit Socket(int fd = -1) : fd_(fd) {}
-  Socket(Socket&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Socket& operator=(Socket&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~Socket() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  [[nodiscard]] int fd() const { return fd_; }
-
- private:
-  int fd_;
 };
 
 using Addresses = std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)>;
@@ -93,27 +77,27 @@ std::expected<Addresses, std::string> resolve(const Endpoint& endpoint, const Un
 }
 
 struct Connected {
-  Socket socket;
+  OwnedFd socket;
   int error = 0;  // errno; ETIMEDOUT: until was over
 };
 
 Connected connect_one(const addrinfo& to, const Until& until) {
-  Connected out{Socket(::socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, to.ai_protocol)), 0};
-  if (out.socket.fd() < 0) {
+  Connected out{OwnedFd(::socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, to.ai_protocol)), 0};
+  if (out.socket.get() < 0) {
     out.error = errno;
     return out;
   }
-  if (::connect(out.socket.fd(), to.ai_addr, to.ai_addrlen) == 0) return out;
+  if (::connect(out.socket.get(), to.ai_addr, to.ai_addrlen) == 0) return out;
   if (errno != EINPROGRESS) {
     out.error = errno;
     return out;
   }
-  if (!until.ready(out.socket.fd(), POLLOUT)) {
+  if (!until.ready(out.socket.get(), POLLOUT)) {
     out.error = ETIMEDOUT;
     return out;
   }
   socklen_t size = sizeof out.error;
-  ::getsockopt(out.socket.fd(), SOL_SOCKET, SO_ERROR, &out.error, &size);
+  ::getsockopt(out.socket.get(), SOL_SOCKET, SO_ERROR, &out.error, &size);
   return out;
 }
 
@@ -386,13 +370,13 @@ Shaken look(const Endpoint& endpoint, const ClientOptions& options, const Until&
   if (first.error != 0) return {of_errno(first.error), std::generic_category().message(first.error)};
 
   if (!options.tls) {
-    const Answer answer = hello_in_plaintext(first.socket.fd(), until);
+    const Answer answer = hello_in_plaintext(first.socket.get(), until);
     if (answer != Answer::kClosed) return {answer, {}};
     // Many TLS servers close a plaintext connection without an alert, so try a handshake.
-    first.socket = Socket();  // some serve one at a time
+    first.socket = OwnedFd();  // some serve one at a time
     Connected second = connect_any(addresses->get(), until);
     if (second.error != 0) return {answer, {}};
-    const Shaken tls = TlsHello(second.socket.fd(), until).shake(endpoint.host, nullptr);
+    const Shaken tls = TlsHello(second.socket.get(), until).shake(endpoint.host, nullptr);
     return {tls.answer == Answer::kHttp2 ? Answer::kWantsTls : Answer::kClosed, {}};
   }
 
@@ -401,15 +385,15 @@ Shaken look(const Endpoint& endpoint, const ClientOptions& options, const Until&
   const std::string& name = options.server_name.empty() ? endpoint.host : options.server_name;
   const BootTime now = BootClock::now();
   const Until half{now + (until.at - now) / 2, until.stop};  // leaves time for a second probe
-  Shaken shaken = TlsHello(first.socket.fd(), half).shake(name, &*ca);
+  Shaken shaken = TlsHello(first.socket.get(), half).shake(name, &*ca);
   if (shaken.answer != Answer::kTlsFailed && shaken.answer != Answer::kClosed && shaken.answer != Answer::kTimedOut) {
     return shaken;
   }
   // A server without TLS rejects the handshake as garbage, so try plaintext.
-  first.socket = Socket();
+  first.socket = OwnedFd();
   Connected second = connect_any(addresses->get(), until);
   if (second.error != 0) return shaken;
-  const Answer plain = hello_in_plaintext(second.socket.fd(), until);
+  const Answer plain = hello_in_plaintext(second.socket.get(), until);
   if (plain == Answer::kHttp2 || plain == Answer::kHttp1) return {Answer::kNoTls, {}};
   return shaken;
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/backfill_report.h"
@@ -119,7 +120,7 @@ class BackfillCommand {
     std::string text;
     for (const auto& backfill : backfills) {
       rows.push_back(backfill_json(backfill));
-      text += (text.empty() ? "" : "\n") + backfill_line(backfill);
+      append_item(text, "\n", backfill_line(backfill));
       const bool live = backfill.has_worker();
       for (std::string detail :
            {live ? "Worker: " + shown(backfill.worker) : "", backfill_cause(backfill, command_flags(s_)),
@@ -164,7 +165,7 @@ class BackfillCommand {
     if (ended.error().reason != "BACKFILL_FAILED") return after_error(ended.error(), deadline);
     // The others may still succeed.
     failed_.insert(work_.id);
-    failures_ += (failures_.empty() ? "" : "\n") + ended.error().message;
+    append_item(failures_, "\n", ended.error().message);
     return std::nullopt;
   }
 

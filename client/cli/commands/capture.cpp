@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/step_order.h"
 #include "capture/source_binding.h"
 #include "client/cli/commands/commands.h"
@@ -106,7 +107,7 @@ int refuse_changed(const Context& context, const CaptureArgs& args,
                    const std::vector<capture::ChangedSource>& changes) {
   std::string text;
   for (const capture::Mismatch& one : source_mismatches(changes, captured_branch(context.settings, args)))
-    text += (text.empty() ? "" : "\n") + one.message;
+    append_item(text, "\n", one.message);
   return fail(context, kExitPlan, failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED", text).error());
 }
 
@@ -152,7 +153,7 @@ int check_captured(const Context& context, const CaptureArgs& args, const captur
   for (const capture::Mismatch& one : *mismatches) {
     rows.push_back(
         boost::json::object{{"reason", one.reason}, {"file", shown(one.file)}, {"message", shown_lines(one.message)}});
-    text += (text.empty() ? "" : "\n") + shown_lines(one.message);
+    append_item(text, "\n", shown_lines(one.message));
   }
   print_result(context.settings, {{"problems", rows}}, text.empty() ? "the files match the tool's migrations" : text);
   return mismatches->empty() ? kExitOk : kExitFindings;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/process.h"
 #include "base/text.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/region_terms.h"
@@ -107,9 +108,7 @@ int require_project(const Context& context) {
 std::string actor_of(const Settings& settings) {
   if (!settings.actor.empty()) return settings.actor;
   const passwd* user = ::getpwuid(::geteuid());
-  char host[256] = "";
-  static_cast<void>(::gethostname(host, sizeof(host) - 1));
-  return std::string(user != nullptr ? user->pw_name : "uid " + std::to_string(::geteuid())) + "@" + host;
+  return std::string(user != nullptr ? user->pw_name : "uid " + std::to_string(::geteuid())) + "@" + host_name();
 }
 
 }  // namespace syzygy::cli

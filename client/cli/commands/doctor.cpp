@@ -6,6 +6,7 @@
 #include <ctime>
 #include <set>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
@@ -108,7 +109,7 @@ class Doctor {
     const auto complete = command_completer(s_);
     std::string next;
     for (const v1::NextCommand& command : cause.next()) {
-      next += (next.empty() ? "" : "\n  or: ") + complete(command) + "   # " + legible(command.does());
+      append_item(next, "\n  or: ", complete(command) + "   # " + legible(command.does()));
     }
     if (next.empty()) next = "syzygy status --target " + for_shell(name) + daemon_flags(s_);
     bad("target " + name, cause_text(plain, complete), next);
@@ -405,8 +406,7 @@ class Doctor {
       return bad("history", "the directory disagrees with the history in the database: " + current.error().message,
                  migration::suggest(migration::suggested::kHistory, command_flags(s_)));
     }
-    std::string more;
-    for (const StepId& id : current->plan.not_in_directory) more += (more.empty() ? "" : ", ") + id.value;
+    const std::string more = join_text(current->plan.not_in_directory, ", ", &StepId::value);
     if (!more.empty()) {
       return bad("history", "applied, but not in this directory: " + more + " (is this an older image?)",
                  migration::suggest(migration::suggested::kHistory, command_flags(s_)));

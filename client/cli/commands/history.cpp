@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "applier/compare.h"
+#include "base/join.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/backfill_report.h"
 #include "client/cli/output/exit_codes.h"
@@ -141,7 +142,7 @@ void show_adoption(const Settings& settings, const applier::Adoption& adoption) 
   const auto count = [](std::size_t n) { return fmt::format("{} migration{}", n, n == 1 ? "" : "s"); };
   std::string what = adoption.adopted.empty() && !adoption.reverted.empty() ? "" : count(adoption.adopted.size());
   if (!adoption.reverted.empty()) {
-    what += (what.empty() ? "" : " and ") + std::string("the revert of ") + count(adoption.reverted.size());
+    append_item(what, " and ", "the revert of " + count(adoption.reverted.size()));
   }
   const auto ids = [](const std::vector<StepId>& steps) {
     boost::json::array all;

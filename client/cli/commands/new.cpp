@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
@@ -35,7 +36,7 @@ int run_command(const Context& context, const NewArgs& args) {
     files.push_back({file.name, file.bytes, file.replaces});
     const std::string path = shown((directory / file.name).string());
     (file.replaces ? updated : added).emplace_back(path);
-    text += std::string(text.empty() ? "" : "\n") + (file.replaces ? "updated " : "created ") + path;
+    append_item(text, "\n", (file.replaces ? "updated " : "created ") + path);
   }
   if (auto written = migration::write_staged(directory, files); !written)
     return fail(context, kExitUsage, written.error());

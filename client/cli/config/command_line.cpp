@@ -12,6 +12,7 @@
 #include "address/address.h"
 #include "address/libpq_version.h"
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "base/version.h"
@@ -49,7 +50,7 @@ std::string resolve_command(const CLI::App& app, std::vector<const char*>& words
     std::string names;
     for (const CLI::App* sub : app.get_subcommands([](const CLI::App*) { return true; })) {
       if (sub->get_name() == word) return {};
-      names += (names.empty() ? "" : ", ") + sub->get_name();
+      append_item(names, ", ", sub->get_name());
     }
     return "syzygy: unknown command \"" + printable(word) + "\"; the commands are " + names + "\nSee: syzygy --help\n";
   }
@@ -133,7 +134,7 @@ std::optional<Ends> read_arguments(CLI::App& app, int argc, const char* const* a
     const std::string wrong = text.substr(0, std::min(text.rfind("\nRun with "), text.find_last_not_of('\n') + 1));
     std::string chosen;
     for (auto within = app.get_subcommands(); !within.empty(); within = within.front()->get_subcommands()) {
-      chosen += (chosen.empty() ? "" : " ") + within.front()->get_name();
+      append_item(chosen, " ", within.front()->get_name());
     }
     return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
   }

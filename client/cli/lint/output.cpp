@@ -8,6 +8,7 @@
 #include <unordered_set>
 
 #include "base/escaping.h"
+#include "base/utf8.h"
 #include "base/version.h"
 #include "migration/rules/tool_syntax.h"
 
@@ -16,28 +17,9 @@ namespace {
 
 namespace json = boost::json;
 
-std::size_t characters(std::string_view text) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
-}
-
-// The byte of the line at which its n-th character (from 1) begins.
-std::size_t byte_of(std::string_view line, std::size_t column) {
-  std::size_t i = 0;
-  for (; column > 1 && i < line.size(); --column) {
-    ++i;
-    while (i < line.size() && (static_cast<unsigned char>(line[i]) & 0xC0) == 0x80) ++i;
-  }
-  return i;
-}
-
 std::size_t end_column(const migration::Finding& finding) {
-  const std::size_t start = byte_of(finding.line, finding.place.column - finding.line_column + 1);
-  return finding.place.column + characters(std::string_view(finding.line).substr(start, finding.length));
-}
-
-bool inside_character(std::string_view line, std::size_t at) {
-  return at < line.size() && (static_cast<unsigned char>(line[at]) & 0xC0) == 0x80;
+  const std::size_t start = character_offset(finding.line, finding.place.column - finding.line_column + 1);
+  return finding.place.column + character_count(std::string_view(finding.line).substr(start, finding.length));
 }
 
 // The source line and a caret below it. Long lines are cut around the caret, since a file may be one huge line. Control
@@ -47,17 +29,19 @@ std::string with_caret(const migration::Finding& finding) {
   constexpr std::size_t kBytesMax = 240;
   constexpr std::size_t kBefore = 60;  // bytes kept before the caret
   const std::string_view line = finding.line;
-  const std::size_t start = std::min(byte_of(line, finding.place.column - finding.line_column + 1), line.size());
+  const std::size_t start =
+      std::min(character_offset(line, finding.place.column - finding.line_column + 1), line.size());
   std::size_t from = line.size() <= kBytesMax || start <= kBefore ? 0 : start - kBefore;
-  while (from > 0 && inside_character(line, from)) --from;
+  from = character_start(line, from);
   std::size_t to = std::min(from + kBytesMax, line.size());
   while (inside_character(line, to)) --to;
   const std::string before = (from > 0 ? "..." : "") + shown(line.substr(from, start - from));
   const std::string after = shown(line.substr(start, to - start)) + (to < line.size() ? "..." : "");
-  const std::size_t marked = characters(line.substr(start, std::min(finding.length, to - start)));
+  const std::size_t marked = character_count(line.substr(start, std::min(finding.length, to - start)));
   const std::string number = std::to_string(finding.place.line);
   return "  " + number + " | " + before + after + "\n  " + std::string(number.size(), ' ') + " | " +
-         std::string(characters(before), ' ') + "^" + std::string(std::max<std::size_t>(marked, 1) - 1, '~') + "\n";
+         std::string(character_count(before), ' ') + "^" + std::string(std::max<std::size_t>(marked, 1) - 1, '~') +
+         "\n";
 }
 
 std::string plural(std::size_t n, std::string_view word) {

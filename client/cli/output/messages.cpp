@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <ctime>
 
+#include "base/join.h"
 #include "base/name.h"
 
 namespace syzygy::cli {
@@ -163,7 +164,7 @@ std::optional<std::string> target_event_line(const v1::Event& event) {
 
 std::string joined(const std::vector<std::string>& names) {
   std::string text;
-  for (const auto& name : names) text += (text.empty() ? "" : ", ") + safe(name);
+  for (const auto& name : names) append_item(text, ", ", safe(name));
   return text;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "base/utf8.h"
 #include "client/cli/output/messages.h"
 
 namespace syzygy::cli {
@@ -64,10 +65,7 @@ void ProgressReporter::draw() {
   if (!terminal_ || (line_.empty() && shown_.empty())) return;
   std::string text = shown_.empty() ? line_ + "; waiting " + waited() : shown_;
   if (text.size() >= columns_) {
-    text.resize(columns_ - 4);
-    while (!text.empty() && (static_cast<unsigned char>(text.back()) & 0xC0) == 0x80)
-      text.pop_back();  // do not split a UTF-8 character
-    if (!text.empty() && static_cast<unsigned char>(text.back()) >= 0xC0) text.pop_back();
+    text.resize(character_start(text, columns_ - 4));
     text += "...";
   }
   put("\r\x1b[2K" + text);

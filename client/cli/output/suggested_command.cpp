@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "address/address.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "base/text.h"
@@ -42,8 +43,7 @@ std::string directory_flags(const Settings& settings) {
 std::string round_flags(const Settings& settings) {
   if (settings.local) return " --local";
   std::string text = flag_text(settings.regions.empty() ? "--party" : "--region", settings.party, "");
-  std::string regions;
-  for (const std::string& region : settings.regions) regions += (regions.empty() ? "" : ",") + region;
+  const std::string regions = join_text(settings.regions, ",");
   text += flag_text("--regions", regions, "");
   if (settings.quorum) text += " --quorum " + std::to_string(*settings.quorum);
   for (const std::string& party : settings.expect) text += flag_text("--expect", party, "");

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/process.h"
 #include "client/cli/run/activity_outbox.h"
 #include "client/cli/run/client_options.h"
 #include "syzygy/v1/activity.pb.h"
@@ -79,8 +80,7 @@ class ActivityReporter::Sender {
     options_.retries = false;
     common_.set_target(activity_text(settings.target));
     common_.set_party(activity_text(settings.party));
-    char host[256] = "";
-    if (::gethostname(host, sizeof(host) - 1) == 0) common_.set_host(activity_text(host));
+    common_.set_host(activity_text(host_name()));
   }
   Sender(const Sender&) = delete;
   Sender& operator=(const Sender&) = delete;

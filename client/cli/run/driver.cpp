@@ -14,8 +14,10 @@
 #include <vector>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/kill_point.h"
 #include "base/name.h"
+#include "base/process.h"
 #include "base/reasons.h"
 #include "base/version.h"
 #include "client/cli/commands/vote.h"
@@ -182,10 +184,10 @@ struct RoundLoop {
     std::string text;
     for (const auto& d : diverged.with) {
       const auto others = joined({d.other_parties().begin(), d.other_parties().end()});
-      text += (text.empty() ? "" : "; ") +
-              (others.empty() ? in_user_terms("a party that has since left had a different plan")
-                              : others + (d.other_parties_size() == 1 ? " has" : " have") + " a different plan") +
-              ": " + d.first_difference();
+      append_item(text, "; ",
+                  (others.empty() ? in_user_terms("a party that has since left had a different plan")
+                                  : others + (d.other_parties_size() == 1 ? " has" : " have") + " a different plan") +
+                      ": " + d.first_difference());
     }
     reporter.warn(text);
     if (settings.on_divergence != "fail") return;
@@ -477,8 +479,7 @@ SessionOptions session_options(const Settings& settings) {
   if (settings.vote) options.vote_for = settings.vote_for;
   options.hold = settings.hold;
   options.unattended = settings.unattended;
-  char host[256] = "";
-  if (::gethostname(host, sizeof(host) - 1) == 0) options.host = host;
+  options.host = host_name();
   options.client_version = kVersion;
   options.release = settings.release;
   return options;

@@ -39,10 +39,7 @@ int require_instance(const Context& context) {
 }
 
 InstanceReporter::InstanceReporter(const Context& context, std::string instance_file, Duration start_within)
-    : context_(context), s_(context.settings), instance_file_(std::move(instance_file)), start_within_(start_within) {
-  char host[256] = "";
-  if (::gethostname(host, sizeof(host) - 1) == 0) host_ = host;
-}
+    : context_(context), s_(context.settings), instance_file_(std::move(instance_file)), start_within_(start_within) {}
 
 Result<void> InstanceReporter::prepare() {
   if (instance_file_.empty()) return {};

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "base/process.h"
 #include "client/cli/commands/commands.h"
 
 namespace syzygy::cli {
@@ -65,7 +66,7 @@ class InstanceReporter {
   const std::string instance_file_;
   const Duration start_within_;
   Duration patience_ = start_within_;
-  std::string host_;
+  std::string host_ = host_name();
   std::shared_ptr<Client> client_;
   std::string instance_;              // the current instance; empty after the application exits
   std::vector<std::string> earlier_;  // earlier instances whose exit is unreported, newest first

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "db/postgres/create_database.h"
 #include "migration/plan/single_step.h"
 #include "migration/rewrite/lineage.h"
@@ -44,7 +45,7 @@ Result<void> record_split(const Context& context, Migrations& migrations, const 
   run.directory = migrations.known();
   std::string ids;
   for (const StepId& id : original.lineage.parts) {
-    ids += (ids.empty() ? "" : ", ") + id.value;
+    append_item(ids, ", ", id.value);
     if (std::ranges::any_of(applied, [&](const migration::AppliedStep& step) { return same_id(step.id, id); }))
       continue;
     const auto step = migration::step_to_mark(migrations.directory(), applied, id, request);

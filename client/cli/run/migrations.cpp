@@ -10,6 +10,7 @@
 #include "address/address.h"
 #include "address/postgres.h"
 #include "applier/emptied_schema.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "capture/tool_step.h"
 #include "client/cli/output/messages.h"
@@ -124,7 +125,7 @@ void leave_out(const Settings& settings, migration::SourceOptions& options) {
     const std::string path = at->path().string();
     const auto names_it = [&](const std::string& pattern) { return migration::names_file(pattern, path); };
     if (std::ranges::none_of(settings.left_out, names_it)) continue;
-    if (options.leave_out.insert(path).second) named += (named.empty() ? "" : ", ") + at->path().filename().string();
+    if (options.leave_out.insert(path).second) append_item(named, ", ", at->path().filename().string());
   }
   if (options.notes != nullptr && !named.empty()) {
     options.notes->push_back("excluded by syzygy.toml: " + named);

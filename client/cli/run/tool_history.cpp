@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/join.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/suggested_command.h"
 #include "db/pacing.h"
@@ -13,11 +14,7 @@ namespace {
 
 constexpr Duration kStandbyPollInterval{500};
 
-std::string joined_ids(const std::vector<StepId>& ids) {
-  std::string text;
-  for (const StepId& id : ids) text += (text.empty() ? "" : ", ") + id.value;
-  return text;
-}
+std::string joined_ids(const std::vector<StepId>& ids) { return join_text(ids, ", ", &StepId::value); }
 
 // Up to --to, and to the first step that should have been applied.
 history::ListingGoal goal_after(const migration::MigrationPlan& plan, const Settings& settings,

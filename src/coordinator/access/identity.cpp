@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/join.h"
 #include "base/name.h"
 
 namespace syzygy::access {
@@ -39,11 +40,7 @@ bool Identity::sees(std::string_view target) const {
   return std::ranges::any_of(targets, [&](const std::string& pattern) { return matches(pattern, target); });
 }
 
-std::string Identity::listed_targets() const {
-  std::string text;
-  for (const std::string& pattern : targets) text += (text.empty() ? "" : ",") + pattern;
-  return text;
-}
+std::string Identity::listed_targets() const { return join_text(targets, ","); }
 
 Result<void> allow(const Identity& identity, Call call, std::string_view target) {
   const Rule& rule = rule_of(call);

@@ -3,6 +3,7 @@
 #include <concepts>
 #include <variant>
 
+#include "base/join.h"
 #include "round/gate.h"
 
 namespace syzygy::api {
@@ -61,9 +62,7 @@ std::string_view name_of(access::Call call) {
 
 std::string roster_of(const round::Quorum& quorum) {
   if (quorum.roster.empty()) return std::to_string(quorum.parties);
-  std::string names;
-  for (const PartyName& party : quorum.roster) names += (names.empty() ? "" : ",") + party.value;
-  return names;
+  return join_text(quorum.roster, ",", &PartyName::value);
 }
 
 struct DetailOf {
@@ -80,17 +79,17 @@ struct DetailOf {
     std::string text;
     if (c.change_pin) text = c.pin ? "pins " + roster_of(*c.pin) : "removes the pin";
     if (c.excuse) {
-      text += (text.empty() ? "" : ", ") + std::string(c.excuse_for.count() > 0 ? "excuses " : "ends the excuse of ") +
-              c.excuse->value;
+      append_item(text, ", ",
+                  std::string(c.excuse_for.count() > 0 ? "excuses " : "ends the excuse of ") + c.excuse->value);
     }
-    if (c.rebind) text += (text.empty() ? "" : ", ") + ("rebinds it to database " + c.rebind->database);
-    if (c.archive) text += (text.empty() ? "" : ", ") + std::string(*c.archive ? "archives it" : "unarchives it");
+    if (c.rebind) append_item(text, ", ", ("rebinds it to database " + c.rebind->database));
+    if (c.archive) append_item(text, ", ", *c.archive ? "archives it" : "unarchives it");
     return text;
   }
   std::string operator()(const round::Leave& c) const { return "process " + c.request.incarnation.value; }
   std::string operator()(const round::SetGate& c) const {
     std::string text;
-    const auto add = [&](const std::string& what) { text += (text.empty() ? "" : ", ") + what; };
+    const auto add = [&](const std::string& what) { append_item(text, ", ", what); };
     if (c.mode) add("mode " + std::string(round::to_string(*c.mode)));
     if (c.open) add("overrides the gate for the waiting migrations and the running instances");
     if (c.close) add("closes the override");

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "base/step_order.h"
@@ -39,8 +40,7 @@ std::string parties_and_clients(const PlanSide& side) {
     parties.insert(member->party);
     if (!member->client_version.empty() && versions.size() < kNamesInText) versions.insert(member->client_version);
   }
-  std::string clients;
-  for (const std::string& version : versions) clients += (clients.empty() ? "" : ", ") + version;
+  const std::string clients = join_text(versions, ", ");
   return names_of(parties) + (clients.empty() ? "" : " (client " + clients + ")");
 }
 

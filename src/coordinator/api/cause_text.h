@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/cause.h"
+#include "base/join.h"
 
 namespace syzygy::api {
 
@@ -22,7 +23,7 @@ std::string names_of(const Names& names) {
   std::size_t shown = 0;
   for (const PartyName& party : names) {
     if (shown++ == kNamesInText) return text + " and " + std::to_string(names.size() - kNamesInText) + " more";
-    text += (text.empty() ? "" : ", ") + party.value;
+    append_item(text, ", ", party.value);
   }
   return text;
 }

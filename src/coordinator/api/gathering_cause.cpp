@@ -5,6 +5,7 @@
 
 #include "api/cause_text.h"
 #include "api/release_status.h"
+#include "base/join.h"
 #include "base/step_order.h"
 #include "round/election.h"
 #include "round/gate.h"
@@ -238,7 +239,7 @@ class Gathering {
     return absent;
   }
 
-  void because(const std::string& text) { reasons_ += (reasons_.empty() ? "" : " ") + text; }
+  void because(const std::string& text) { append_item(reasons_, " ", text); }
 
   void explain_divergence() {
     for (const RoundId& id : r_.diverged) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/join.h"
 #include "round/deployments.h"
 #include "round/support.h"
 
@@ -48,7 +49,7 @@ void add_missing_votes(const round::Record& record, const round::Round& r, Insta
 std::string runs_text(const round::Record& record, const Region& region) {
   if (!record.gate.reporters.contains(region.party)) return region.release.value;
   std::string text;
-  for (const round::Running& running : region.running) text += (text.empty() ? "" : ", ") + running.release.value;
+  for (const round::Running& running : region.running) append_item(text, ", ", running.release.value);
   return text.empty() ? "none" : text;
 }
 

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "api/phrase.h"
+#include "base/join.h"
 #include "base/text.h"
 
 namespace syzygy::api {
@@ -39,7 +40,7 @@ std::string statement_head(std::string_view text) {
     if (text.empty() && word.ends_with(';')) word.remove_suffix(1);
     if (head.empty() && !is_keyword(kStatementVerbs, word)) return {};
     if (!is_identifier(word)) return head + " ...";
-    head.append(head.empty() ? "" : " ").append(word);
+    append_item(head, " ", word);
     if (!text.empty() && is_keyword(kBeforeExpression, word)) return head + " ...";
   }
   return head;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/fingerprint.h"
+#include "base/join.h"
 
 namespace syzygy::barrier {
 namespace {
@@ -210,7 +211,7 @@ Reply Fold::mismatch(std::uint32_t quorum) const {
       names += " and " + number(who.size() - 10) + " more";
       break;
     }
-    names += (names.empty() ? "" : ", ") + party;
+    append_item(names, ", ", party);
   }
   return refused(
       ErrorCode::kFailedPrecondition, "QUORUM_MISMATCH",

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/join.h"
 #include "round/step_state.h"
 #include "round/support.h"
 
@@ -267,7 +268,7 @@ std::size_t ready_steps(const Record& record, const Round& round, Instant now) {
 std::string why_not_clear(const GateView& view) {
   constexpr std::size_t kNamedMax = 4;
   std::string text;
-  const auto add = [&](const std::string& part) { text += (text.empty() ? "" : "; ") + part; };
+  const auto add = [&](const std::string& part) { append_item(text, "; ", part); };
   const auto first = [&](const auto& list) { return std::span(list).first(std::min(list.size(), kNamedMax)); };
   if (view.paused) add("post-deploy migrations are paused");
   for (const Running& one : first(view.holds)) {

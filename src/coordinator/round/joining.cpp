@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/join.h"
 #include "base/step_order.h"
 #include "round/deployments.h"
 #include "round/display_state.h"
@@ -71,8 +72,7 @@ std::optional<Reply> disagrees(const Record& record, const Round& round, const J
                        record.target.value + " --quorum N");
   }
   if (*join.quorum == round.asked || round.asked.parties == 0) return std::nullopt;
-  std::string holders;
-  for (const PartyName& party : counted(record, round)) holders += (holders.empty() ? "" : ", ") + party.value;
+  const std::string holders = join_text(counted(record, round), ", ", &PartyName::value);
   return refused(
       ErrorCode::kFailedPrecondition, "QUORUM_MISMATCH",
       join.party.value + " asks for a quorum of " + describe(*join.quorum) + ", but round " + round.id.value +
@@ -226,7 +226,7 @@ std::string excuse_notice(const Record& record, const Round& round) {
   const Quorum& asked = record.pin ? record.pin->quorum : round.asked;
   if (round.state != State::kGathering || round.effective.parties >= asked.parties) return {};
   std::string names;
-  for (const auto& [party, excuse] : record.excuses) names += (names.empty() ? "" : ", ") + party.value;
+  for (const auto& [party, excuse] : record.excuses) append_item(names, ", ", party.value);
   return "the quorum is " + std::to_string(round.effective.parties) + " instead of " + std::to_string(asked.parties) +
          " (excused: " + names + ")";
 }

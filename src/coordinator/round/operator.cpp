@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/join.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
 #include "round/rules.h"
@@ -45,7 +46,7 @@ Reply sever_ballots(Draft& draft, const SeverRound& command) {
     event.party = party;
     event.actor = command.actor;
     event.text = "its vote was aborted: " + command.reason;
-    names += (names.empty() ? "" : ", ") + party.value;
+    append_item(names, ", ", party.value);
   }
   if (names.empty()) {
     return refused(ErrorCode::kNotFound, "NOTHING_TO_SEVER",
@@ -171,7 +172,7 @@ std::optional<Reply> unknown_party(const Record& record, const PartyName& party,
   std::size_t named = 0;
   for (const PartyName& name : known) {
     if (named++ == kNamedMax) break;
-    others += (others.empty() ? "" : ", ") + name.value;
+    append_item(others, ", ", name.value);
   }
   std::string message = "target " + record.target.value + " has no party " + party.value;
   if (!known.empty()) message += near.empty() ? "; its parties are " + others : "; the closest name is " + near;

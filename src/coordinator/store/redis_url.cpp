@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/duration.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "base/percent.h"
 #include "base/reasons.h"
@@ -145,7 +146,7 @@ constexpr Option kOptions[] = {
 
 std::string names_of_options() {
   std::string names;
-  for (const Option& option : kOptions) names += (names.empty() ? "" : ", ") + std::string(option.name);
+  for (const Option& option : kOptions) append_item(names, ", ", option.name);
   return names;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "applier/repeat.h"
+#include "base/join.h"
 
 namespace syzygy::applier {
 namespace {
@@ -22,8 +23,7 @@ const history::BegunStep* begun(const history::Snapshot& snapshot, const StepId&
 }
 
 std::string listed(const std::vector<StepId>& ids) {
-  std::string text;
-  for (const StepId& id : ids) text += (text.empty() ? "" : ", ") + id.value;
+  const std::string text = join_text(ids, ", ", &StepId::value);
   return text.empty() ? "nothing" : text;
 }
 

@@ -11,6 +11,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/owned_fd.h"
+
 namespace syzygy::capture {
 namespace {
 
@@ -26,17 +28,13 @@ std::string url_component(std::string_view text) {
 
 }  // namespace
 
-Socket::~Socket() {
-  if (descriptor_ >= 0) ::close(descriptor_);
-}
-
 Result<LoopbackPort> LoopbackPort::open() {
   sockaddr_in loopback{};
   loopback.sin_family = AF_INET;
   loopback.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   socklen_t size = sizeof loopback;
   auto* address = reinterpret_cast<sockaddr*>(&loopback);
-  LoopbackPort port{std::make_unique<Socket>(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0))};
+  LoopbackPort port{std::make_unique<OwnedFd>(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0))};
   const int listener = port.listener->get();
   if (listener < 0 || ::bind(listener, address, size) != 0 || ::listen(listener, SOMAXCONN) != 0 ||
       ::getsockname(listener, address, &size) != 0) {
@@ -47,12 +45,12 @@ Result<LoopbackPort> LoopbackPort::open() {
   return port;
 }
 
-std::unique_ptr<Socket> LoopbackPort::accept() const {
+std::unique_ptr<OwnedFd> LoopbackPort::accept() const {
   const int accepted = ::accept4(listener->get(), nullptr, nullptr, SOCK_CLOEXEC);
   if (accepted < 0) return nullptr;
   const int on = 1;
   ::setsockopt(accepted, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  return std::make_unique<Socket>(accepted);
+  return std::make_unique<OwnedFd>(accepted);
 }
 
 NamedValues LoopbackPort::environment(const std::string& scheme, const std::string& user, const Login& login) const {

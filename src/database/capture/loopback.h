@@ -7,33 +7,20 @@
 #include <string>
 #include <string_view>
 
+#include "base/owned_fd.h"
 #include "base/result.h"
 #include "capture/conversation.h"
 
 namespace syzygy::capture {
 
-// Closes the descriptor that it holds.
-class Socket {
- public:
-  explicit Socket(int descriptor) : descriptor_(descriptor) {}
-  ~Socket();
-  Socket(const Socket&) = delete;
-  Socket& operator=(const Socket&) = delete;
-
-  [[nodiscard]] int get() const { return descriptor_; }
-
- private:
-  int descriptor_;
-};
-
 struct LoopbackPort {
-  std::unique_ptr<Socket> listener;
+  std::unique_ptr<OwnedFd> listener;
   std::uint16_t number = 0;
 
   // Chooses a free one. Error: TOOL_NOT_STARTED.
   static Result<LoopbackPort> open();
   // nullptr: no client is waiting.
-  [[nodiscard]] std::unique_ptr<Socket> accept() const;
+  [[nodiscard]] std::unique_ptr<OwnedFd> accept() const;
   // DATABASE_URL and the PG* variables.
   [[nodiscard]] NamedValues environment(const std::string& scheme, const std::string& user, const Login& login) const;
 };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/tree.h"
@@ -183,18 +184,18 @@ Meaning read_query(const JsonValue& node, const Mentions& mentions) {
   const JsonValue& arguments = *mentions.set_configs.front();
   if (mentions.set_configs.size() > 1 || arguments.empty() || node.contains("fromClause")) return {Role::kSchema};
   Meaning meaning{Role::kSetting};
-  meaning.setting = migration::lower_case(constant_in(arguments.front()));
+  meaning.setting = to_lower(constant_in(arguments.front()));
   meaning.local = tree::flag(tree::child(tree::child(arguments.back(), "A_Const"), "boolval"), "boolval");
   return meaning;
 }
 
 Meaning read_setting(const JsonValue& node) {
-  Meaning meaning{.role = Role::kSetting, .setting = migration::lower_case(tree::view(node, "name"))};
+  Meaning meaning{.role = Role::kSetting, .setting = to_lower(tree::view(node, "name"))};
   meaning.local = tree::flag(node, "is_local") || meaning.setting == "transaction";
   // Files are always read with it on.
   const JsonValue& values = tree::list(node, "args");
   if (meaning.setting == "standard_conforming_strings" && !values.empty() &&
-      !is_any_of(migration::lower_case(constant_in(values.front())), {"on", "true"})) {
+      !is_any_of(to_lower(constant_in(values.front())), {"on", "true"})) {
     meaning.program = "it turns standard_conforming_strings off";
   }
   return meaning;

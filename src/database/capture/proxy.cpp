@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/owned_fd.h"
+
 namespace syzygy::capture {
 namespace {
 
@@ -37,7 +39,7 @@ bool is_readable(const pollfd& polled) { return (polled.revents & (POLLIN | POLL
 }  // namespace
 
 struct Proxy::Client {
-  Client(std::unique_ptr<Socket> accepted, Proxy& proxy)
+  Client(std::unique_ptr<OwnedFd> accepted, Proxy& proxy)
       : socket(std::move(accepted)), conversation(proxy.login_, proxy.transcript_, proxy.filter_) {}
   ~Client() {
     conversation.end();
@@ -49,7 +51,7 @@ struct Proxy::Client {
 
   [[nodiscard]] int server_socket() const { return server == nullptr ? -1 : PQsocket(server.get()); }
 
-  std::unique_ptr<Socket> socket;
+  std::unique_ptr<OwnedFd> socket;
   Conversation conversation;
   db::PostgresConnection server;
 };

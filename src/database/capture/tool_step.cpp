@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "base/owned_fd.h"
 #include "capture/loopback.h"
 #include "capture/tool_process.h"
 #include "db/pacing.h"
@@ -96,7 +97,7 @@ class Decoy {
 
  private:
   struct Client {
-    std::unique_ptr<Socket> socket;
+    std::unique_ptr<OwnedFd> socket;
     bool wants_encryption = false;
   };
 

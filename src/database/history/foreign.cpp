@@ -6,6 +6,7 @@
 #include <set>
 #include <string_view>
 
+#include "base/join.h"
 #include "history/foreign/tool.h"
 #include "history/ledger.h"
 #include "migration/source/order.h"
@@ -220,8 +221,7 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
   }
   if (usable.size() != 1) {
     std::string which;
-    for (const ForeignHistory& history : foreign)
-      which += (which.empty() ? "" : ", ") + history.tool + "'s " + history.table;
+    for (const ForeignHistory& history : foreign) append_item(which, ", ", history.tool + "'s " + history.table);
     return refusal(
         "NOTHING_TO_ADOPT",
         (which.empty() || foreign.size() == 1 ? "This database has no readable history table of another tool" +

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/utf8.h"
 #include "db/pacing.h"
 #include "db/shared_sql.h"
 #include "history/undo_record.h"
@@ -572,7 +573,7 @@ db::Sql<void> Ledger::write_history(const RunInfo& run, const Step& step, Durati
   // "R__views@5d41402abc4b" replaces the previous text of R__views.
   if (!is_repeatable(step.id)) return {};
   const auto name = std::string_view(key).substr(0, key.find('@') + 1);
-  const std::string length = std::to_string(std::ranges::count_if(name, [](char c) { return (c & 0xC0) != 0x80; }));
+  const std::string length = std::to_string(character_count(name));
   return write_reverted(key, "key <> $2 and substr(key, 1, " + length + ") = substr($2, 1, " + length + ")");
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/sha256.h"
 #include "schema/down.h"
 
@@ -56,7 +57,7 @@ std::string detail_of(const DownProblem& problem) {
   std::string text = problem.error;
   const std::size_t listed = std::min(problem.differences.size(), kDifferencesShownMax);
   for (const Difference& difference : std::span(problem.differences).first(listed)) {
-    text += (text.empty() ? "" : "; ") + difference_text(difference);
+    append_item(text, "; ", difference_text(difference));
   }
   if (listed < problem.differences.size()) text += fmt::format("; and {} more", problem.differences.size() - listed);
   return text;

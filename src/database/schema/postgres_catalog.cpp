@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/join.h"
 #include "schema/catalog.h"
 #include "schema/postgres_queries.h"
 #include "schema/postgres_text.h"
@@ -68,7 +69,7 @@ class PostgresCatalog {
       rest = rest.subspan(batch.size());
       each_row(fmt::format("{}('{{{}}}')", kViewQueries, fmt::join(batch, ",")), [&](db::Row& row) {
         std::string& definition = by_id_.at(row[0])->definition;
-        definition += (definition.empty() ? "" : " AS ") + canonical_postgres(std::move(row[1]));
+        append_item(definition, " AS ", canonical_postgres(std::move(row[1])));
       });
     }
   }

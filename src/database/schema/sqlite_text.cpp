@@ -4,6 +4,8 @@
 #include <span>
 #include <vector>
 
+#include "base/join.h"
+#include "base/text.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy::schema {
@@ -62,7 +64,7 @@ void add_table_element(Words element, Object& table) {
   if (element.empty()) return;
   if (element.size() > 1 && element[0] == "constraint") {
     std::string& definition = table.parts[{"constraint", element[1]}];  // several may have the same name
-    definition += (definition.empty() ? "" : ", ") + joined_words(element.subspan(2));
+    append_item(definition, ", ", joined_words(element.subspan(2)));
   } else if (element.size() > 1 && is_among(element[0], {"primary", "foreign", "unique", "check"}) &&
              is_among(element[1], {"key", "("})) {
     table.parts[{"constraint", joined_words(element)}];
@@ -74,8 +76,7 @@ void add_table_element(Words element, Object& table) {
 }  // namespace
 
 std::string sqlite_name(std::string_view name) {
-  std::string folded(name);
-  for (char& c : folded) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  std::string folded = to_lower(name);
   const bool starts_with_digit = !folded.empty() && folded[0] >= '0' && folded[0] <= '9';
   if (!folded.empty() && !starts_with_digit && std::ranges::all_of(folded, is_name_character)) return folded;
   std::string quoted = "\"";

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/utf8.h"
 #include "db/quote.h"
 #include "migration/sql/lexer.h"
 #include "verify/conflict_target.h"
@@ -56,14 +57,6 @@ constexpr std::string_view kIndexDefinitions =
     "select c.relname, pg_catalog.pg_get_indexdef(c.oid) from pg_catalog.pg_index i "
     "join pg_catalog.pg_class c on c.oid = i.indexrelid where i.indisvalid and c.oid >= 16384 "
     "and c.relnamespace <> 'pg_toast'::pg_catalog.regnamespace";
-
-// The server counts characters, from 1.
-std::size_t byte_of_position(std::string_view text, std::size_t position) {
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if ((static_cast<unsigned char>(text[i]) & 0xC0U) != 0x80U && --position == 0) return i;
-  }
-  return text.size();
-}
 
 // Empty for CALL, which has no plan. The arguments do not affect a generic plan.
 std::string explain_command(std::string_view text, std::size_t parameters) {
@@ -201,7 +194,7 @@ std::optional<Refusal> Checker::prepare(const Preparable& form) {
   prepared_ = done.has_value();
   if (done) return std::nullopt;
   Refusal refusal = refusal_of(done.error(), replies);
-  if (replies.position > 0) refusal.offset = byte_of_position(form.text, replies.position);
+  if (replies.position > 0) refusal.offset = character_offset(form.text, replies.position);
   discard();
   return refusal;
 }

@@ -7,7 +7,9 @@
 #include <functional>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/sha256.h"
+#include "base/utf8.h"
 
 namespace syzygy::verify {
 namespace {
@@ -63,15 +65,6 @@ const migration::Rule kSkippedStatement{
     .why = "The workload is checked without its changes, so a query that it breaks is not reported.",
     .safe = "Move its schema changes to statements of their own. If it has none, accept it with --write-baseline.",
 };
-
-bool inside_utf8(std::string_view text, std::size_t at) {
-  return at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0U) == 0x80U;
-}
-
-std::size_t character_start(std::string_view text, std::size_t at) {
-  while (at > 0 && inside_utf8(text, at)) --at;
-  return at;
-}
 
 const migration::Rule& rule_of(const Regression& regression) {
   if (regression.problem.kind == Problem::Kind::kResultType) return kResultType;
@@ -224,7 +217,7 @@ std::span<const migration::Rule* const> verification_rules() {
 std::string reset_commands(const workload::Workload& workload, const workload::WorkloadStatement& statement) {
   std::string commands;
   for (const workload::EntryId& entry : statement.entries) {
-    commands += (commands.empty() ? "" : " ") + workload::reset_command(workload.extension_schema, entry);
+    append_item(commands, " ", workload::reset_command(workload.extension_schema, entry));
   }
   return shown(commands);
 }

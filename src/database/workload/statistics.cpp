@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "db/quote.h"
 
@@ -212,8 +213,7 @@ Result<StatisticsReading> ServerStatistics::read() {
 Result<std::map<std::string, std::string>> ServerStatistics::texts(const std::vector<std::string>& keys) {
   std::map<std::string, std::string> found;
   if (keys.empty()) return found;
-  std::string list;
-  for (const std::string& key : keys) list += (list.empty() ? "" : ";") + key;
+  const std::string list = join_text(keys, ";");
   auto rows = db_->query("select key, s.query from " + schema_ +
                              ".pg_stat_statements(true) s, lateral (select pg_catalog.concat(s.userid, ', ', s.dbid, "
                              "', ', s.queryid, s.toplevel) as key) k where s.query is not null and key in "
@@ -233,7 +233,7 @@ std::string unnamed_replicas(const std::vector<const StatisticsReading*>& readin
     if (!instances.insert(reading->instance).second) continue;
     if (reading->follows && reading != readings.front()) ++named;
     streaming += reading->standbys.size();
-    for (const std::string& standby : reading->standbys) names += (names.empty() ? "" : ", ") + standby;
+    for (const std::string& standby : reading->standbys) append_item(names, ", ", standby);
   }
   if (streaming <= named) return "";
   return "--replica names " + std::to_string(named) + " of " + std::to_string(streaming) + " standbys (" + names + ")";

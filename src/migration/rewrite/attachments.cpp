@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/text.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
@@ -38,7 +39,7 @@ bool is_subject_of(const Action& action, const ColumnUser& user) {
 bool may_drop_anything(const std::string& statement, const Analysis& analysis) {
   return std::ranges::any_of(analysis.actions, [&](const Action& action) {
     if (action.is<op::Call, op::HiddenCode, op::Unknown>())
-      return !is_split_block(statement) && lower_case(statement).contains("drop");
+      return !is_split_block(statement) && to_lower(statement).contains("drop");
     const bool has_members = action.object.kind == ObjectKind::kSchema || action.object.kind == ObjectKind::kExtension;
     return action.is<op::DropOwned>() || (has_members && action.is<op::Drop>() && action.cascade);
   });

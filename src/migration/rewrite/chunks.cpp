@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/split_output.h"
@@ -17,7 +18,7 @@ bool is_directive(std::string_view line) {
   line = trimmed(line);
   if (!line.starts_with("--")) return false;
   const std::string_view body = trimmed(line.substr(2));
-  const std::string heading = lower_case(body);  // node-pg-migrate's, in any case
+  const std::string heading = to_lower(body);  // node-pg-migrate's, in any case
   return heading == "up migration" || heading == "down migration" ||
          std::ranges::any_of(kDirectives, [&](std::string_view word) { return body.starts_with(word); });
 }

@@ -7,6 +7,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "base/text.h"
 #include "migration/source/formats.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/postgres/columns.h"
@@ -49,7 +50,7 @@ TypeGroup group_of_name(std::string_view name) {
 }
 
 TypeGroup group_of_literal(std::string_view written) {
-  const std::string value = lower_case(written);
+  const std::string value = to_lower(written);
   if (is_one_of(value, {"epoch", "infinity", "-infinity"})) return TypeGroup::kNeutral;
   constexpr std::size_t kYearDigits = 4;
   const bool iso = value.find_first_not_of("0123456789") == kYearDigits && value[kYearDigits] == '-';
@@ -214,7 +215,7 @@ class ConversionAnalyzer {
     if (name == "date_trunc" && (last == kLocalTime || last == kInterval)) return last;
     if ((name == "extract" || name == "date_part") && arguments.size() == 2) {
       const JsonValue& field = child(child(list(node, "args").front(), "A_Const"), "sval");
-      if (last < kZoned || lower_case(postgres::view(field, "sval")) == "epoch") return kPlain;
+      if (last < kZoned || to_lower(postgres::view(field, "sval")) == "epoch") return kPlain;
     }
     if (is_one_of(name, {"array_to_string", "concat", "concat_ws", "format", "json_build_array", "json_build_object",
                          "jsonb_build_array", "jsonb_build_object", "to_json", "to_jsonb"})) {

@@ -9,7 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/join.h"
 #include "base/sha256.h"
+#include "base/utf8.h"
 #include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres_parser.h"
@@ -354,7 +356,7 @@ std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t 
     std::string text;
     for (std::size_t i = 0; i < count; ++i) {
       if (nodes[i]->node_case != PG_QUERY__NODE__NODE_STRING) continue;
-      text += (text.empty() ? "" : ", ") + sql_name(nodes[i]->string->sval);
+      append_item(text, ", ", sql_name(nodes[i]->string->sval));
     }
     return text;
   };
@@ -503,13 +505,11 @@ std::string as_sql_text(std::string_view text) {
 
 std::string made_name(const std::vector<std::string_view>& words) {
   std::string name;
-  for (const std::string_view word : words) name += (name.empty() ? "" : "_") + std::string(word);
+  for (const std::string_view word : words) append_item(name, "_", word);
   if (name.size() <= kServersNameMax) return name;
   // Truncate before the suffix, which identifies the purpose. A hash keeps truncated names distinct.
   const std::string end = "_" + sha256_hex(name).substr(0, 8) + "_" + std::string(words.back());
-  std::size_t keep = kServersNameMax - end.size();
-  while (keep > 0 && (static_cast<unsigned char>(name[keep]) & 0xC0) == 0x80) --keep;
-  return name.substr(0, keep) + end;
+  return std::string(whole_characters(name, kServersNameMax - end.size())) + end;
 }
 
 }  // namespace syzygy::migration

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/join.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
@@ -28,7 +29,7 @@ struct Derivation {
 std::string changed_inputs(const std::vector<std::string>& inputs, std::string_view connective) {
   std::string condition;
   for (const std::string& input : inputs) {
-    condition += (condition.empty() ? "" : std::string(connective)) + differs_sql("NEW." + input, "OLD." + input);
+    append_item(condition, connective, differs_sql("NEW." + input, "OLD." + input));
   }
   return condition;
 }

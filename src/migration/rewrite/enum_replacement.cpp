@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/join.h"
 #include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/lexer.h"
@@ -45,11 +46,7 @@ Labels labels_where(const Labels& labels, const Labels& others, bool shared) {
   return found;
 }
 
-std::string as_literals(const Labels& labels) {
-  std::string list;
-  for (const std::string& label : labels) list += (list.empty() ? "" : ", ") + as_sql_text(label);
-  return list;
-}
+std::string as_literals(const Labels& labels) { return join_text(labels, ", ", as_sql_text); }
 
 // The expression with another type in its casts to `from`.
 std::string with_type_name(std::string_view expression, const std::string& from, const std::string& to) {

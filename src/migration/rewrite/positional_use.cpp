@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "base/text.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
@@ -67,7 +68,7 @@ bool statement_uses_by_position(Tokens tokens, const LayoutChange& change, bool 
 // Matches the name in a regular expression of PostgreSQL, whatever characters it has.
 std::string name_pattern(const std::string& name) {
   std::string pattern;
-  for (const char c : lower_case(name)) {
+  for (const char c : to_lower(name)) {
     const bool plain = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || (c & 0x80) != 0;
     pattern += plain ? std::string(1, c) : ".{1,2}";
   }
@@ -118,7 +119,7 @@ std::string positional_routine(const LayoutChange& change, const Schema& schema,
   std::string found = find_among(own);
   for (const Migration& migration : earlier | std::views::reverse) {
     if (!found.empty()) break;
-    const std::string text = lower_case(migration.up.text);
+    const std::string text = to_lower(migration.up.text);
     if (!text.contains("function") && !text.contains("procedure")) continue;
     if (const auto statements = statements_of(Dialect::kPostgres, migration.up)) found = find_among(*statements);
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/join.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/sql/split_output.h"
 
@@ -56,8 +57,7 @@ std::string known_dependent(const Schema& schema, const KnownTable& table, const
 }
 
 std::string text_array(const std::vector<std::string>& values) {
-  std::string items;
-  for (const std::string& value : values) items += (items.empty() ? "" : ", ") + as_sql_text(value);
+  const std::string items = join_text(values, ", ", as_sql_text);
   return "ARRAY[" + items + "]::text[]";
 }
 

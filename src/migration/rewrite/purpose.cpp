@@ -6,6 +6,7 @@
 #include <array>
 #include <iterator>
 
+#include "base/text.h"
 #include "migration/schema/schema.h"
 #include "migration/source/formats.h"
 #include "migration/sql/visit.h"
@@ -65,7 +66,7 @@ std::string name_words(std::string_view verb, const std::string& object, const s
 
 std::string cleaned_name(std::string_view words) {
   std::string name;
-  for (const char c : lower_case(words)) {
+  for (const char c : to_lower(words)) {
     const bool plain = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
     if (plain || !name.ends_with('_')) name.push_back(plain ? c : '_');
   }

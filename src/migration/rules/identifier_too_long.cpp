@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/utf8.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/sql/lexer.h"
@@ -8,13 +9,6 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kNameBytesMax = 63;
-
-// The name as the server stores it, truncated at a character boundary.
-std::string_view kept(std::string_view name) {
-  std::size_t size = std::min(name.size(), kNameBytesMax);
-  while (size < name.size() && size > 0 && (static_cast<unsigned char>(name[size]) & 0xC0) == 0x80) --size;
-  return name.substr(0, size);
-}
 
 // The name that an action assigns. Names that it only references were assigned elsewhere.
 std::string_view given_name(const Action& action) {
@@ -30,7 +24,7 @@ void check_identifier_too_long(const Action& action, const Subject& subject, Rep
   while (const auto token = lexer.next_visible()) {
     if (token->kind != LexemeKind::kWord && token->kind != LexemeKind::kQuotedName) continue;
     const std::string written = name_of(subject.dialect, *token);
-    if (written.size() <= kNameBytesMax || kept(written) != name) continue;
+    if (written.size() <= kNameBytesMax || whole_characters(written, kNameBytesMax) != name) continue;
     report.add("the name " + written + " has " + std::to_string(written.size()) +
                " bytes, and the server truncates it to 63: " + std::string(name));
     return;

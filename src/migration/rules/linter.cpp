@@ -8,6 +8,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/sha256.h"
+#include "base/utf8.h"
 #include "migration/rules/enabled_rules.h"
 #include "migration/rules/fingerprint.h"
 #include "migration/rules/ignore.h"
@@ -31,15 +32,6 @@
 
 namespace syzygy::migration {
 namespace {
-
-bool inside_character(std::string_view text, std::size_t at) {
-  return at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0) == 0x80;
-}
-
-std::size_t characters(std::string_view text) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
-}
 
 // The part of the line around `offset` that a finding keeps. A file may be one huge line with a thousand findings.
 struct LinePart {
@@ -544,7 +536,8 @@ class File {
     finding.length = std::max<std::size_t>(1, std::min(clause.find('\n'), clause.size()));
     const LinePart line = line_around(migration_.up.text, statement.offset + offset, finding.length);
     finding.line = line.text;
-    if (!line.from_start) finding.line_column = finding.place.column - characters(line.text.substr(0, line.before));
+    if (!line.from_start)
+      finding.line_column = finding.place.column - character_count(line.text.substr(0, line.before));
     if (options_.fingerprints)
       finding.fingerprint = excerpt(options_.dialect, statement.text, 400);  // keep() hashes it
   }

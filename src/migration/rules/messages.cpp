@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/join.h"
 #include "migration/schema/names.h"
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/builtins.h"
@@ -34,7 +35,7 @@ std::string sql_name(const ObjectName& object) {
 
 std::string sql_names(const std::vector<std::string>& names) {
   std::string all;
-  for (const auto& name : names) all += (all.empty() ? "" : ", ") + (name.empty() ? "(...)" : sql_name(name));
+  for (const auto& name : names) append_item(all, ", ", (name.empty() ? "(...)" : sql_name(name)));
   return all;
 }
 

@@ -2,14 +2,12 @@
 
 #include <algorithm>
 
+#include "base/join.h"
+
 namespace syzygy::migration {
 namespace {
 
-std::string names(const std::vector<std::string_view>& aliases) {
-  std::string all;
-  for (const auto alias : aliases) all += (all.empty() ? "" : ", ") + std::string(alias);
-  return all;
-}
+std::string names(const std::vector<std::string_view>& aliases) { return join_text(aliases, ", "); }
 
 std::string indented(std::string_view text, std::string_view by) {
   std::string out(by);
@@ -70,11 +68,11 @@ std::string proof(const Rule& rule, const Example& example) {
   std::string text;
   if (const auto claim = example.claim ? example.claim : rule.claim) text = describe(*claim);
   if (!example.breaks.empty()) {
-    text += (text.empty() ? "" : "; ") +
-            std::string(example.breaks_when == Breaks::kIfPrepared ? "then this fails if it was prepared before: "
-                        : example.breaks_when == Breaks::kBetweenTransactions ? "this fails in between: "
-                                                                              : "then this fails: ") +
-            std::string(example.breaks);
+    append_item(text, "; ",
+                std::string(example.breaks_when == Breaks::kIfPrepared ? "then this fails if it was prepared before: "
+                            : example.breaks_when == Breaks::kBetweenTransactions ? "this fails in between: "
+                                                                                  : "then this fails: ") +
+                    std::string(example.breaks));
   }
   if (!example.seen.empty()) {
     text += text.empty() ? "" : "; ";

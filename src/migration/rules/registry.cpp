@@ -2,6 +2,7 @@
 #include <array>
 #include <map>
 
+#include "base/text.h"
 #include "migration/rules/rules.h"
 
 namespace syzygy::migration {
@@ -113,11 +114,8 @@ constexpr std::array kAll = {&kAddNotNullColumn,
                              &kVarcharLimit};
 
 std::string plain(std::string_view name) {
-  std::string folded;
-  folded.reserve(name.size());
-  for (const char c : name) {
-    folded.push_back(c == '_' ? '-' : c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
-  }
+  std::string folded = to_lower(name);
+  std::ranges::replace(folded, '_', '-');
   return folded;
 }
 

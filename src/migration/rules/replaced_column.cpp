@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/join.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/successors.h"
@@ -56,10 +57,10 @@ void report_possible_rename(const Action& drop, const Subject& subject, Report& 
   std::string renames;
   for (const Successors::Column* one : successors.first(std::min(successors.size(), kSuccessorsNamedMax))) {
     const std::string retype = type ? retype_sql(drop, *one, subject) : "";
-    names += (names.empty() ? "" : ", ") + one->name;
-    renames += std::string(renames.empty() ? "" : " or with: ") + "ALTER TABLE " + sql_name(drop.object) +
-               " RENAME COLUMN " + sql_name(drop.part) + " TO " + sql_name(one->name) + ";" +
-               (retype.empty() ? "" : " " + retype);
+    append_item(names, ", ", one->name);
+    append_item(renames, " or with: ",
+                "ALTER TABLE " + sql_name(drop.object) + " RENAME COLUMN " + sql_name(drop.part) + " TO " +
+                    sql_name(one->name) + ";" + (retype.empty() ? "" : " " + retype));
   }
   if (successors.size() > kSuccessorsNamedMax) names += " and others";
   report.add({.message = "drops " + part_of(drop) + " and adds " + names + (type ? " of the same type" : "") +

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/join.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
@@ -32,11 +33,11 @@ void check_view_loses_grants(const Action& action, const Subject& subject, Repor
     kept.merge(before.by_default(role));
     std::string lost;
     for (const std::string& privilege : before.held(view, role)) {
-      if (!Privileges::covers(kept, privilege)) lost += (lost.empty() ? "" : ", ") + privilege_sql(privilege);
+      if (!Privileges::covers(kept, privilege)) append_item(lost, ", ", privilege_sql(privilege));
     }
     if (lost.empty()) continue;
     const std::string grantee = role.empty() ? "PUBLIC" : sql_name(role);
-    roles += (roles.empty() ? "" : ", ") + grantee;
+    append_item(roles, ", ", grantee);
     grants += "\nGRANT " + lost + " ON " + sql_name(view) + " TO " + grantee + ";";
   }
   if (roles.empty()) return;

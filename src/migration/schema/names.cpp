@@ -2,17 +2,9 @@
 
 #include <algorithm>
 
+#include "base/utf8.h"
+
 namespace syzygy::migration {
-namespace {
-
-// A prefix of the name, cut at a character boundary.
-std::string_view clipped(std::string_view name, std::size_t size) {
-  if (size >= name.size()) return name;
-  while (size > 0 && (static_cast<unsigned char>(name[size]) & 0xC0) == 0x80) --size;
-  return name.substr(0, size);
-}
-
-}  // namespace
 
 bool is_relation(ObjectKind kind) {
   return kind == ObjectKind::kTable || kind == ObjectKind::kView || kind == ObjectKind::kMaterializedView ||
@@ -47,8 +39,8 @@ std::string servers_name(const std::vector<std::string_view>& words) {
   std::size_t rest = columns.size();
   const std::size_t room = kServersNameMax - (columns.empty() ? 0 : 1) - 1 - words.back().size();
   while (table + rest > room) --(table > rest ? table : rest);
-  return std::string(clipped(words.front(), table)) + (columns.empty() ? "" : "_") +
-         std::string(clipped(columns, rest)) + "_" + std::string(words.back());
+  return std::string(whole_characters(words.front(), table)) + (columns.empty() ? "" : "_") +
+         std::string(whole_characters(columns, rest)) + "_" + std::string(words.back());
 }
 
 std::string servers_index_name(std::string_view table, std::vector<std::string> columns, std::string_view suffix) {

@@ -5,6 +5,7 @@
 #include <numeric>
 #include <vector>
 
+#include "base/text.h"
 #include "migration/source/formats.h"
 
 namespace syzygy::migration {
@@ -30,7 +31,7 @@ std::string letters_of(std::string_view text) {
   for (const char c : text) {
     if (is_letter(c)) letters.push_back(c);
   }
-  return lower_case(letters);
+  return to_lower(letters);
 }
 
 // The edit distance, counting a swap of adjacent letters as one edit.
@@ -65,7 +66,7 @@ Key key_of(std::string_view text) {
       if (key[matched] == '-') {
         ++matched;
         while (at < text.size() && (text[at] == '-' || text[at] == '_' || text[at] == ' ')) ++at;
-      } else if (lower_case(text.substr(at, 1)).front() == key[matched]) {
+      } else if (to_lower(text.substr(at, 1)).front() == key[matched]) {
         ++matched;
         ++at;
       } else {
@@ -75,7 +76,7 @@ Key key_of(std::string_view text) {
     if (matched == key.size() && (at == text.size() || !is_in_name(text[at]))) return {key, true, text.substr(at)};
   }
   const auto end = std::min(text.find_first_of(" :;,."), text.size());
-  const std::string word = lower_case(text.substr(0, end));
+  const std::string word = to_lower(text.substr(0, end));
   for (const std::string_view key : kKeys) {
     if (slips_between(word, key) <= (key.size() > 4 ? 2U : 1U)) return {key, false, text.substr(end)};
   }
@@ -121,7 +122,7 @@ std::optional<AlmostOurs> almost_ours(std::string_view words) {
   const std::string_view bare = without_front(text, "- *#@!+/=>[]()<{}\"'`|~.:");
   std::size_t end = 0;
   while (end < bare.size() && is_letter(bare[end])) ++end;
-  std::string name = lower_case(bare.substr(0, end));
+  std::string name = to_lower(bare.substr(0, end));
   // "syzygydown" and "syzygy_down", but not syzygyd.
   if (name.starts_with(kOurName) && name != kOurName) {
     if (!key_of(bare.substr(kOurName.size())).exact) return std::nullopt;
@@ -192,7 +193,7 @@ std::optional<ForeignDirective> foreign_directive(std::string_view words) {
       Row{kHeading, "down", true},
       Row{kHeading, "downs", true},
   };
-  std::string text = lower_case(without_front(words, "- "));
+  std::string text = to_lower(without_front(words, "- "));
   std::erase(text, ' ');
   const std::string_view bare =
       without_front(std::string_view(text).substr(0, text.find_last_not_of("-=*#:") + 1), "-=*#");

@@ -3,6 +3,7 @@
 #include <system_error>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/formats.h"
 #include "migration/source/order.h"
@@ -94,8 +95,7 @@ class Lister {
       if (auto bytes = read(entry.path())) listing_.others.emplace(name, std::move(*bytes));
       return {};
     }
-    std::string ending = entry.path().extension().string();
-    std::ranges::transform(ending, ending.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
+    const std::string ending = to_lower(entry.path().extension().string());
     if (listing_.files.size() + listing_.others.size() > 2 * kMigrationsMax) {
       return refuse(ErrorCode::kResourceExhausted, "MIGRATIONS_TOO_LARGE", listing_.path.string(),
                     "the directory holds more than " + std::to_string(2 * kMigrationsMax) +
@@ -223,7 +223,7 @@ void tell_what_looks_like_sql(const Listing& listing, const SourceOptions& optio
   for (const auto& [name, unused] : listing.others) {
     if (name.ends_with("/")) {
       note_skipped(options, listing.path / name, "migrations in folders are not read in this format");
-    } else if (lower_case(name).contains(".sql.") && !name.ends_with(".conf")) {
+    } else if (to_lower(name).contains(".sql.") && !name.ends_with(".conf")) {
       note_skipped(options, listing.path / name, "its name does not end in .sql");
     } else if (const std::string_view tool = tool_that_runs(name); !tool.empty() && tool != format.name) {
       note_skipped(options, listing.path / name, "only " + std::string(tool) + " can run it");

@@ -6,6 +6,7 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
+#include "base/text.h"
 #include "migration/source/flyway_settings.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
@@ -84,7 +85,7 @@ Result<Settings> read_settings(const Listing& listing, const SourceFile& file) {
     const auto equals = text.find_first_of("=:");
     const std::string key(trimmed(text.substr(0, equals)));
     const std::string_view written = equals == std::string_view::npos ? "" : trimmed(text.substr(equals + 1));
-    const std::string value = lower_case(written);
+    const std::string value = to_lower(written);
     if (key == "shouldExecute") {
       settings.should_execute = written;
       settings.should_execute_line = line.number;
@@ -116,15 +117,15 @@ Result<FlywaySettings> directory_settings(const Listing& listing, const SourceOp
   read_flyway_environment(options.environment, settings);
   auto& values = settings.placeholders.values;
   const std::string built_in = "flyway" + settings.separator;
-  values[lower_case(built_in + "table")] = settings.table;
-  values[lower_case(built_in + "environment")] = settings.environment;
+  values[to_lower(built_in + "table")] = settings.table;
+  values[to_lower(built_in + "environment")] = settings.environment;
   const std::string schema = settings.first_schema();
-  values[lower_case(built_in + "defaultSchema")] = !schema.empty()                       ? schema
-                                                   : options.dialect == Dialect::kSqlite ? "main"
-                                                                                         : "public";
+  values[to_lower(built_in + "defaultSchema")] = !schema.empty()                       ? schema
+                                                 : options.dialect == Dialect::kSqlite ? "main"
+                                                                                       : "public";
   for (const auto& [name, value] : options.placeholders) {
     const bool of_connection = name.starts_with("flyway:");
-    values[lower_case(of_connection ? built_in + name.substr(7) : name)] = value;
+    values[to_lower(of_connection ? built_in + name.substr(7) : name)] = value;
   }
   return settings;
 }
@@ -159,7 +160,7 @@ Result<bool> should_execute(const Listing& listing, const SourceFile& file, cons
     return refuse("has the placeholder " + legible(text.error().what) + ", which " + text.error().why +
                   "; give it with --placeholder NAME=VALUE");
   }
-  const std::string word = lower_case(trimmed(*text));
+  const std::string word = to_lower(trimmed(*text));
   if (word == "true" || word == "false") return word == "true";
   const std::string& rule = settings->should_execute;
   const auto sign = std::min(text->find("=="), text->find("!="));
@@ -176,13 +177,13 @@ Result<bool> should_execute(const Listing& listing, const SourceFile& file, cons
 Result<std::string> filled(const SourceFile& file, const FlywaySettings& settings) {
   FlywayPlaceholders placeholders = settings.placeholders;
   const std::string built_in = "flyway" + settings.separator;
-  placeholders.values[lower_case(built_in + "filename")] = base_name(file.name);
+  placeholders.values[to_lower(built_in + "filename")] = base_name(file.name);
   auto text = fill_flyway(file.text, placeholders);
   if (text) return std::move(*text);
   const auto& [offset, what, why] = text.error();
   const auto line = 1 + std::count(file.text.begin(), file.text.begin() + static_cast<std::ptrdiff_t>(offset), '\n');
   const std::string name = what.substr(std::min(placeholders.prefix.size(), what.size()));
-  const bool changes = lower_case(name).starts_with(lower_case(built_in));
+  const bool changes = to_lower(name).starts_with(to_lower(built_in));
   return bad_line(
       "MIGRATIONS_FORMAT", file, static_cast<std::size_t>(line),
       "\"" + legible(what) + "\" is a placeholder of Flyway that " + why +

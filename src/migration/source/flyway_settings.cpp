@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/join.h"
+#include "base/text.h"
 #include "migration/source/formats.h"
 
 namespace syzygy::migration {
@@ -29,7 +31,7 @@ void apply(std::string_view key, const std::string& value, FlywaySettings& setti
   constexpr std::string_view kValue = "placeholders.";
   if (key.starts_with("flyway.")) key.remove_prefix(7);
   if (key.starts_with(kValue)) {
-    settings.placeholders.values[lower_case(key.substr(kValue.size()))] = value;
+    settings.placeholders.values[to_lower(key.substr(kValue.size()))] = value;
   } else if (key == "placeholderPrefix") {
     settings.placeholders.prefix = value;
   } else if (key == "placeholderSuffix") {
@@ -37,7 +39,7 @@ void apply(std::string_view key, const std::string& value, FlywaySettings& setti
   } else if (key == "placeholderSeparator") {
     settings.separator = value;
   } else if (key == "placeholderReplacement") {
-    settings.placeholders.filled_in = lower_case(value) != "false";
+    settings.placeholders.filled_in = to_lower(value) != "false";
   } else if (key == "defaultSchema") {
     settings.default_schema = value;
   } else if (key == "schemas") {
@@ -48,7 +50,7 @@ void apply(std::string_view key, const std::string& value, FlywaySettings& setti
       rest.remove_prefix(std::min(one.size() + 1, rest.size()));
     }
   } else if (key == "createSchemas") {
-    settings.create_schemas = lower_case(value) != "false";
+    settings.create_schemas = to_lower(value) != "false";
   } else if (key == "table") {
     settings.table = value;
   } else if (key == "environment") {
@@ -62,7 +64,7 @@ std::string text_of(const toml::node& node) {
   if (const auto* number = node.as_integer()) return std::to_string(number->get());
   std::string all;
   if (const auto* list = node.as_array()) {
-    for (const toml::node& one : *list) all += (all.empty() ? "" : ",") + text_of(one);
+    for (const toml::node& one : *list) append_item(all, ",", text_of(one));
   }
   return all;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "base/sha384.h"
 #include "base/text.h"
@@ -105,13 +106,6 @@ std::vector<Line> lines_of(std::string_view text) {
 
 std::string_view trimmed(std::string_view text) { return trim(text, " \t\f\v"); }
 
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
-  return lower;
-}
-
 Result<Migration> read_sections(const SourceFile& file, Dialect dialect, const NumberedName& named,
                                 const Sections& sections) {
   const std::string path = file.path.string();
@@ -188,7 +182,7 @@ Result<const Format*> choose_format(const Listing& listing, const std::string& w
   std::string known;
   for (const Format* format : formats()) {
     if (wanted.empty() ? format->recognises(listing) : format->name == wanted) return format;
-    known += (known.empty() ? "" : ", ") + std::string(format->name);
+    append_item(known, ", ", format->name);
   }
   return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_FORMAT",
                  "\"" + printable(wanted) + "\" is not a known migration format; use one of: " + known);

@@ -133,7 +133,6 @@ std::vector<Line> lines_of(std::string_view text);
 // The offset of the first token that is not a comment; npos if there is none.
 std::size_t first_statement_at(std::string_view text);
 std::string_view trimmed(std::string_view text);
-std::string lower_case(std::string_view text);
 
 // The sections of a file that contains both directions, as marked by a tool's directives.
 struct Sections {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "migration/source/formats.h"
 #include "migration/source/placeholders.h"
 
@@ -15,7 +16,7 @@ std::optional<std::string> goose_directive(std::string_view line) {
   line = trimmed(line.substr(2));
   if (!line.starts_with("+goose")) return std::nullopt;
   std::string words;
-  for (const char c : lower_case(trimmed(line.substr(6)))) {
+  for (const char c : to_lower(trimmed(line.substr(6)))) {
     const bool space = c == ' ' || c == '\t';
     if (!space) words.push_back(c);
     if (space && !words.ends_with(' ')) words.push_back(' ');

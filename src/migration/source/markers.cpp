@@ -4,6 +4,7 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
+#include "base/text.h"
 #include "migration/source/directives.h"
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
@@ -138,7 +139,7 @@ class MarkerReader {
 
   // "-- Down migration" in 1_a.down.sql is an ordinary comment.
   [[nodiscard]] bool names_its_file(std::string_view words) const {
-    const std::string ending = lower_case(words).contains("down") ? "down.sql" : "up.sql";
+    const std::string ending = to_lower(words).contains("down") ? "down.sql" : "up.sql";
     return path_.ends_with("." + ending) || path_.ends_with("/" + ending);
   }
 
@@ -152,7 +153,7 @@ class MarkerReader {
                                               body.substr(foreign.spelled.size()).find_first_of(" \t") == 0);
     if (foreign.spelled.empty() || (alone && spelled && (foreign.tool != "dbmate" || start == token.offset))) return {};
     // Within the up migration, a misspelled "Up" changes nothing.
-    if (options_.first_line == 1 && in_statements_ && lower_case(body).ends_with(" up")) return {};
+    if (options_.first_line == 1 && in_statements_ && to_lower(body).ends_with(" up")) return {};
     return bad(shown + " is not what " + std::string(foreign.tool) +
                " recognises, so the statements below it would run immediately; write -- " +
                std::string(foreign.spelled) + ", in this spelling and at the beginning of a line");

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 
+#include "base/text.h"
 #include "migration/source/formats.h"
 #include "migration/source/order.h"
 #include "migration/source/other_tools.h"
@@ -14,7 +15,7 @@ namespace {
 std::string_view direction(std::string_view line) {
   line = trimmed(line);
   if (!line.starts_with("--")) return {};
-  const std::string text = lower_case(line.substr(std::min(line.find_first_not_of("- \t"), line.size())));
+  const std::string text = to_lower(line.substr(std::min(line.find_first_not_of("- \t"), line.size())));
   for (const std::string_view word : {"up", "down"}) {
     if (!text.starts_with(word)) continue;
     const std::string_view rest = std::string_view(text).substr(word.size());

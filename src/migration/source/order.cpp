@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/text.h"
 #include "migration/source/step_identity.h"
 
 namespace syzygy::migration {
@@ -24,7 +25,7 @@ std::vector<std::size_t> collation_weights(std::string_view text, bool natural) 
   constexpr std::size_t kNumber = kIgnorable.size() + kOthers.find('0');
   std::vector<std::size_t> weights;
   while (!text.empty()) {
-    const char c = is_capital(text.front()) ? static_cast<char>(text.front() - 'A' + 'a') : text.front();
+    const char c = to_lower(text.front());
     if (natural && is_decimal(c)) {
       std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
       text.remove_prefix(digits.size());

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/name.h"
+#include "base/text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -22,7 +23,7 @@ FileName parts_of(std::string_view name) {
   const std::size_t dot = std::min(name.rfind('.'), name.size());
   const std::string_view stem = name.substr(0, dot);
   const std::size_t end = std::min(stem.find_first_not_of(kDigits), stem.size());
-  return {name, stem.substr(0, end), stem.substr(end), lower_case(name.substr(dot))};
+  return {name, stem.substr(0, end), stem.substr(end), to_lower(name.substr(dot))};
 }
 
 bool is_javascript(const FileName& name) {
@@ -53,7 +54,7 @@ constexpr std::array kTools = {
               [](const FileName& name) {
                 const bool data =
                     name.ending == ".xml" || name.ending == ".yaml" || name.ending == ".yml" || name.ending == ".json";
-                return data && lower_case(name.whole).contains("changelog");
+                return data && to_lower(name.whole).contains("changelog");
               }},
     OtherTool{"Alembic", "programs in Python", kCaptureAdvice,
               [](const FileName& name) { return name.whole == "script.py.mako" || is_revision_of_alembic(name); }},

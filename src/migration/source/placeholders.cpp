@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "migration/source/formats.h"
 
 namespace syzygy::migration {
@@ -148,7 +149,7 @@ FilledText fill_flyway(std::string_view text, const FlywayPlaceholders& placehol
     if (end == std::string_view::npos) {
       return std::unexpected(Unfilled{at, std::string(text.substr(at, 40)), "never ends"});
     }
-    const auto value = placeholders.values.find(lower_case(text.substr(name_at, end - name_at)));
+    const auto value = placeholders.values.find(to_lower(text.substr(name_at, end - name_at)));
     if (value == placeholders.values.end()) {
       const std::size_t after = end + placeholders.suffix.size();
       return std::unexpected(Unfilled{at, std::string(text.substr(at, after - at)), "has no value"});
@@ -167,7 +168,7 @@ FilledText fill_goose(std::string_view text, const std::map<std::string, std::st
     const std::string_view shown = trimmed(line.text);
     std::string words;
     if (shown.starts_with("--")) {
-      words = lower_case(shown);
+      words = to_lower(shown);
       std::erase_if(words, [](char c) { return c == ' ' || c == '\t' || c == '-'; });
     }
     if (words == "+gooseenvsubon") on = true;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/escaping.h"
+#include "base/text.h"
 #include "migration/source/formats.h"
 
 namespace syzygy::migration {
@@ -75,10 +76,10 @@ FolderContents contents_of(const fs::path& folder) {
 
 Likelihood likelihood_of(const fs::path& below_root, const FolderContents& contents) {
   for (const fs::path& part : below_root) {
-    if (std::ranges::count(kDoubtfulFolders, lower_case(part.string())) > 0) return Likelihood::kDoubtful;
+    if (std::ranges::count(kDoubtfulFolders, to_lower(part.string())) > 0) return Likelihood::kDoubtful;
   }
-  return contents.of_a_tool || lower_case(below_root.string()).contains("migrat") ? Likelihood::kClear
-                                                                                  : Likelihood::kPossible;
+  return contents.of_a_tool || to_lower(below_root.string()).contains("migrat") ? Likelihood::kClear
+                                                                                : Likelihood::kPossible;
 }
 
 // The most likely first.

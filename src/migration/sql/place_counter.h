@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
+#include "base/utf8.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::migration {
@@ -22,8 +23,7 @@ class PlaceCounter {
       place_.column = 1;
       passed.remove_prefix(last + 1);
     }
-    const auto begins = [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; };
-    place_.column += static_cast<std::size_t>(std::ranges::count_if(passed, begins));
+    place_.column += character_count(passed);
     return place_;
   }
 

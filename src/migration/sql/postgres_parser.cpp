@@ -9,21 +9,12 @@
 
 #include "base/escaping.h"
 #include "base/name.h"
+#include "base/utf8.h"
 
 namespace syzygy::migration {
 namespace {
 
 using Parsed = std::expected<JsonTree, NotParsed>;
-
-// The parser reports a position in characters, from 1.
-std::size_t byte_of_character(std::string_view text, int position) {
-  std::size_t i = 0;
-  for (int n = 1; n < position && i < text.size(); ++n) {
-    ++i;
-    while (i < text.size() && (static_cast<unsigned char>(text[i]) & 0xC0) == 0x80) ++i;
-  }
-  return i;
-}
 
 NotParsed too_deep() { return {NotParsed::Why::kTooDeep, "the statement is nested too deeply to analyse", 0}; }
 
@@ -68,7 +59,8 @@ std::unexpected<NotParsed> refusal(const std::string& text, const PgQueryError& 
   if (message.starts_with("memory exhausted") || message.starts_with("stack depth limit")) {
     return std::unexpected(too_deep());
   }
-  return std::unexpected(NotParsed{NotParsed::Why::kSyntax, message, byte_of_character(text, error.cursorpos)});
+  const std::size_t offset = character_offset(text, static_cast<std::size_t>(std::max(error.cursorpos, 0)));
+  return std::unexpected(NotParsed{NotParsed::Why::kSyntax, message, offset});
 }
 
 thread_local bool inside_libpg_query = false;

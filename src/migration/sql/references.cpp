@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/text.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/tokens.h"
 
@@ -139,13 +140,12 @@ class ReferenceScanner {
       const Lexeme before = tokens_[at_ - 1];
       found_.all_columns |= before.is("SELECT") || before.is("DISTINCT") || before.text == "." || before.text == ",";
     } else if (auto value = string_value(token)) {
-      note_string(std::move(*value));
+      note_string(*value);
     }
   }
 
-  void note_string(std::string value) {
-    std::ranges::transform(value, value.begin(),
-                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
+  void note_string(std::string_view written) {
+    const std::string value = to_lower(written);
     const bool as_text = tokens_[at_ + 1].text == ":" && tokens_[at_ + 3].is("TEXT");
     if (!as_text && (value == "now" || (dialect_ == Dialect::kPostgres && is_among(kRelativeDays, value)))) {
       keep_first(found_.clock, "'" + value + "'");

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "base/text.h"
+#include "base/utf8.h"
 #include "migration/sql/copy_rows.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/place_counter.h"
@@ -95,7 +97,7 @@ std::string what_never_ends(const Lexeme& token) {
 bool ends_marked_statement(std::string_view comment) {
   std::string squeezed;
   for (const char c : comment.substr(2, 60)) {
-    if (c != ' ' && c != '\t') squeezed.push_back(c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
+    if (c != ' ' && c != '\t') squeezed.push_back(to_lower(c));
   }
   return comment.starts_with("--") && (squeezed == "+goosestatementend" || squeezed == "+migratestatementend");
 }
@@ -276,9 +278,7 @@ std::string excerpt(Dialect dialect, std::string_view statement, std::size_t byt
     if (line.size() > bytes_max) break;
   }
   if (line.size() > bytes_max) {
-    std::size_t cut = bytes_max;
-    while (cut > 0 && (static_cast<unsigned char>(line[cut]) & 0xC0) == 0x80) --cut;
-    line.resize(cut);
+    line.resize(character_start(line, bytes_max));
     line += "...";
   }
   return shown(line);

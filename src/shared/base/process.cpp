@@ -15,26 +15,12 @@
 #include <map>
 #include <string_view>
 
+#include "base/owned_fd.h"
+
 namespace syzygy {
 namespace {
 
 constexpr int kLimitCheckEveryMs = 5;
-
-class Descriptor {
- public:
-  explicit Descriptor(int fd) : fd_(fd) {}
-  ~Descriptor() { close(); }
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
-
-  [[nodiscard]] int get() const { return fd_; }
-  void close() {
-    if (fd_ >= 0) ::close(std::exchange(fd_, -1));
-  }
-
- private:
-  int fd_;
-};
 
 std::unexpected<std::error_code> system_failure(int number) {
   return std::unexpected(std::error_code(number, std::generic_category()));
@@ -136,7 +122,7 @@ std::expected<Collected, std::error_code> collect(pid_t pid, int input, const Ca
   using End = CapturedOutput::End;
   const auto began = std::chrono::steady_clock::now();
   // Only saves the rest of a polling interval, so a kernel without it will do.
-  const Descriptor exited(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
+  const OwnedFd exited(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
   std::array<pollfd, 2> watched{{{input, POLLIN, 0}, {exited.get(), POLLIN, 0}}};
   for (std::string text;; ::poll(watched.data(), watched.size(), kLimitCheckEveryMs)) {
     int status = 0;
@@ -163,8 +149,8 @@ std::expected<int, std::error_code> start_process(const std::vector<std::string>
   const std::vector<char*> envp = pointers_to(variables);
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return system_failure(errno);
-  const Descriptor error_reader(ends[0]);
-  Descriptor error_writer(ends[1]);
+  const OwnedFd error_reader(ends[0]);
+  OwnedFd error_writer(ends[1]);
 
   const pid_t parent = ::getpid();
   sigset_t all;
@@ -193,8 +179,8 @@ std::expected<CapturedOutput, std::error_code> capture_output(const std::vector<
                                                               const CaptureLimits& limits) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return system_failure(errno);
-  const Descriptor reader(ends[0]);
-  Descriptor writer(ends[1]);
+  const OwnedFd reader(ends[0]);
+  OwnedFd writer(ends[1]);
   ::fcntl(reader.get(), F_SETFL, O_NONBLOCK);
   const auto pid = start_process(command, options, writer.get());
   if (!pid) return std::unexpected(pid.error());
@@ -207,6 +193,11 @@ std::expected<CapturedOutput, std::error_code> capture_output(const std::vector<
     reap(*pid);
   }
   return std::move(collected->output);
+}
+
+std::string host_name() {
+  std::array<char, 256> name{};
+  return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
 
 }  // namespace syzygy

@@ -1,4 +1,4 @@
-// process.h - starts other programs.
+// process.h - starts other programs, and names the machine that they run on.
 //
 // Any thread may call these functions. The kernel kills a child when the thread that started it ends
 // (PR_SET_PDEATHSIG), so a child that outlives the call must be started from the main thread. A child begins with no
@@ -69,5 +69,7 @@ struct CapturedOutput {
 std::expected<CapturedOutput, std::error_code> capture_output(const std::vector<std::string>& command,
                                                               const ProcessOptions& options,
                                                               const CaptureLimits& limits = {});
+
+std::string host_name();  // empty if it cannot be read
 
 }  // namespace syzygy

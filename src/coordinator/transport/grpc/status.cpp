@@ -1,6 +1,7 @@
 #include "transport/grpc/status.h"
 
 #include "base/name.h"
+#include "base/utf8.h"
 #include "syzygy/rpc/status.pb.h"
 #include "transport/wire/response.h"
 
@@ -50,9 +51,7 @@ grpc::StatusCode to_grpc(ErrorCode code) {
 std::string cut(const std::string& text, std::size_t bytes_max) {
   if (!is_utf8(text)) return printable(text, bytes_max / 4);
   if (text.size() <= bytes_max) return text;
-  std::size_t end = bytes_max - 3;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) --end;
-  return text.substr(0, end) + "...";
+  return std::string(whole_characters(text, bytes_max - 3)) + "...";
 }
 
 void add_detail(rpc::Status& status, const char* type, const google::protobuf::Message& detail) {

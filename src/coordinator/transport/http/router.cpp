@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "base/duration.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "base/percent.h"
 
@@ -115,7 +116,7 @@ std::optional<Problem> read_query(std::string_view text, Match& match) {
     if (name.empty() || std::ranges::find(known, name) == known.end()) {
       std::string list;
       for (const auto& k : known) {
-        if (!k.empty()) list += (list.empty() ? "" : ", ") + std::string(k);
+        if (!k.empty()) append_item(list, ", ", k);
       }
       return Problem{
           400,

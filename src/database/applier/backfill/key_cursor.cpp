@@ -7,6 +7,7 @@
 
 #include "applier/backfill/key_choice.h"
 #include "base/escaping.h"
+#include "base/join.h"
 #include "db/quote.h"
 #include "migration/sql/own_conditions.h"
 
@@ -135,8 +136,7 @@ class KeyCursor final : public BackfillCursor {
   [[nodiscard]] std::string joined_range(const migration::KeyValues& after, const migration::KeyValues& last) const {
     std::string sql;
     for (const migration::ColumnPath& path : joined_) {
-      std::string column;
-      for (const std::string& name : path) column += (column.empty() ? "" : ".") + db::quoted_identifier(name);
+      const std::string column = join_text(path, ".", db::quoted_identifier);
       if (!after.empty()) sql += fmt::format(" AND {} >= {}::{}", column, after.front(), bounding_type_);
       sql += fmt::format(" AND {} <= {}::{}", column, last.front(), bounding_type_);
     }
@@ -176,7 +176,7 @@ db::Sql<std::expected<KeyedTable, std::string>> inspect_backfill(db::Backfilling
   }
   for (const db::TableFacts::Trigger& trigger : facts->triggers) {
     table.confines = table.confines || trigger.changes_row;
-    if (trigger.on_every_row) table.triggers += (table.triggers.empty() ? "" : ", ") + trigger.name;
+    if (trigger.on_every_row) append_item(table.triggers, ", ", trigger.name);
   }
   return Inspected{std::move(table)};
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "applier/progress.h"
+#include "base/join.h"
 #include "db/backfilling.h"
 
 namespace syzygy::applier {
@@ -30,7 +31,7 @@ void hold_for(history::BackfillThrottle& throttle, Throttle by, std::string deta
 
 void note_unreadable(history::BackfillThrottle& throttle, Throttle signal, const std::string& warning) {
   throttle.unreadable.push_back(signal);
-  throttle.warning += (throttle.warning.empty() ? "" : "; ") + warning;
+  append_item(throttle.warning, "; ", warning);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "applier/progress.h"
+#include "base/join.h"
 #include "db/quote.h"
 
 namespace syzygy::applier {
@@ -55,7 +56,7 @@ std::string how_to_make_history_table(const db::SqlError& error) {
   for (const auto& [tool, name, rest] : kTables) {
     const std::size_t at = error.message.find(name);
     if (at == std::string::npos || (at > 0 && error.message[at - 1] == '_')) continue;
-    advice.append(advice.empty() ? "" : "\n").append(tool);
+    append_item(advice, "\n", tool);
     advice.append(" creates this table before the first migration. Create it, then rerun the command: CREATE TABLE ");
     advice.append(name).append(" ").append(rest).append(";");
   }

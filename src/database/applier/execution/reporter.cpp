@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "applier/progress.h"
+#include "base/join.h"
 
 namespace syzygy::applier {
 namespace {
@@ -21,7 +22,7 @@ class ObservedStatus {
   }
   [[nodiscard]] std::string description() const {
     std::string text;
-    const auto add = [&](const std::string& more) { text += (text.empty() ? "" : "; ") + more; };
+    const auto add = [&](const std::string& more) { append_item(text, "; ", more); };
     if (seen_.done) {
       const auto left = time_left();
       add(percent() + " % done" + (left ? ", about " + readable_duration(*left) + " left" : "") + " (" + seen_.phase +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/join.h"
 #include "migration/rules/messages.h"
 
 namespace syzygy::db {
@@ -129,11 +130,7 @@ std::string advice_on_timeout(Driver& db, bool asked_for) {
 
 }  // namespace
 
-std::string joined(const std::vector<std::string>& statements) {
-  std::string all;
-  for (const std::string& one : statements) all += (all.empty() ? "" : "; ") + one;
-  return all;
-}
+std::string joined(const std::vector<std::string>& statements) { return join_text(statements, "; "); }
 
 Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& schema) {
   auto rows = db.query(

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/join.h"
 #include "db/quote.h"
 
 namespace syzygy::db {
@@ -69,7 +70,7 @@ std::string postgres_ddl_guard(const std::string& schema, const DdlGuard& guard)
   std::string named;
   for (const std::string& role : guard.roles) {
     roles += (roles.ends_with('[') ? "" : ", ") + quoted_literal(role);
-    named += (named.empty() ? "" : ",") + role;
+    append_item(named, ",", role);
   }
   std::string comment(kCommentStart);
   comment.append(to_string(guard.mode));

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "base/postgres_support.h"
 #include "db/postgres/advice.h"
@@ -86,7 +87,7 @@ class Diagnostics {
 
   static std::string listed(const Rows& rows) {
     std::string list;
-    for (const Row& row : rows) list += (list.empty() ? "" : ", ") + printable(row[0], 100);
+    for (const Row& row : rows) append_item(list, ", ", printable(row[0], 100));
     return list;
   }
 

@@ -8,6 +8,7 @@
 #include <set>
 #include <string_view>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "db/postgres/dependents.h"
 #include "db/postgres/transactions.h"
@@ -69,7 +70,7 @@ bool conflict(migration::LockMode wanted, migration::LockMode held) {
 std::string conflicting(migration::LockMode wanted) {
   std::string names;
   for (const migration::LockMode held : kAllModes) {
-    if (conflict(wanted, held)) names.append(names.empty() ? "" : ",").append(name_in_pg_locks(held));
+    if (conflict(wanted, held)) append_item(names, ",", name_in_pg_locks(held));
   }
   return names;
 }
@@ -283,7 +284,7 @@ Sql<std::optional<Blocker>> PostgresLocks::holder_of(const migration::Analysis& 
   std::string names;
   for (const migration::Action& action : analysis.actions) {
     for (const migration::ObjectName* object : {&action.object, &action.on}) {
-      if (!object->name.empty()) names += (names.empty() ? "" : "\n") + quoted_name(*object);
+      if (!object->name.empty()) append_item(names, "\n", quoted_name(*object));
     }
   }
   if (names.empty()) return std::nullopt;

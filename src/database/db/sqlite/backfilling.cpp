@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/join.h"
 #include "db/quote.h"
 #include "migration/sql/tokens.h"
 
@@ -42,7 +43,7 @@ Sql<bool> has_real_values(Connection& db, const std::string& table, const std::v
   std::string any;
   for (const std::string& column : key) {
     const std::string name = quoted_identifier(column);
-    any += (any.empty() ? "" : " or ") + name + " < '' and typeof(" + name + ") = 'real'";
+    append_item(any, " or ", name + " < '' and typeof(" + name + ") = 'real'");
   }
   const auto rows = db.query("select 1 from " + table + " where " + any + " limit 1");
   if (!rows) return std::unexpected(rows.error());
@@ -60,7 +61,7 @@ void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
 // SQLite's primary keys may contain NULL.
 Sql<bool> has_null_values(Connection& db, const std::string& table, const std::vector<std::string>& key) {
   std::string any;
-  for (const std::string& column : key) any += (any.empty() ? "" : " or ") + quoted_identifier(column) + " is null";
+  for (const std::string& column : key) append_item(any, " or ", quoted_identifier(column) + " is null");
   const auto rows = db.query("select 1 from " + table + " where " + any + " limit 1");
   if (!rows) return std::unexpected(rows.error());
   return !rows->empty();

@@ -20,6 +20,7 @@
 
 #include "address/sqlite.h"
 #include "base/name.h"
+#include "base/process.h"
 #include "db/driver.h"
 #include "db/pacing.h"
 #include "db/sqlite/backfilling.h"
@@ -34,13 +35,11 @@ constexpr Duration kReadersMax{20};                // to wait for readers while 
 
 // Identifies this machine or container.
 std::string machine() {
-  char host[256] = "";
-  ::gethostname(host, sizeof host - 1);
   std::string id;
   for (const char* file : {"/etc/machine-id", "/proc/sys/kernel/random/boot_id"}) {
     if (id.empty()) std::getline(std::ifstream(file), id);
   }
-  return std::string(host) + "\n" + id;
+  return host_name() + "\n" + id;
 }
 
 struct CloseDatabase {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/join.h"
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres/views.h"
@@ -68,7 +69,7 @@ void read_trigger(const JsonValue& node, Reading& analysis) {
 std::string signature(const std::vector<std::string>& types) {
   std::string all;
   for (const std::string& type : types) {
-    all += (all.empty() ? "" : ",") + type.substr(0, type.find_first_of("(["));  // varchar(9) is varchar here
+    append_item(all, ",", type.substr(0, type.find_first_of("([")));  // varchar(9) is varchar here
     if (type.ends_with("[]")) all += "[]";
   }
   return "(" + all + ")";
