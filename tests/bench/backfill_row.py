@@ -61,11 +61,9 @@ def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, sh
     url, directory = _url(postgres, database), daemon.root / database
     directory.mkdir()
     if tool == PGROLL:  # it fills a column only while adding it
-        from tests.e2e.support.tools import pgroll
-
-        for command in pgroll_peer.preparation(pgroll(), url, directory):
+        for command in pgroll_peer.preparation(pgroll_peer.program(), url, directory):
             run(*command)
-        return [*pgroll_peer.migration(pgroll(), url, directory, "a filled column")]
+        return [*pgroll_peer.migration(pgroll_peer.program(), url, directory, "a filled column")]
     _psql(postgres, database, "ALTER TABLE orders ADD COLUMN cents bigint")
     file = directory / "0001_cents.sql"
     file.write_text(f"-- syzygy:backfill\n{shape.statement};\n")

@@ -48,15 +48,21 @@ OPERATIONS = {
 COMPLETED = ("a column", "a filled column", "an index")
 
 
+def program() -> str:
+    from tests.e2e.support.tools import pgroll
+
+    return os.environ.get("SYZYGY_BENCH_PGROLL") or pgroll()
+
+
 def install(bench: Bench, row: str) -> str | None:
     """The program's path. The row's other lines do not need it."""
-    from tests.e2e.support.tools import InstallError, pgroll
+    from tests.e2e.support.tools import InstallError
 
     try:
-        return os.environ.get("SYZYGY_BENCH_PGROLL") or pgroll()
+        return program()
     except InstallError as error:
         print(error, file=sys.stderr)
-        bench.line(f"{row}: pgroll", "not measured", "could not be installed")
+        bench.line(f"{row}: pgroll", "not measured", "could not be installed; build it, and set SYZYGY_BENCH_PGROLL")
         return None
 
 
