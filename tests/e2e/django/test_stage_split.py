@@ -192,6 +192,17 @@ class SplitTest(unittest.TestCase):
         other_app = [model("shop.A"), model("auth.B", a=key("shop.A"))]
         self.assertEqual(staged(*runs, other_app), {"auth": [(PRE, ["CreateModel"])]})
 
+    def test_an_app_keeps_one_leaf_when_another_app_leads_to_the_old_one(self) -> None:
+        kept, user = model("shop.C"), model("auth.User")
+        runs = (
+            [model("shop.A", a=f.TextField(null=True)), model("shop.C", c=f.TextField(null=True)), user],
+            [model("shop.A"), model("shop.C", c=f.TextField(null=True)), user],
+            [model("shop.A"), kept, user],
+            [model("shop.A"), kept, model("auth.User", a=key("shop.A", default=1))],
+            [model("shop.B", {"db_table": "other"}), kept, model("auth.User", a=key("shop.B", default=1))],
+        )
+        self.assertEqual(developed(*runs)[0].detect_conflicts(), {})
+
     def test_a_later_run_waits_for_a_post_deploy_migration_that_frees_its_name(self) -> None:
         runs = [model("shop.A", a=f.TextField(null=True))], [model("shop.A")], [model("shop.A", a=f.IntegerField(null=True))]
         ((migration, _, _, waits_for, _),) = developed(*runs)[1]

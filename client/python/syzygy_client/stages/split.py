@@ -177,7 +177,9 @@ class _Assembly:
         for key in follows:
             if not self._waiting.is_before(key, needs):
                 needs = [*(one for one in needs if one[0] != key[0] or not self._waiting.is_before(tuple(one), [key])), key]
-        needs = list(dict.fromkeys(needs))
+        # To Django, a migration that is reached only through another app is still a leaf.
+        reached = [leaf for leaf in self._loose_leaves[app] if steps and self._waiting.is_before(leaf, needs)]
+        needs = list(dict.fromkeys([*needs, *reached]))
         if not steps:
             self._replacements[_key(original)] = needs
             return
@@ -186,7 +188,7 @@ class _Assembly:
         self._replacements[_key(original)] = [_key(migration)]
         for step in steps:
             step.migration = migration
-        self._loose_leaves[app] = [leaf for leaf in self._loose_leaves[app] if not self._waiting.is_before(leaf, needs)]
+        self._loose_leaves[app] = [leaf for leaf in self._loose_leaves[app] if leaf not in reached]
         waits_for = () if group is _Group.LATE else tuple(sorted({one for key in follows for one in self._waiting.reasons[key]}))
         rules = tuple(step.verdict.rule for step in steps if step.verdict.kind is Kind.AMBIGUOUS)
         self._result.append(Staged(migration, *_stage_or_question(group, steps), waits_for, rules))
