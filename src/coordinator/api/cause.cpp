@@ -112,6 +112,11 @@ Cause indeterminate(const round::Record& record, const round::Round& r) {
   out.text = with_stop(out.text) +
              " The target is blocked. Check whether the migration completed and that it is no longer running, then "
              "record the outcome.";
+  // syzygy resolve cannot write Django's history, or connect to MySQL.
+  const auto is_django = [](const round::Member& member) { return member.client_version.contains(", Django "); };
+  if (!r.plan.opaque && std::ranges::any_of(r.members, is_django)) {
+    out.next.push_back({"python manage.py syzygyresolve", "In the Django project, show how to record it"});
+  }
   const auto resolve = [&](const char* verdict, const char* does) {
     std::vector<std::string> arguments{"resolve", "--target", record.target.value};
     // With a database, an outcome that is recorded there takes precedence.

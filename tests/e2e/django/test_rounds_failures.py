@@ -170,6 +170,19 @@ class FailuresTest(RoundsCase):
         self.ended(shop, shop.together())
         self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill", "0003_size"], 1))
 
+    def test_status_advises_the_command_of_django(self) -> None:
+        shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
+        clusters = shop.together(SHOP_SQL=HOLD)
+        clusters.pop(shop.applier(clusters)).stop(signal.SIGKILL)
+        shop.release()
+        self.ended(shop, clusters, 84)
+        status = [os.environ["SYZYGY"], "status", "--target", shop.target, "--daemon", self.daemon.grpc]
+        (advice,) = re.findall(r"python (manage.py \w+)", subprocess.run(status, capture_output=True, text=True, timeout=60).stdout)
+        shown = subprocess.run(
+            [sys.executable, *advice.split()], cwd=shop.scratch.path, env=shop.environment("eu-west"), capture_output=True, text=True
+        )
+        self.assertIn("syzygyresolve shop.0002_fill --as succeeded", shown.stderr)
+
     def test_the_program_does_not_record_a_migration_that_django_would_repeat(self) -> None:
         shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
         clusters = shop.together(SHOP_SQL=HOLD)
