@@ -42,6 +42,7 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
                                  "NULL, then rerun the migration."};
   pieces.push_back(outside(piece(stage, step, validation_sql(proof), proof.drop())));
   pieces.back().purpose = column_purpose("verify", "verify that {} has no NULL", action.object, action.part);
+  pieces.back().proves_not_null = true;
   const std::string drop_proof = "ALTER TABLE " + proof.table + " DROP CONSTRAINT " + proof.name;
   const auto* const named = action.as<op::SetNotNull>();
   const auto written =

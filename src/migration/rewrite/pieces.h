@@ -37,20 +37,21 @@ inline constexpr std::string_view kGeneratedTag = "$syzygy";
 struct Piece {
   Stage stage = Stage::kPreDeploy;
   std::size_t step = 0;
-  bool outside = false;       // outside a transaction, in a file of its own
-  bool neutral = false;       // has no stage; follows its neighbours
-  bool setting = false;       // SET: repeated in each file that needs it
-  bool needs_marker = false;  // its stage cannot be inferred
-  bool principal = true;      // the statement's main effect; gets the author's down migration
-  bool scans = false;         // reads the whole table, so it must not follow a lock in its transaction
-  bool repeats = false;       // repeats a pre-deploy piece, so later statements do not depend on it
-  bool swaps = false;         // replaces a column with its converted copy
-  bool ends_bridge = false;   // removes a bridge, on which the previous release relies
-  bool adopts = false;        // indexes a partitioned table, which adopts matching indexes of its partitions
-  bool delayed = false;       // drops what a later piece restores, so it runs as late as it can
-  bool confirms = false;      // validates what the rows are known to satisfy, so it cannot fail
-  bool follows_all = false;   // runs after the earlier pieces of its stage, whatever they touch
-  std::string text;           // the new SQL, without the last semicolon; empty: the old statement, byte for byte
+  bool outside = false;          // outside a transaction, in a file of its own
+  bool neutral = false;          // has no stage; follows its neighbours
+  bool setting = false;          // SET: repeated in each file that needs it
+  bool needs_marker = false;     // its stage cannot be inferred
+  bool principal = true;         // the statement's main effect; gets the author's down migration
+  bool scans = false;            // reads the whole table, so it must not follow a lock in its transaction
+  bool repeats = false;          // repeats a pre-deploy piece, so later statements do not depend on it
+  bool swaps = false;            // replaces a column with its converted copy
+  bool ends_bridge = false;      // removes a bridge, on which the previous release relies
+  bool adopts = false;           // indexes a partitioned table, which adopts matching indexes of its partitions
+  bool delayed = false;          // drops what a later piece restores, so it runs as late as it can
+  bool confirms = false;         // validates what the rows are known to satisfy, so it cannot fail
+  bool proves_not_null = false;  // validates the CHECK that spares SET NOT NULL its scan
+  bool follows_all = false;      // runs after the earlier pieces of its stage, whatever they touch
+  std::string text;              // the new SQL, without the last semicolon; empty: the old statement, byte for byte
   // What it is ordered by. Required unless `text` is a single statement that shows what it touches.
   std::optional<Analysis> acts_as;
   std::optional<Purpose> purpose;  // if its first action does not say it

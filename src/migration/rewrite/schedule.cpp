@@ -80,7 +80,7 @@ bool is_indifferent_to_nulls(const Piece& earlier, const Piece& later) {
 
 // Sequelize sets NOT NULL before the default and the type. Neither of those changes which rows hold NULL.
 bool keeps_nulls(const Piece& earlier, const Piece& later) {
-  return std::ranges::all_of(earlier.analysis.actions, &Action::is<op::SetNotNull>) &&
+  return (earlier.proves_not_null || std::ranges::all_of(earlier.analysis.actions, &Action::is<op::SetNotNull>)) &&
          std::ranges::all_of(later.analysis.actions, [](const Action& action) {
            const auto* const changed = action.as<op::AlterColumnType>();
            return changed != nullptr ? !changed->converts : action.is<op::SetDefault, op::DropDefault>();
