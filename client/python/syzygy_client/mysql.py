@@ -157,14 +157,14 @@ class Commits:
         self._has_written = False  # in the open transaction
 
     @contextmanager
-    def running(self, sql: str, in_transaction: bool) -> Iterator[None]:
-        """Around one request to the server."""
+    def running(self, sql: str, in_transaction: bool, many: bool) -> Iterator[None]:
+        """Around one call of the cursor. `many`: it repeats the statement."""
         parts = [sql] if is_plain_query(sql) else statements(sql) or [sql]  # /*! ... */ is no comment
         changes = [one for one in parts if not self._HARMLESS.match(one)]
         is_undoable = in_transaction and all(map(self._OF_ROWS.match, changes))
         if changes and not is_undoable:
             self.ended("COMMIT")  # a schema change commits first, even if it then fails
-            self.has_changed |= len(parts) > 1 or bool(self._OF_SEVERAL.match(changes[0]))
+            self.has_changed |= many or len(parts) > 1 or bool(self._OF_SEVERAL.match(changes[0]))
         yield
         self._has_written |= bool(changes)
         if not is_undoable:

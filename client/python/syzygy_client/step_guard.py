@@ -151,7 +151,7 @@ class StepGuard:
         if not self.marked and self._db.transaction_state() == IDLE:  # ended through the driver, past Django
             self._mark_afterwards()
         if self._commits:
-            with self._commits.running(self._text(sql), self._db.transaction_state() != IDLE):
+            with self._commits.running(self._text(sql), self._db.transaction_state() != IDLE, many):
                 return run()
         if self._db.vendor != "postgresql":
             return run()

@@ -206,6 +206,13 @@ class Rounds:
         self.alone(shop)
         self.assertEqual((len(shop.recorded()), shop.fills()), (3, 1))
 
+    def test_a_repeated_statement_that_fails_halfway_is_not_run_again(self):
+        insert = "editor.connection.cursor().executemany('INSERT INTO shop_order (id) SELECT %s', [[1], [1]])"
+        shop = self.shop({"0001_initial": INITIAL, "0002_fill!": f"migrations.RunPython(lambda apps, editor: {insert})"})
+        self.alone(shop, code=1)
+        self.assertEqual(shop.fills(), 1)
+        self.alone(shop, code=84)
+
     def test_a_frozen_applier_is_terminated_on_request(self):
         shop = self.shop(HELD)
         self.hold(shop)
