@@ -101,6 +101,8 @@ def _operations(connection: Any, old: ProjectState, new: ProjectState, warn: Cal
 class _KeepActions(Operation):
     """Runs after every migration, because Django drops all foreign keys of a column that it alters. `before`: the keys before the run."""
 
+    follows_online_steps = True
+
     def __init__(self, deletes: Deletes, targets: Set[str], before: List[_ForeignKey], warn: Callable[[str], None]) -> None:
         self._known, self._actions, self._targets, self._warn = deletes.fields, deletes.actions(), targets, warn
         self._removed = {key.relation: key for key in before if key.relation in deletes.removed and (key.is_kept or not key.action)}

@@ -31,7 +31,7 @@ def keeping_defaults(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
 
         def apply_migration(self, state: ProjectState, migration: Any, fake: bool = False, fake_initial: bool = False) -> ProjectState:
             original = migration.operations
-            if is_third_party(migration.app_label):
+            if is_third_party(migration.app_label) and not _prefers_steps(migration, self.old_state):
                 migration.operations = list(_with_keeping(migration.app_label, original, self.old_state))
             try:
                 return super().apply_migration(state, migration, fake=fake, fake_initial=fake_initial)
@@ -78,6 +78,14 @@ def _with_keeping(app: str, operations: Sequence[Any], old_state: ProjectState) 
         yield operation
         if _has_default_to_keep(operation.field):
             yield _Keep(operation.model_name, operation.name, implicit_default(operation.field))
+
+
+def _prefers_steps(migration: Any, old_state: ProjectState) -> bool:
+    """Rewritten operations run without online steps, which is worth it only for a new column that old code could not omit."""
+    added = (one for one in migration.operations if isinstance(one, migrations.AddField))
+    return bool(getattr(migration, "steps", "")) and not any(
+        _may_be_omitted(migration.app_label, one, old_state) and _has_default_to_keep(one.field) for one in added
+    )
 
 
 def _has_default_to_keep(field: Any) -> bool:

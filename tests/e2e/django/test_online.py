@@ -1,12 +1,15 @@
 """Online steps: what makemigrations and syzygysplit write, and how migrate applies, resumes and reverts them."""
 
+import re
 import signal
 import unittest
 from pathlib import Path
 
+import django
+
 from ..support.processes import wait_until
 from .forked import ForkedProcess
-from .staged import STAGES, StagedTest
+from .staged import REMOVE, STAGES, StagedTest
 
 MODELS = "from django.db.models import *\nclass Order(Model):\n"
 NOTE = "note = TextField(null=True)"
@@ -145,15 +148,15 @@ class WritingTest(OnlineTest):
         self.manage("migrate", "--pre-deploy")
         self.assertEqual(self.columns(), ["code", "note", "remark"])
         self.manage("migrate")
-        like = "shop_order_code_15db80c4_like (code text_pattern_ops)"
-        self.assertEqual(definitions(), ["i (remark, id)", "shop_order_code_15db80c4 (code)", like])
+        like = ["shop_order_code_15db80c4_like (code text_pattern_ops)"] * (django.VERSION >= (5, 0))  # Django 4.2 only drops it
+        self.assertEqual(definitions(), ["i (remark, id)", "shop_order_code_15db80c4 (code)", *like])
         self.manage("migrate", "shop", self.shop.recorded()[-2])
         self.assertIn("i (note, id)", definitions())
         self.manage("migrate")
         self.models("remark = TextField(null=True)", "code = SlugField(null=True)")
         self.assertNotIn("still", self.manage("makemigrations"))
         self.manage("migrate")
-        self.assertEqual(definitions(), ["shop_order_code_15db80c4 (code)", like.replace("text_", "varchar_")])
+        self.assertEqual(definitions(), ["shop_order_code_15db80c4 (code)", *(one.replace("text_", "varchar_") for one in like)])
         self.manage("migrate", "shop", "0001")
         self.assert_nothing_is_left()
 
@@ -214,6 +217,27 @@ class WritingTest(OnlineTest):
         self.execute("INSERT INTO shop_order (note) VALUES ('old code')")
         self.manage("migrate")
         self.assertEqual((self.columns(), self.shop.query("SELECT DISTINCT size FROM shop_order")), (["size"], [(3,)]))
+
+    def test_the_stage_of_a_migration_answers_every_question(self) -> None:
+        self.execute("UPDATE shop_order SET note = '2' WHERE id = 1")
+        operations = f'migrations.RunSQL("DELETE FROM shop_order WHERE id = 1", ""), {UNIQUE}'
+        self.shop.step("0002_change", operations, "0001_initial", more='stage = "post_deploy"')
+        self.assertNotIn("warning", self.manage("syzygysplit", "shop.0002"))
+        self.manage("migrate")
+        self.assertEqual(self.indexes(), {"one_note": True})
+
+    def test_a_further_question_is_answered_with_the_printed_flag(self) -> None:
+        self.shop.step("0002_change", f'{SIZE}, migrations.RunSQL("DELETE FROM shop_order WHERE id = 1", ""), {UNIQUE}', "0001_initial")
+        said = self.manage("syzygysplit", "shop.0002", "--stage", "post_deploy", code=65)
+        self.manage("syzygysplit", "shop.0002", "--stage", "post_deploy", *re.findall(r"--flag=\S+=post_deploy", said))
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual((self.columns(), self.indexes()), (["note", "size"], {}))
+
+    def test_reverting_only_the_post_deploy_steps_keeps_computed_values(self) -> None:
+        self.converted(f'{SIZE}, migrations.RunSQL("UPDATE shop_order SET size = length(note)", ""), {REMOVE}')
+        for target in ((), ("shop", "0002"), ()):
+            self.manage("migrate", *target)
+            self.assertEqual(self.shop.query("SELECT sum(size) FROM shop_order"), [(10893,)])
 
     def test_what_cannot_be_converted_is_left_unchanged(self) -> None:
         self.shop.step("0003_later", 'migrations.RemoveField("Order", "remark")', "0002_change")

@@ -118,7 +118,8 @@ class Conversion:
         state = self._migration.mutate_state(state)
         for later in (one for one in self._inference.ordered if (one.app_label, one.name) in self._later):
             for operation in later.operations:
-                if any(footprint(later.app_label, operation, state).conflicts(one) for one in unfinished):
+                touched = footprint(later.app_label, operation, state)
+                if any(touched.conflicts(one) or (touched.words and one.words) for one in unfinished):  # code may depend on any code
                     raise Refused(
                         f'"{operation.describe()}" in {later} would run before its post-deploy steps. If neither is deployed, delete both '
                         "and rerun makemigrations"

@@ -55,13 +55,18 @@ class Engine:
             findings = self._json(["lint", *names], directory, (0, 1))["findings"]
         return [Lock(one["rule"], one["message"], one["severity"] == "error") for one in findings if one["group"] in LOCK_GROUPS]
 
-    def split(self, schema: str, up: str, down: Optional[str], stage: str, bridges: bool) -> Split:
-        """`stage` is the answer to the program's questions, if there is one."""
+    def split(self, schema: str, up: str, down: Optional[str], stage: str, bridges: bool, answers_all: bool) -> Split:
+        """`stage` is the answer to the program's first questions, if there is one. `answers_all`: also to those that it then asks by line."""
         flags = [*(["--stage", stage] if stage else []), *(["--bridge-renames"] if bridges else []), *self._flags]
         with _directory(schema, [up if down is None else f"{up}\n-- syzygy:down\n{down}"]) as directory:
-            done = start(self._program, ["split", _FIRST, *_FORMAT, *flags], directory, without_settings())
+            while True:
+                done = start(self._program, ["split", _FIRST, *_FORMAT, *flags], directory, without_settings())
+                asked = {f"--stage={line}={stage}" for line in re.findall(rf"--stage (\d+)={stage}", done.stderr)} - set(flags)
+                if not (done.returncode == EXIT_PLAN and answers_all and asked):
+                    break
+                flags += sorted(asked)
             if done.returncode == EXIT_PLAN:
-                raise Refused(_without_places(done.stderr))
+                raise Refused(_with_own_flags(_without_places(done.stderr)))
             if done.returncode:
                 raise Failed(done.stderr.strip() or f"{self._program} exited with code {done.returncode}")
             plan = self._json(["plan", "."], directory, (0, EXIT_PLAN))
@@ -86,6 +91,12 @@ def _directory(schema: str, files: Sequence[str]) -> Iterator[str]:
 def _read(directory: str, name: str) -> str:
     with open(os.path.join(directory, name), encoding="utf-8") as file:
         return file.read()
+
+
+def _with_own_flags(text: str) -> str:
+    """As ``syzygysplit`` takes them."""
+    text = re.sub(r"--(stage(?= \d+=)|default) ", r"--flag=--\1=", text)
+    return text.replace("--allow-triggers", "--flag=--allow-triggers")
 
 
 def _without_places(text: str) -> str:

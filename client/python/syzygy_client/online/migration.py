@@ -1,11 +1,10 @@
-"""The base class of migrations that have online steps, and the executor that completes it."""
+"""The base class of migrations that have online steps."""
 
 from contextlib import contextmanager
 from importlib import import_module
-from typing import Any, Iterator, List, Optional, Type
+from typing import Any, Iterator, List
 
 from django.db import migrations, router, transaction
-from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
 from ..database_defaults import unique_default_sql
@@ -29,6 +28,7 @@ class Online(migrations.Migration):
     atomic = False  # the operations still run in one transaction
     # Set by the executor.
     is_first_deployment = False
+    finishes_itself = False  # its app is new, and finished_by is gone, as after a squash
     resumable = False
     is_reverted_with_finished = False
 
@@ -48,10 +48,11 @@ class Online(migrations.Migration):
             with _in_transaction(schema_editor):
                 position.move(None, Reached(self.steps, ALL_DONE, False))
                 return super().apply(project_state, schema_editor)
-        if reached is None or reached.done != ALL_DONE:
-            runner = Runner(self, connection)
-            has_defaults = any(PLACEHOLDER in step.sql for step in runner.file.steps)
-            runner.advance(runner.file.immediate, default_literals(self, project_state, connection) if has_defaults else {})
+        if reached and reached.done == ALL_DONE:
+            return self.mutate_state(project_state, preserve=False)
+        runner = Runner(self, connection)
+        has_defaults = any(PLACEHOLDER in step.sql for step in runner.file.steps)
+        runner.advance(runner.file.immediate, default_literals(self, project_state, connection) if has_defaults else {})
         return self._apply_appended(project_state, schema_editor)
 
     def unapply(self, project_state: ProjectState, schema_editor: Any, collect_sql: bool = False) -> ProjectState:
@@ -80,7 +81,8 @@ class Online(migrations.Migration):
             migration: Online = import_module(f"{package}.{self.finishes}").Migration(self.finishes, self.app_label)
         except ModuleNotFoundError:
             raise StepsError(
-                f"{self} finishes {self.finishes}, which does not exist\nhint: If that migration was renamed, correct finishes in {self}."
+                f"{self} finishes {self.finishes}, which does not exist\n"
+                f"hint: If that migration was renamed, correct finishes in {self}. If it was squashed, delete the line that sets finishes."
             ) from None
         return migration
 
@@ -88,9 +90,11 @@ class Online(migrations.Migration):
         return Position(connection, self.app_label, name or self.name)
 
     def _uses_steps(self, state: ProjectState, connection: Any) -> bool:
-        """Steps cannot run in the caller's transaction. A new database needs them only where they do more than avoid locks."""
+        """Steps cannot run in the caller's transaction. Where they only avoid locks, a new database does not need them, and they
+        give way to operations that ``migrate`` has rewritten to keep a package's column or default."""
         fills = any(isinstance(one, migrations.AddField) and unique_default_sql(one.field) for one in self.operations)
-        is_useful = bool(self.finished_by) or fills or not self.is_first_deployment
+        is_rewritten = [one for one in self.operations if not _is_appended(one)] != list(type(self).operations)
+        is_useful = not self.finishes_itself if self.finished_by else fills or not (self.is_first_deployment or is_rewritten)
         return bool(self.steps and is_useful and connection.get_autocommit()) and self._is_routed_to(state, connection)
 
     def _is_routed_to(self, state: ProjectState, connection: Any) -> bool:
@@ -115,12 +119,16 @@ class Online(migrations.Migration):
         return self.mutate_state(state, preserve=False) if uses_steps else super().apply(state, editor, True)
 
     def _apply_appended(self, state: ProjectState, editor: Any) -> ProjectState:
-        """``migrate`` appends operations that keep both releases working. They can be repeated, and do not change the state."""
         self.mutate_state(state, preserve=False)
-        for operation in self.operations[len(type(self).operations) :]:
+        for operation in filter(_is_appended, self.operations):
             with _in_transaction(editor):
                 operation.database_forwards(self.app_label, editor, state, state)
         return state
+
+
+def _is_appended(operation: Any) -> bool:
+    """Whether ``migrate`` has added it to keep both releases working. Such an operation can be repeated, and does not change the state."""
+    return bool(getattr(operation, "follows_online_steps", False))
 
 
 @contextmanager
@@ -148,58 +156,3 @@ def verify(migration: Any) -> None:
         for one in [migration, migration.finished()] if migration.finishes else [migration]:
             if getattr(one, "steps", ""):
                 load(one)
-
-
-def with_online_steps(base: Type[MigrationExecutor], verifies: bool) -> Type[MigrationExecutor]:
-    """Use one class for a whole command, which is a first deployment if the database was empty when it first planned."""
-
-    class WithOnlineSteps(base):
-        was_empty: Optional[bool] = None
-
-        def migration_plan(self, targets: Any, clean_start: bool = False) -> Any:
-            plan = super().migration_plan(targets, clean_start=clean_start)
-            if clean_start:
-                return plan
-            if WithOnlineSteps.was_empty is None:
-                WithOnlineSteps.was_empty = not self.loader.applied_migrations
-            for migration, backward in plan:
-                if isinstance(migration, Online):
-                    migration.is_first_deployment = bool(WithOnlineSteps.was_empty)
-                    migration.resumable = self.connection.vendor == "postgresql" and not backward
-                    migration.atomic = not migration.resumable
-                    if verifies and migration.resumable:
-                        verify(migration)
-            return [(migration, backward) for migration, backward in plan if backward or not self._is_implied(migration)]
-
-        def _is_implied(self, migration: Any) -> bool:
-            """Whether it only finishes a migration that this database has applied as written."""
-            if not isinstance(migration, Online) or not migration.finishes or migration.operations:
-                return False
-            parents = self.loader.graph.node_map[migration.app_label, migration.name].parents
-            if any(parent.key not in self.loader.applied_migrations for parent in parents):
-                return False
-            return self.connection.vendor != "postgresql" or migration.position(self.connection, migration.finishes).read() is None
-
-        def migrate(self, targets: Any, plan: Any = None, *args: Any, **named: Any) -> ProjectState:
-            reverted = {(migration.app_label, migration.name): migration for migration, backward in plan or () if backward}
-            for migration in (one for one in reverted.values() if isinstance(one, Online)):
-                migration.is_reverted_with_finished = (migration.app_label, migration.finishes) in reverted
-            for key, migration in () if reverted else self.loader.graph.nodes.items():
-                is_due = key not in self.loader.applied_migrations and self._is_implied(migration)
-                if is_due and key not in self.recorder.applied_migrations():  # another process may have finished it
-                    self.recorder.record_applied(*key)
-            return super().migrate(targets, plan, *args, **named)
-
-        def record_migration(self, migration: Any) -> None:
-            if not isinstance(migration, Online) or self.connection.vendor != "postgresql":
-                super().record_migration(migration)
-                return
-            with transaction.atomic(using=self.connection.alias):
-                super().record_migration(migration)
-                for name in filter(None, (migration.finishes, migration.name)):
-                    position = migration.position(self.connection, name)
-                    reached = position.read()
-                    if reached and (name != migration.name or not migration.finished_by or reached.done == ALL_DONE):
-                        position.move(reached, None)
-
-    return WithOnlineSteps

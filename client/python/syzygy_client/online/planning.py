@@ -71,6 +71,7 @@ class Planner:
         self._inspected = connection if inspects else None
         self._schema = ""
         self._planned = Planned()
+        self._has_one_stage = False  # which answers every question of the program
 
     def may_block(self) -> bool:
         """A quick test that needs no program. It is also true for some statements that are harmless."""
@@ -81,6 +82,7 @@ class Planner:
 
     def within(self, stage: str, bridged: Sequence[Any] = ()) -> Planned:
         """All steps run in the migration's own stage, except those that end the column renames in `bridged`."""
+        self._has_one_stage = True
         self._begin()
         renaming = [group for group in _independent(self._parts) if any(part.operation in bridged for part in group)]
         others = [part for part in self._parts if not any(part is one for group in renaming for one in group)]
@@ -153,7 +155,7 @@ class Planner:
         refusals = []
         for answer, undo in itertools.product(answers, dict.fromkeys([down, None])):
             try:
-                return self._engine.split(schema, up, undo, answer, bridges)
+                return self._engine.split(schema, up, undo, answer, bridges, self._has_one_stage)
             except Refused as refusal:
                 refusals.append(refusal)
         raise refusals[-1]

@@ -4,7 +4,7 @@ A migration has a row from its first step until Django has recorded it, or the m
 row is therefore complete, whether it ran as steps or as written. The table exists only while it has rows.
 """
 
-from typing import Any, NamedTuple, Optional
+from typing import Any, Dict, NamedTuple, Optional, Tuple
 
 from ..errors import SyzygyError
 
@@ -18,21 +18,32 @@ class Reached(NamedTuple):
     begun: bool  # the next step may have committed a part of its work
 
 
+def positions(connection: Any) -> Dict[Tuple[str, str], Reached]:
+    """By app and name."""
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT schemaname FROM pg_catalog.pg_tables WHERE schemaname = current_schema() AND tablename = %s", [TABLE])
+        found = cursor.fetchone()
+        if found is None:
+            return {}
+        cursor.execute(f"SELECT app, name, checksum, done, begun FROM {_table_in(found[0])} ORDER BY 1, 2", [])
+        return {(app, name): Reached(*reached) for app, name, *reached in cursor.fetchall()}
+
+
+def _table_in(schema: str) -> str:
+    """For a query with parameters. A tenant's search path also has the shared schema."""
+    escaped = schema.replace('"', '""').replace("%", "%%")
+    return f'"{escaped}".{TABLE}'
+
+
 class Position:
     def __init__(self, connection: Any, app: str, name: str) -> None:
-        self._connection, self._key = connection, [app, name]
+        self._connection, self._key = connection, (app, name)
         with connection.cursor() as cursor:
-            cursor.execute("SELECT current_schema()")  # a tenant's search path also has the shared schema
-            schema = str(cursor.fetchone()[0]).replace('"', '""').replace("%", "%%")
-        self._table = f'"{schema}".{TABLE}'
+            cursor.execute("SELECT current_schema()")
+            self._table = _table_in(str(cursor.fetchone()[0]))
 
     def read(self) -> Optional[Reached]:
-        if not self._has_table():
-            return None
-        with self._connection.cursor() as cursor:
-            cursor.execute(f"SELECT checksum, done, begun FROM {self._table} WHERE app = %s AND name = %s", self._key)
-            row = cursor.fetchone()
-        return Reached(*row) if row else None
+        return positions(self._connection).get(self._key)
 
     def move(self, before: Optional[Reached], after: Optional[Reached]) -> None:
         """Requires a transaction, and locks the row until its end. Raises if another process has moved it."""
@@ -54,8 +65,3 @@ class Position:
                 cursor.execute(f"SELECT 1 FROM {self._table} LIMIT 1", [])
                 if cursor.fetchone() is None:
                     cursor.execute(f"DROP TABLE {self._table}", [])
-
-    def _has_table(self) -> bool:
-        with self._connection.cursor() as cursor:
-            cursor.execute("SELECT 1 FROM pg_catalog.pg_tables WHERE schemaname = current_schema() AND tablename = %s", [TABLE])
-            return cursor.fetchone() is not None

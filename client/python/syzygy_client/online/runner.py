@@ -7,9 +7,10 @@ table locks is left to the fence's statement wrapper, as for every migration.
 import re
 import time
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any, Callable, Iterator, Mapping, Optional
 
-from django.db import DatabaseError, InterfaceError, transaction
+from django.db import DEFAULT_DB_ALIAS, DatabaseError, InterfaceError, transaction
 
 from ..databases import SERIALIZATION_FAILURE, is_lock_timeout, state_of
 from ..statements import statement_texts
@@ -39,6 +40,23 @@ WHERE indrelid = %s::regclass AND relname = (parse_ident(%s))[1]::name
 """
 
 
+def begun_otherwise(migration: Any, connection: Any) -> StepsError:
+    return StepsError(
+        f"this database has begun steps of {migration} that the migration no longer has\n"
+        "hint: Restore the migration and its steps file from version control. Then either finish them with migrate, or undo them "
+        f"with: {_command(migration, connection, '--abandon')}"
+    )
+
+
+def cannot_undo(migration: Any) -> StepsError:
+    return StepsError(f"the steps of {migration} cannot be undone halfway\nhint: Finish them with migrate, then revert it.")
+
+
+def _command(migration: Any, connection: Any, flag: str) -> str:
+    database = "" if connection.alias == DEFAULT_DB_ALIAS else f" --database={connection.alias}"
+    return f"manage.py syzygysplit {migration} {flag}{database}"
+
+
 class Runner:
     """`migration` has the steps. Raises :class:`StepsError` if its file is stale, or differs from the one that was begun."""
 
@@ -48,11 +66,7 @@ class Runner:
         self._position = Position(connection, migration.app_label, migration.name)
         self.reached = self._position.read()
         if self.reached and self.reached.checksum != migration.steps:
-            raise StepsError(
-                f"this database has begun other steps of {migration} than those in its steps file\n"
-                "hint: Restore the migration and its steps file from version control. Then either finish them with migrate, or undo them "
-                f"with: manage.py syzygysplit {migration} --abandon"
-            )
+            raise begun_otherwise(migration, connection)
 
     def advance(self, end: int, literals: Mapping[str, str]) -> None:
         """Runs the remaining steps before the one with that index. `literals` replace the placeholders of callable defaults."""
@@ -76,7 +90,7 @@ class Runner:
     def undo(self, first: int) -> None:
         """Undoes the steps from that index on, in one transaction. Without a position, all steps count as done."""
         if not self.can_undo(first):
-            raise StepsError(f"the steps of {self._migration} cannot be undone halfway\nhint: Finish them with migrate, then revert it.")
+            raise cannot_undo(self._migration)
         steps = self.file.steps[first : self._touched]
         with self._moving(Reached(self._migration.steps, first, False) if first else None):
             self._execute("SET CONSTRAINTS ALL IMMEDIATE")  # a table with pending checks cannot be altered
@@ -189,18 +203,18 @@ class Runner:
             raise
 
     def _hints(self, step: Step, is_refused: bool) -> Iterator[str]:
-        command = f"manage.py syzygysplit {self._migration}"
+        command = partial(_command, self._migration, self._connection)
         if step.hint:
             yield step.hint
         yield "Remove the cause and rerun migrate, which resumes at this step."
-        if step.deferred:
+        if step.deferred or (self.reached and not self.can_undo(0)):
             return
         if self.reached:
-            yield f"To undo the earlier steps, run: {command} --abandon"
+            yield f"To undo the earlier steps, run: {command('--abandon')}"
         if is_refused:
-            yield f"To write steps for the table's own triggers and indexes, run: {command} --inspect (with --flag=… for a flag of split)"
+            yield f"To write steps for the table's own triggers and indexes, run: {command('--inspect')} (with --flag=… for a flag of split)"
         if is_refused and not self._migration.finished_by:
-            yield f"To apply the migration as written, with its locks, run: {command} --remove"
+            yield f"To apply the migration as written, with its locks, run: {command('--remove')}"
 
     def _named(self, sql: str) -> str:
         return with_live_names(sql, self.file.names, self._connection, "\n".join(step.sql for step in self.file.steps))

@@ -54,7 +54,7 @@ from syzygy_client.kept import drop_kept, has_kept, keeping
 from syzygy_client.kept_removals import restoring_removals
 from syzygy_client.large_tables import warning_about_large_tables
 from syzygy_client.manifest import manifest_of
-from syzygy_client.online.migration import with_online_steps
+from syzygy_client.online.executor import with_online_steps
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.patching import replaced
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
@@ -80,6 +80,7 @@ from syzygy_client.step_guard import is_guarded
 _STAGED = apps.is_installed("syzygy")
 if _STAGED:
     from syzygy.constants import Stage
+    from syzygy.management.commands import migrate as staged_migrate
     from syzygy.management.commands.migrate import Command as _Base
     from syzygy.management.commands.migrate import PreDeployMigrationExecutor
 else:
@@ -182,7 +183,9 @@ class Command(_Base):
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
         if rounds is None or nested or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
-            with replaced(django_migrate, "MigrationExecutor", _watching(django_migrate.MigrationExecutor, self, options)):
+            is_swapped = _STAGED and _is_pre_deploy(options)  # django-syzygy then installs an executor of its own
+            module, name = (staged_migrate, "PreDeployMigrationExecutor") if is_swapped else (django_migrate, "MigrationExecutor")
+            with replaced(module, name, _watching(getattr(module, name), self, options)):
                 super().handle(*args, **options)
             if not nested and _has_kept_to_drop(options):
                 drop_kept(connections[options["database"]])
