@@ -1,0 +1,268 @@
+"""What every way of running ``migrate`` for a target shares: its options, its executor, and the calls of Django's command."""
+
+from contextlib import contextmanager, nullcontext, suppress
+from typing import Any, Dict, Iterable, Iterator, Mapping, Optional, Sequence, Tuple, Type
+
+import django
+from django.apps import apps
+from django.core.management.base import BaseCommand
+from django.core.management.commands import migrate as django_migrate
+from django.db import DEFAULT_DB_ALIAS, connections
+from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.recorder import MigrationRecorder
+from django.db.utils import DatabaseError, InterfaceError
+
+from .. import __version__, mysql, recovery, regions, rules
+from ..backfills import refusing_backfills
+from ..compare import Snapshot
+from ..daemon import Daemon, Message, Trouble
+from ..deployment import instances_of, why_unfinished
+from ..errors import Refused, RoundEnded, SyzygyError
+from ..executor import DjangoPlan, Planned, files_of, names_of, plan_of, planning, step_of, user_and_host
+from ..fence import Busy, Name, NameDiffers, Target, words_of
+from ..first_deployment import lacked_by_running
+from ..forecast import uses_transaction
+from ..kept import drop_kept, keeping
+from ..kept_removals import restoring_removals
+from ..large_tables import warning_about_large_tables
+from ..manifest import manifest_of
+from ..online.executor import with_online_steps
+from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
+from ..progress import Progress
+from ..recovery import interruption_text
+from ..release_check import record_release
+from ..settings import DURATION_MAX, RoundSettings, duration_of
+from ..stages import config as stage_config
+from ..stages.planning import AmbiguousPlan, pending_stages, pre_deploy_executor, step_stages
+
+STAGED = apps.is_installed("syzygy")
+if STAGED:
+    from syzygy.constants import Stage
+    from syzygy.management.commands.migrate import PreDeployMigrationExecutor
+
+VOTE_MAX = 365 * 86400.0
+
+
+def voting(options: Mapping[str, Any]) -> Message:
+    """The fields of the join request for --vote and --hold."""
+    out: Message = {}
+    if options.get("vote"):
+        out["voteFor"] = f"{duration_of('--vote-for', options['vote_for'], VOTE_MAX):.3f}s"
+    hold = duration_of("--hold", options.get("hold") or 0, DURATION_MAX)
+    return {**out, "hold": f"{hold:.3f}s"} if hold else out
+
+
+def is_pre_deploy(options: Mapping[str, Any]) -> bool:
+    return options.get("stage") is Stage.PRE_DEPLOY if STAGED else bool(options.get("pre_deploy"))
+
+
+def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
+    """Adds online steps, and the checks for migrations that would block the application for long."""
+    base = with_online_steps(base, verifies=not (options.get("fake") or options.get("wait")))
+    if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
+        return base
+    return warning_about_large_tables(
+        refusing_backfills(restoring_removals(base)), lambda text: command.stderr.write(f"syzygy: warning: {text}")
+    )
+
+
+class Migrate:
+    """Runs Django's command to get its plan, or to apply it under the fence."""
+
+    is_round = False
+
+    def __init__(self, command: BaseCommand, options: Dict[str, Any], rounds: RoundSettings) -> None:
+        self.command, self.options, self.rounds = command, options, rounds
+        self.connection = connections[options["database"]]
+        self.pre_deploy = is_pre_deploy(options)
+        self.executor: Type[MigrationExecutor] = django_migrate.MigrationExecutor  # another app's command may have replaced it
+        self.executor = watching(PreDeployMigrationExecutor if STAGED and self.pre_deploy else self.executor, command, options)
+        if self.pre_deploy and not STAGED:
+            warn = None if options.get("wait") else self.warn  # the process that applies the release judges it
+            self.executor = pre_deploy_executor(self.executor, warn, self.lacked)
+        elif self.guards_old_code() and not STAGED:
+            self.executor = keeping(self.executor, self.warn)
+        self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
+        self.party = rounds.link.party or ""
+        self.who = f"{self.party or 'migrate'} ({user_and_host()})"
+        self.release = str(options.get("release") or rounds.release or "")
+        self.loader: Any = None  # of the latest plan
+        self.disk: Dict[Name, Any] = {}
+        self.forward = not options.get("migration_name")  # a named migration with nothing pending may be a finished revert
+        self.planned: DjangoPlan = []
+        self.recorded: object = None
+        self.unknown = UNKNOWN
+        self.stages: Dict[str, str] = {}  # as first planned: the remaining steps must keep their stages after a takeover
+        self.passed_gate = False
+        self.target = Target.of(self.connection, rounds.application, self.target_name, self.names, self.blocked)
+
+    def guards_old_code(self) -> bool:
+        """Whether the release gate or a quorum, and not the command's place in a pipeline, tells when old code has stopped."""
+        options = self.options
+        asked = self.rounds.presence or options.get("release") or (options.get("quorum") or 1) > 1 or voting(options)
+        return bool(asked) and not options.get("ignore_gate", True)
+
+    def drop_kept(self) -> None:
+        """What stays does no harm, so an obstacle is only reported."""
+        try:
+            if self.plan() is not None:  # a vote leaves migrations pending
+                return
+            why = self._why_old_code_may_run()
+            if why is None:
+                with self.target.holding(None, self.rounds.lock_timeout) if self.target else nullcontext():
+                    drop_kept(self.connection)
+                return
+        except Busy:
+            why = "another process is migrating"
+        except (Trouble, SyzygyError) as error:
+            why = str(error)
+        except DatabaseError as error:
+            why = words_of(error)
+        self.say(
+            f"the defaults, columns and ON DELETE actions that were kept for old code stay for now: {why}. A later migrate drops them; "
+            "migrate --ignore-gate does so at once"
+        )
+
+    def _why_old_code_may_run(self) -> Optional[str]:
+        if not self.guards_old_code():
+            return None
+        instances = instances_of(Daemon(self.rounds.link), self.target_name)
+        return why_unfinished(instances, self.release, self.options.get("quorum") or 1, "hold" in voting(self.options), self.passed_gate)
+
+    def names(self, step: str) -> Tuple[Name, Tuple[Name, ...]]:
+        return names_of(self.disk, step)
+
+    def lacked(self, migrations: Iterable[Any]) -> Iterable[Tuple[str, str]]:
+        steps = (step_of(migration, False, False, False, POST_DEPLOY) for migration in migrations)
+        return lacked_by_running(self.rounds.link, self.target_name, self.release, steps) if self.party and self.release else ()
+
+    @property
+    def commits_ddl(self) -> bool:
+        return self.target is not None and not self.target.database.transactional_ddl
+
+    def refuse_interrupted(self) -> None:
+        """Without transactional DDL, any migration can leave a schema that no plan expects. REQUIRES: Syzygy's tables exist."""
+        if self.target and self.commits_ddl and (mark := self.target.interrupted()):
+            raise RoundEnded(interruption_text(mark, self.options), rules.EXIT_INDETERMINATE)
+
+    @contextmanager
+    def advising(self) -> Iterator[None]:
+        """Names the repair that an error calls for. The daemon's advice is for the ``syzygy`` command."""
+        try:
+            yield
+        except AmbiguousPlan as error:
+            with suppress(DatabaseError):  # as after an interrupted first deployment
+                self.refuse_interrupted()
+            if not self.rounds.regions and "hold" not in voting(self.options):
+                raise
+            downtime = recovery.command(self.options, "migrate", "--ignore-gate")  # plain migrate would wait for votes or the hold
+            raise AmbiguousPlan(f"{error}\nhint: To apply both stages while no old code is running, run: {downtime}") from None
+        except SyzygyError as error:
+            is_misbound = isinstance(error, NameDiffers) or (isinstance(error, Refused) and error.reason == "TARGET_MISMATCH")
+            if is_misbound and self.commits_ddl:
+                hint = f"On MySQL and MariaDB, rebind with this instead: {recovery.command(self.options, 'syzygyrebind')}"
+                raise RoundEnded(f"{error}\nhint: {hint}", error.code) from None
+            if error.code == rules.EXIT_INDETERMINATE and self.target and (self.commits_ddl or self.is_round):
+                with suppress(DatabaseError, InterfaceError):
+                    self.target.wake()
+                    raise RoundEnded(interruption_text(next(iter(self.target.open_marks()), None), self.options), error.code) from None
+            raise
+        except (Exception, SystemExit):
+            with suppress(DatabaseError, InterfaceError):
+                if self.target and self.commits_ddl and (mark := self.target.interrupted()):
+                    self.warn(interruption_text(mark, self.options))
+            raise
+
+    def plan(self) -> Optional[Plan]:
+        """What the command would apply now, or None if nothing is pending."""
+        self.recorded = self.applied()
+        try:
+            self.django(planning(self.executor), verbosity=0)
+        except Planned as planned:
+            self.loader, self.disk, self.planned = planned.loader, planned.loader.disk_migrations, planned.plan
+            if planned.plan:
+                self.forward = not any(backward for _, backward in planned.plan)
+            unstaged = PRE_DEPLOY if self.pre_deploy and not STAGED else self.unknown
+            plan = plan_of(planned.plan, self.pre_deploy, STAGED, bool(self.options.get("fake")), unstaged)
+            if plan and not self.pre_deploy and stage_config.enabled():
+                stages = zip(plan.steps, step_stages(self.connection, planned.plan))
+                return plan.with_stages([self.stages.setdefault(step.id, stage) for step, stage in stages], self.unknown)
+            return plan
+        raise SyzygyError(
+            f"Django {django.get_version()} produced no plan: this version is not supported by syzygy-client {__version__}. "
+            "Upgrade syzygy-client, or use an earlier Django release."
+        )
+
+    def manifest(self) -> Optional[Message]:
+        """After :meth:`plan`. A revert has none: it names the release to return to, but runs from the files of a later one."""
+        if not self.forward or not (self.release or self.options.get("vote") or self.options.get("checks_release")):
+            return None
+        planned = {str(migration) for migration, _ in self.planned}
+        stages = pending_stages(self.connection, self.loader) if STAGED or self.pre_deploy or stage_config.enabled() else {}
+        if self.pre_deploy:  # a first deployment also applies post-deploy migrations
+            stages.update(dict.fromkeys(planned, PRE_DEPLOY))
+        return manifest_of(files_of(self.disk), stages, planned if self.options.get("fake") else ())
+
+    def record_release(self, manifest: Optional[Message]) -> None:
+        if manifest is not None and (warning := record_release(self.rounds.link, self.target_name, self.release, manifest)):
+            self.warn(warning)
+
+    def refuse_incompatible(self) -> None:
+        manifest = self.manifest() if self.loader is not None else None
+        try:
+            if manifest is not None:
+                regions.refuse_incompatible(self.rounds.link, self.target_name, self.release, manifest)
+        except (Trouble, Refused) as error:
+            self.warn(f"could not check that this release can run on the schema: {error}")
+
+    def snapshot_json(self, snapshot: Snapshot) -> Message:
+        return {**snapshot.to_json(map(str, self.disk.values())), "lastStep": _last(snapshot.recent)}
+
+    def all_atomic(self, steps: Sequence[Step]) -> bool:
+        return all(uses_transaction(self.connection, step.atomic) for step in steps)
+
+    def applied(self) -> object:
+        if self.target is not None:
+            self.target.wake()
+        return set(MigrationRecorder(self.connection).applied_migrations())
+
+    def django(self, executor: Type[MigrationExecutor], **changes: Any) -> None:
+        """Runs Django's command with this executor, which is installed in the same way as django-syzygy's."""
+        before = django_migrate.MigrationExecutor
+
+        def once(*args: Any, **named: Any) -> MigrationExecutor:
+            django_migrate.MigrationExecutor = before  # a migration or a signal handler may run migrate itself
+            return executor(*args, **named)
+
+        django_migrate.MigrationExecutor = once
+        try:
+            django_migrate.Command.handle(self.command, **{**self.options, **changes})
+        finally:
+            django_migrate.MigrationExecutor = before
+            self.options["skip_checks"] = True  # Django 4.2 runs the system checks in each call; planning ends with an exception
+
+    def cancel(self) -> None:
+        """Stops the statement that the main thread waits for. Called by another thread."""
+        if self.target and isinstance(self.target.database, mysql.MySql):
+            return self.target.database.cancel()
+        raw = self.connection.connection
+        for name in ("cancel", "interrupt"):  # psycopg's, sqlite3's
+            if hasattr(raw, name):
+                getattr(raw, name)()
+                return
+
+    def say(self, text: str) -> None:
+        if self.options["verbosity"]:
+            self.command.stdout.write(f"syzygy: {text}")
+            self.command.stdout.flush()
+
+    def blocked(self, progress: Progress) -> None:
+        """Reports the session that blocks this process."""
+        self.say(progress.note)
+
+    def warn(self, text: str) -> None:
+        self.command.stderr.write(f"syzygy: warning: {text}")
+
+
+def _last(recent: Tuple[Any, ...]) -> str:
+    return str(recent[0].id) if recent else ""
