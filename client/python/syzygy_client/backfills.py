@@ -1,4 +1,4 @@
-"""Refuses a RunSQL that is marked with ``-- syzygy:backfill``. Its author expects batches, and Django would run one statement."""
+"""Refuses a RunSQL that is marked with ``-- syzygy:backfill`` and has no steps. Its author expects batches, not one statement."""
 
 import re
 from typing import Any, List, Optional, Set, Type
@@ -10,7 +10,10 @@ from .errors import SyzygyError
 from .forecast import scripts
 from .lint.advice import BATCHES
 from .lint.sql import flat
+from .online.marked_fill import FORM, fill_step
+from .online.planning import supports_steps
 from .rules import EXIT_PLAN
+from .stages.config import is_third_party
 
 
 class MarkedBackfill(SyzygyError):
@@ -27,6 +30,20 @@ def marked_operations(migration: Any, backward: bool = False) -> List[int]:
     ]
 
 
+def is_batched(migration: Any, connection: Any) -> bool:
+    """SQLite is for development, and runs the operations of every migration that has steps."""
+    return bool(getattr(migration, "steps", "")) and (supports_steps(connection) or connection.vendor == "sqlite")
+
+
+def backfill_advice(migration: Any, connection: Any, backward: bool = False) -> str:
+    if backward or not supports_steps(connection) or is_third_party(migration.app_label):
+        return BATCHES
+    command = f"manage.py syzygysplit {migration}"
+    if fill_step(migration):
+        return f"Run {command}, which writes a step that runs in batches."
+    return f"If it can be a migration of its own with the form {FORM}, write that and run {command}. Otherwise: {BATCHES}"
+
+
 def refusing_backfills(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
     """Use one class for a whole command. An app that had no applied migration when it first planned has no rows, and is not refused."""
 
@@ -38,11 +55,12 @@ def refusing_backfills(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]
             if Refusing.in_use is None:
                 Refusing.in_use = {app for app, _ in self.loader.applied_migrations}
             for migration, backward in () if clean_start else plan:
-                if migration.app_label in Refusing.in_use and marked_operations(migration, backward):
+                is_marked = migration.app_label in Refusing.in_use and marked_operations(migration, backward)
+                if is_marked and (backward or not is_batched(migration, self.connection)):
                     raise MarkedBackfill(
-                        f"{migration} has a RunSQL with -- syzygy:backfill, which only SQL files support; nothing was applied\n"
+                        f"{migration} has a RunSQL with -- syzygy:backfill, but no step that runs it in batches; nothing was applied\n"
                         "detail: It would change all rows in one transaction, and lock them until the end.\n"
-                        f"hint: {BATCHES} To run it as one statement, remove the comment."
+                        f"hint: {backfill_advice(migration, self.connection, backward)} To run it as one statement, remove the comment."
                     )
             return plan
 

@@ -378,5 +378,38 @@ class ApplyingTest(OnlineTest):
         self.assert_nothing_is_left()
 
 
+class MarkedBackfillTest(OnlineTest):
+    def marked(self, sql: str) -> None:
+        operation = f'migrations.RunSQL({"-- syzygy:backfill" + chr(10) + sql!r}, "")'
+        self.shop.step("0002_fill", operation, "0001_initial", more='stage = "post_deploy"')
+
+    def test_the_printed_command_makes_it_run_in_batches(self) -> None:
+        self.execute("INSERT INTO shop_order (note) SELECT NULL FROM generate_series(1, 9000)")
+        self.marked("UPDATE shop_order\nSET note = concat('a;', shop_order.id % 2, ' from') WHERE note IS NULL;")
+        (command,) = re.findall(r"Run manage.py (.*?),", self.manage("migrate", code=65))
+        self.assertIn(command, self.manage("syzygylint", "--no-cache", "shop.0002", code=1))
+        self.manage(*command.split())
+        self.assertIn("0 errors, 0 warnings", self.manage("syzygylint", "--no-cache", "shop.0002"))
+        self.manage("migrate")
+        ((filled, transactions),) = self.shop.query("SELECT count(*), count(DISTINCT xmin::text) FROM shop_order WHERE note ~ '^a;. from$'")
+        self.assertEqual(filled, 9000)
+        self.assertGreater(transactions, 1)
+        self.manage("migrate", "shop", "0001")
+        self.assert_nothing_is_left()
+
+    def test_what_a_resumed_run_could_repeat_is_refused(self) -> None:
+        for sql in (
+            "UPDATE shop_order SET note = note || 'a'",
+            "UPDATE shop_order SET note = 'a', id = -id WHERE note IS NULL",
+            "UPDATE shop_order SET note = 'a' WHERE id > 0 OR note IS NULL",
+            "UPDATE shop_order SET note = (SELECT max(note) FROM shop_order) WHERE note IS NULL",
+            "UPDATE shop_order SET note = 'a'; UPDATE other SET note = 'b' WHERE note IS NULL",
+            "DELETE FROM shop_order WHERE note IS NULL",
+        ):
+            with self.subTest(sql):
+                self.marked(sql)
+                self.assertIn("use RunPython", self.manage("syzygysplit", "shop.0002", code=65))
+
+
 if __name__ == "__main__":
     unittest.main()

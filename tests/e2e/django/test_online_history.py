@@ -124,7 +124,7 @@ class HistoryTest(OnlineTest):
     def test_the_pre_deploy_stage_of_django_syzygy_refuses_a_backfill_marker(self) -> None:
         self.shop.apps += " syzygy"
         self.shop.step("0002_fill", MARK.replace("UPDATE", "-- syzygy:backfill\\nUPDATE"), "0001_initial")
-        self.assertIn("only SQL files support", self.manage("migrate", "--pre-deploy", code=65, SYZYGY_TARGET=""))
+        self.assertIn("no step that runs it in batches", self.manage("migrate", "--pre-deploy", code=65, SYZYGY_TARGET=""))
 
 
 if __name__ == "__main__":

@@ -141,7 +141,7 @@ class VerdictTest(StagedTest):
         self.shop.step("0002_fill", f'migrations.RunSQL(["-- syzygy:backfill\\n{update}"])', "0001_initial", more='stage = "post_deploy"')
         self.assertIn("[backfill-marker]", self.manage("syzygylint", "--no-cache", "shop.0002", code=1))
         for words, target in ((["--pre-deploy"], self.shop.target), ([], self.shop.target), ([], "")):
-            self.assertIn("only SQL files support", self.manage("migrate", *words, code=65, SYZYGY_TARGET=target))
+            self.assertIn("no step that runs it in batches", self.manage("migrate", *words, code=65, SYZYGY_TARGET=target))
         self.manage("migrate", "shop", "zero")
         self.manage("migrate")
 

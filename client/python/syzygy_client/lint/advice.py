@@ -92,7 +92,7 @@ OWN: Dict[str, Rule] = {
         "SQL that a RunPython executes is not checked. It may break running code, block queries or lose data.",
         "Move the statement to a RunSQL operation.",
     ),
-    "backfill-marker": Rule("cannot work", "error", "Only SQL files run in batches. migrate refuses the migration.", f"{BATCHES} For a small table, remove the comment."),
+    "backfill-marker": Rule("cannot work", "error", "Without steps it would run as one statement, so migrate refuses the migration.", f"{BATCHES} For a small table, remove the comment."),
     "stale-steps": Rule("cannot work", "error", "migrate refuses a migration whose online steps do not match it.", "Write them again."),
     "model-variable": Rule("quality", "note", "Readers search for the model's name.", "Name the variable after the model."),
     "python-arguments": Rule("quality", "note", "Django passes them by position, but readers expect the usual names.", "def forwards(apps, schema_editor):"),

@@ -11,7 +11,7 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.migrations import RunPython, RunSQL
 from django.db.migrations.exceptions import NodeNotFoundError
 
-from ..backfills import marked_operations
+from ..backfills import backfill_advice, is_batched, marked_operations
 from ..forecast import uses_transaction
 from ..online.engine import LOCK_GROUPS
 from ..online.migration import is_written_atomic
@@ -301,6 +301,8 @@ class Project:
         migration, by_hand = self.loader.graph.nodes[key], INSTEAD.get(rule, known.safe)
         if rule == "stale-steps":
             return f"Run manage.py syzygysplit {migration}."
+        if rule == "backfill-marker":
+            return f"{backfill_advice(migration, self.connection)} For a small table, remove the comment."
         can_convert = supports_steps(self.connection) and not (
             is_third_party(key[0]) or obstacle(migration) or getattr(migration, "steps", "")
         )
@@ -338,7 +340,7 @@ class Project:
                     )
             elif isinstance(operation, RunSQL) and not operation.reversible:
                 self._add(report, key, "no-way-back", "RunSQL has no reverse_sql, and so the migration cannot be reverted", number)
-        for number in marked_operations(migration):
+        for number in () if is_batched(migration, self.connection) else marked_operations(migration):
             self._add(report, key, "backfill-marker", "RunSQL is marked as a backfill, but would run as one statement", number)
         for number, table, column in abandoned_columns(self.loader, key):
             message = f"removes a field only from Django's state, while column {column} of table {table} stays NOT NULL without a default"

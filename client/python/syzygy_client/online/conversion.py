@@ -9,6 +9,7 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 from django.db.migrations.writer import MigrationWriter
 
+from ..backfills import backfill_advice, marked_operations
 from ..errors import SyzygyError
 from ..fence import words_of
 from ..lint.source import shown_path
@@ -22,10 +23,11 @@ from ..stages.reviewer import Reviewer
 from ..stages.verdict import Kind, Verdict
 from ..stages.waiting import unfinished_footprints
 from .engine import Engine, Refused
+from .marked_fill import fill_step
 from .planning import Planned, Planner
 from .runner import Runner
 from .saving import save, warnings
-from .steps_file import StepsError, source_path, steps_path
+from .steps_file import StepsError, StepsFile, source_path, steps_path
 
 ABANDON_LOCK_TIMEOUT = "2s"
 _STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.EITHER: ""}
@@ -47,7 +49,10 @@ class Conversion:
         if inspects and self._key in MigrationLoader(self._connection).applied_migrations:
             raise Refused("that database has applied it, so its tables are no longer those that the steps will find")
         state = self._state_before()
-        planned = self._plan(Planner(self._migration, state, self._connection, self._engine, inspects), state, answer)
+        if marked_operations(self._migration):
+            planned = self._plan_backfill(answer)
+        else:
+            planned = self._plan(Planner(self._migration, state, self._connection, self._engine, inspects), state, answer)
         attributes: Dict[str, Optional[str]] = {}
         if planned.stage and enabled():
             attributes = {"stage": planned.stage, QUESTION: None}
@@ -78,6 +83,12 @@ class Conversion:
             if (migration.app_label, migration.name) not in {self._key, *self._later}:
                 migration.mutate_state(state, preserve=False)
         return state
+
+    def _plan_backfill(self, answer: str) -> Planned:
+        step = fill_step(self._migration)
+        if step is None:
+            raise Refused(f"its backfill cannot be resumed safely. {backfill_advice(self._migration, self._connection)}")
+        return Planned(StepsFile([step]), answer)
 
     def _plan(self, planner: Planner, state: ProjectState, answer: str) -> Planned:
         verdict = self._inference.verdict(self._key)
