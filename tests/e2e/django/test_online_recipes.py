@@ -28,6 +28,11 @@ class RecipesTest(unittest.TestCase):
             (step,) = steps_of(SqlFile(f'UPDATE "t" SET "a" = {value} WHERE "a" IS NULL;', "post_deploy", True), "")
             self.assertEqual(step.kind, kind, value)
 
+    def test_a_fill_leaves_the_transaction_that_it_ends(self) -> None:
+        drop, fill = 'ALTER TABLE "t" DROP CONSTRAINT "k";', 'UPDATE "t" SET "a" = 1 WHERE "a" IS NULL;'
+        for statements, kinds in (([drop, fill], [Kind.TRANSACTION, Kind.BACKFILL]), ([fill, drop], [Kind.TRANSACTION])):
+            self.assertEqual([step.kind for step in steps_of(SqlFile("\n".join(statements), "post_deploy", True), "")], kinds)
+
     def test_a_steps_file_is_read_as_it_was_written(self) -> None:
         steps = [
             Step(Kind.TRANSACTION, "Add a", "SELECT 1;", ""),

@@ -181,11 +181,17 @@ class Planner:
         files = [(file, steps_of(file, title)) for file in split.files]
         for file, steps in files:
             self._planned.file.steps += (replace(step, deferred=defers and file.stage == POST_DEPLOY) for step in steps)
-        unbatched = [file.text for file, steps in files if not all(step.kind is Kind.BACKFILL for step in steps)]
+        unbatched = [text for file, steps in files for text in _unbatched(file, steps)]
         self._planned.notes += split.notes
         self._planned.locks += self._engine.locks(self._schema, unbatched) if unbatched else []
         if not defers:
             self._schema = "\n".join([self._schema, *simplified(parts)])
+
+
+def _unbatched(file: SqlFile, steps: Sequence[Step]) -> List[str]:
+    """What the linter must judge of the file. It does not know that a backfill runs in batches."""
+    others = [step.sql for step in steps if step.kind is not Kind.BACKFILL]
+    return [file.text] if others and len(others) == len(steps) else others
 
 
 def _with_index_names(split: Split, parts: Sequence[OperationSql]) -> Split:
