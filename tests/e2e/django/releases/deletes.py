@@ -32,7 +32,9 @@ def check_deletes(deleting: Any, newest: Any, was_warned: bool) -> None:
             protecting = {one.row for one in references if one.target in doomed and _forbids(one, doomed)}
             left = _rows_after_delete(model, chosen, applied)
             if left is None:
-                assert protecting or (was_warned and deleting is not newest), f"the permitted delete of {chosen} fails"
+                seen = _cascade(chosen, in_python)  # a cascade that this release does not know cannot lift its RESTRICT
+                is_restricted = any(one.target in seen and _forbids(one, seen) for one in in_python)
+                assert protecting or is_restricted or (was_warned and deleting is not newest), f"the permitted delete of {chosen} fails"
                 continue
             assert rows - left <= doomed, f"deleting {chosen} also deletes {rows - left - doomed}"
             assert protecting & (rows - left) <= _cascade(chosen, in_python), f"deleting {chosen} deletes the protecting {protecting}"

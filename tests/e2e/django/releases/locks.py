@@ -21,17 +21,21 @@ def no_scan_under_lock() -> Iterator[None]:
     if connection.vendor != "postgresql":
         yield
         return
+    from syzygy_client.statements import statement_texts  # the test puts the client on the path
+
     tables = [table for (table,) in _query(IN_USE)]
 
     def watch(execute: Callable[..., Any], sql: str, *more: Any) -> Any:
         if "CONCURRENTLY" in sql or sql.lstrip().upper().startswith(("SELECT", "SAVEPOINT", "RELEASE", "ROLLBACK")):
             return execute(sql, *more)
+        # A scan that ends before the lock is taken does no harm, so a message of several statements is watched one by one.
         with transaction.atomic(savepoint=False):  # outside a transaction, the locks would be gone
-            before = dict(_query(SCANS, tables))
-            result = execute(sql, *more)
-            scanned = [table for table, scans in _query(SCANS, tables) if scans > before[table]]
-            blocked = [f"{name} ({mode})" for _, name, mode in _query(BLOCKED, tables)] if scanned else []
-        assert not blocked, f"a table is scanned while writes to {', '.join(blocked)} are blocked, by: {sql}"
+            for one in [sql] if more[0] else statement_texts(sql) or [sql]:
+                before = dict(_query(SCANS, tables))
+                result = execute(one, *more)
+                scanned = [table for table, scans in _query(SCANS, tables) if scans > before[table]]
+                blocked = [f"{name} ({mode})" for _, name, mode in _query(BLOCKED, tables)] if scanned else []
+                assert not blocked, f"a table is scanned while writes to {', '.join(blocked)} are blocked, by: {one}"
         return result
 
     with connection.execute_wrapper(watch):
