@@ -79,6 +79,63 @@ class Abandon(StepsTest):
         self.ends(0, project.shell(self.suggestion(refused, "abandon")))
         self.assertEqual(project.sql("SELECT name FROM users WHERE id = 3"), [("Alan",)])
 
+    def test_a_deployed_release_needs_even_an_index_in_order_to_restart(self):
+        project = self.started(coordinated=True)
+        self.split(project, INDEX + "ALTER TABLE users DROP COLUMN age;\n")
+        self.ends(0, self.deploy(project, "--pre-deploy"))
+        refused = self.ends(65, project.run("abandon", "0002", "--reason", "rolled back"), "cannot restart")
+        self.ends(0, project.shell(self.suggestion(refused, "abandon")))
+
+    def test_a_failed_backfill_advises_the_command(self):
+        project = self.started(coordinated=True)
+        before = self.schema(project)
+        project.sql("UPDATE users SET age = 'unknown'")
+        self.split(project, CONVERT, *LATE)
+        self.assertNotIn("remaining statements", (project.root / STEPS).read_text())
+        self.ends(0, project.shell(self.suggestion(self.ends(80, self.deploy(project)), "abandon")))
+        self.assertEqual(self.schema(project), before)
+
+    def test_an_index_that_a_constraint_has_taken_over_stays(self):
+        project = self.started(base=USERS + "CREATE UNIQUE INDEX once ON users (visits);\n")
+        key = "ALTER TABLE users ADD CONSTRAINT once UNIQUE USING INDEX once;\n"
+        self.split(project, key + INDEX + "ALTER TABLE users DROP COLUMN age;\n", "--stage", "pre_deploy")
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"))
+        self.ends(65, project.run("abandon", "0002"), "no automatic undo")
+
+    def test_it_refuses_only_if_a_later_migration_has_built_on_the_steps(self):
+        for later, code in (
+            ("CREATE UNIQUE INDEX once ON users (full_name);\n", 65),
+            ("ALTER TABLE users ADD COLUMN nick text;\n", 0),
+            ("CREATE TABLE notes (id int);\n", 0),
+        ):
+            with self.subTest(later):
+                project = self.started()
+                self.split(project, RENAME, "--bridge-renames")
+                (project.dir / "0003_later.sql").write_text("-- syzygy:depends none\n-- syzygy:stage pre_deploy\n" + later)
+                self.ends(0, project.run(*LOCAL, "--pre-deploy"), "applied 0003")
+                self.ends(code, project.run("abandon", "0002"), "migration 0003" if code else "1 reverted")
+
+    def test_a_correction_may_need_an_answer(self):
+        project = self.started()
+        begun = "ALTER TABLE users ADD COLUMN nick text;\n" + INDEX
+        drop = "ALTER TABLE users DROP COLUMN age;\n"
+        self.split(project, begun + drop)
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"))
+        self.split(project, begun + "UPDATE users SET name = age;\n" + drop, *LATE)
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql("SELECT name FROM users ORDER BY id"), [("36",), ("85",)])
+
+    def test_a_correction_that_adds_a_pre_deploy_step_takes_a_new_id(self):
+        project = self.started()
+        drop = "ALTER TABLE users DROP COLUMN age;\n"
+        self.split(project, INDEX + drop)
+        commit(project)
+        git(project, "switch", "--create", "fix")
+        (project.root / SOURCE).write_text(INDEX + "CREATE INDEX users_fax ON users (fax);\n" + drop)
+        self.ends(0, project.run("withdraw", "0002", "--corrected", "--reason", "one more index"))
+        self.ends(0, project.run("split", SOURCE))
+        self.ends(65, project.run("check", "--base", "main"), "makes it pre-deploy")
+
     def test_it_refuses_once_a_write_could_be_lost(self):
         for change, answers, reason in (
             ("ALTER TABLE users ADD COLUMN nick text NOT NULL;\n", ["--default", "nick=''"], "adds column nick of table users"),

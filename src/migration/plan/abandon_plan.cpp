@@ -83,6 +83,31 @@ bool may_be_deployed(const std::vector<Migration>& migrations, const std::vector
          next->up.stage != Stage::kPreDeploy;
 }
 
+// Dropping a column silently drops the indexes and constraints that a later migration has built on it.
+Result<void> check_later_migrations(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
+                                    const Migration& abandoned, const planning::Read& undo,
+                                    const PlanRequest& request) {
+  if (undo.statements.empty()) return {};
+  const Footprint removed = file_footprint_of(request.dialect, undo.statements, undo.analyses, {});
+  const DirectoryOrder order(migrations);
+  const auto is_other = [&](const AppliedStep& row) { return !belongs_to(row.id, abandoned.id); };
+  for (const AppliedStep& row : applied | std::views::drop_while(is_other) | std::views::filter(is_other)) {
+    const Migration* later = order.find(row.id);
+    std::string why = planning::is_repeatable(row.id) ? "" : "this directory does not have it";
+    if (later != nullptr) {
+      const auto up = planning::read_script(request, later->up);
+      if (!up) return std::unexpected(up.error());
+      why = why_in_order(file_footprint_of(request.dialect, up->statements, up->analyses, {}), removed);
+    }
+    if (why.empty()) continue;
+    return cannot_abandon(abandoned, abandoned.id,
+                          "added something that migration " + migration_id(row.id).value +
+                              ", which was applied later, may need (" + why + ")",
+                          request.command_flags);
+  }
+  return {};
+}
+
 // A validation reads a whole table and commits by itself, so it runs before the transaction that takes the locks.
 Result<Script> script_of_undo(Dialect dialect, const std::string& sql, const std::string& path) {
   const auto statements = split_statements(dialect, sql, path);
@@ -131,11 +156,13 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   }
   const auto undo = undo_of_steps(*migration, steps, abandonment, request.command_flags);
   if (!undo) return std::unexpected(undo.error());
-  if (undo->in_use && !abandonment.ignore_gate && may_be_deployed(migrations, steps)) {
+  const bool is_needed = undo->in_use || (!abandonment.by_hand && steps.front().stage == Stage::kPreDeploy);
+  if (is_needed && !abandonment.ignore_gate && may_be_deployed(migrations, steps)) {
     return planning::refuse(
         "ABANDON_IN_USE",
         "the pre-deploy steps of migration " + migration->id.value +
-            " are applied, so a running release may use what they added. Nothing was changed. "
+            " are applied, so a running release may use what they added, and cannot restart without them. Nothing was "
+            "changed. "
             "Once no instance of a release that has this migration is running, run: " +
             suggest(suggested::kAbandon, request.command_flags, {migration->id.value, "--ignore-gate"}),
         {{"id", migration->id.value}});
@@ -143,6 +170,8 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   const auto script = script_of_undo(request.dialect, undo->sql, "the undo of " + original_of(*migration).up.path);
   auto read = script ? planning::read_script(request, *script) : std::unexpected(script.error());
   if (!read) return std::unexpected(read.error());
+  if (auto unused = check_later_migrations(migrations, applied, *migration, *read, request); !unused)
+    return std::unexpected(unused.error());
   MigrationPlan plan;
   plan.plan.target = request.target;
   plan.steps.push_back(planning::planned(original_of(*migration), steps.front().id, Direction::kDown, *script,

@@ -59,6 +59,7 @@ Validation Bridge::verification(std::string_view also) const {
 }
 
 std::string Bridge::advice_to_abandon() const {
+  if (in_steps_file) return "To abandon the change, run syzygy abandon with the ID of this migration.";
   const std::string advice = abandon_advice(table, column, function + "()");
   return on_abandon.empty() ? advice : advice + " " + on_abandon;
 }

@@ -37,6 +37,7 @@ struct Bridge {
   std::string caveat;      // what the operator must know before running the repair
   std::string constraint;  // the name of the CHECK that verifies the rows
   std::string on_abandon;  // statements that the operator must also run to remove the bridge
+  bool in_steps_file = false;
 
   // Scripts of several statements, without the last semicolon.
   [[nodiscard]] std::string install() const;

@@ -126,6 +126,7 @@ std::string Rewriter::constraint_name(const Action& action, const std::string& s
 Bridge Rewriter::bridge_for(const Action& action, const std::string& column, const std::string& helper,
                             std::string type) const {
   Bridge bridge;
+  bridge.in_steps_file = options_.writes_steps;
   bridge.table = table_of(action);
   bridge.column = sql_name(helper);
   bridge.type = std::move(type);

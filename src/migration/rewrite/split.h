@@ -54,6 +54,7 @@ struct SplitOptions {
   std::span<const std::string> definitions = {};
   bool allow_published = false;  // a published table may get a helper column, which its subscribers then need
   std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See answers.h
+  bool writes_steps = false;                       // the parts go into a steps file, not into migrations of their own
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {

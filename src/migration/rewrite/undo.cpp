@@ -78,7 +78,18 @@ Undo followed_by(Undo undo, const Undo& later) {
   return undo;
 }
 
-Undo undo_piece(const Piece& piece, const Schema& before) {
+// Dropping the constraint would also drop that index.
+bool takes_older_index(const SplitDraft& draft, const Action& action) {
+  const auto* const constraint = action.as<op::AddConstraint>();
+  if (constraint == nullptr || constraint->using_index.empty()) return false;
+  return std::ranges::none_of(draft.pieces, [&](const Piece& piece) {
+    return std::ranges::any_of(piece.analysis.actions, [&](const Action& made) {
+      return made.is<op::CreateIndex>() && !made.if_exists && made.object.name == constraint->using_index;
+    });
+  });
+}
+
+Undo undo_piece(const SplitDraft& draft, const Piece& piece) {
   const Action& first = piece.analysis.actions.front();
   if (piece.swaps || piece.ends_bridge)
     return {.obstacle = "replaces a column of " + describe(first.object) + " or stops copying it"};
@@ -88,7 +99,10 @@ Undo undo_piece(const Piece& piece, const Schema& before) {
   if (const auto validation = read_validation(piece.text)) return removal(validation->drop(), false);
   if (piece.analysis.is_block && !piece.acts_as) return {.obstacle = "runs a DO block"};
   Undo undo;
-  for (const Action* action : in_order(piece.analysis)) undo = followed_by(undo, undo_action(*action, before));
+  for (const Action* action : in_order(piece.analysis)) {
+    undo = followed_by(undo,
+                       takes_older_index(draft, *action) ? obstacle_in(*action) : undo_action(*action, draft.schema));
+  }
   return undo;
 }
 
@@ -96,7 +110,7 @@ Undo undo_piece(const Piece& piece, const Schema& before) {
 
 Undo undo_of(const SplitDraft& draft, const DraftFile& file) {
   Undo undo;
-  for (const std::size_t index : file.pieces) undo = followed_by(undo, undo_piece(draft.pieces[index], draft.schema));
+  for (const std::size_t index : file.pieces) undo = followed_by(undo, undo_piece(draft, draft.pieces[index]));
   return undo;
 }
 

@@ -4,6 +4,7 @@
 
 #include "applier/backfill/page_cursor.h"
 #include "applier/progress.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
 
@@ -38,6 +39,12 @@ ApplyResult PagedBackfillOperation::apply() {
 
   ApplyResult result = run_.run(cursor, "filling " + statement_excerpt(backfill_.table + ": " + backfill_.set));
   if (auto* failed = std::get_if<StepFailed>(&result); failed != nullptr && !effects.bridge_removal.empty()) {
+    if (migration::is_later_step(step_.step.id)) {
+      effects.bridge_removal =
+          "To abandon the change, run: " + migration::suggest(migration::suggested::kAbandon,
+                                                              runner_.session().options().command_flags,
+                                                              {migration::migration_id(step_.step.id).value});
+    }
     failed->message += "\nA helper column and its trigger remain on " + backfill_.table + ". " + effects.bridge_removal;
   }
   return result;
