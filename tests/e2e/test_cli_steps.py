@@ -73,6 +73,12 @@ class Writing(StepsTest):
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql("SELECT DISTINCT nick FROM users"), [("it's",)])
 
+    def test_current_steps_are_checked_against_a_database_on_request(self):
+        project = self.started()
+        self.split(project, "ALTER TABLE users ALTER COLUMN visits TYPE bigint;\n")
+        project.sql("CREATE VIEW counted AS SELECT visits FROM users")
+        self.ends(65, project.run("split", SOURCE, "--database", project.env["DATABASE_URL"]), "counted")
+
     def test_steps_that_are_no_longer_needed_are_removed(self):
         project = self.started()
         self.split(project, INDEX)
@@ -207,6 +213,24 @@ class OneOrTheOther(StepsTest):
         (project.root / SOURCE).rename(project.dir / "0003_change.sql")
         self.ends(0, project.run("split", "migrations/0003_change.sql", *LATE))
         self.ends(65, project.run(*LOCAL), "renumbered")
+
+    def test_a_migration_that_was_corrected_halfway_is_known_by_its_last_text(self):
+        project = self.started()
+        self.split(project, INDEX + "UPDATE users SET visits = visits * 10;\n", *LATE)
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"), "1 applied")
+        self.split(project, INDEX + "UPDATE users SET visits = visits * 100;\n", *LATE)
+        self.ends(0, project.run(*LOCAL))
+        (project.root / STEPS).unlink()
+        self.ends(0, project.run(*LOCAL), "nothing to do")
+        (project.root / SOURCE).rename(project.dir / "0003_change.sql")
+        self.ends(65, project.run(*LOCAL), "renumbered")
+
+    def test_begun_steps_without_their_migration_are_refused(self):
+        project = self.started()
+        self.split(project, RENAME, "--bridge-renames")
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"))
+        (project.root / SOURCE).unlink()
+        self.ends(65, project.run(*LOCAL), "is gone")
 
     def test_the_down_migration_runs_only_after_all_steps(self):
         project = self.started()

@@ -173,10 +173,12 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
 Result<void> AppliedHistory::check_number(const Migration& migration, const Read& read) const {
   if (migration.repeatable || read.statements.empty() || migration.step > 1) return {};
   const Script& written = original_of(migration).up;
-  for (const StepId& gone : not_in_directory_) {
-    const std::string& content = applied_.at(gone)->content;
-    if (is_repeatable(gone) || is_later_step(gone)) continue;
-    if (content != written.content && !is_step_of(content, written.content)) continue;
+  for (const StepId& row : not_in_directory_) {
+    // After a correction, only the later steps have the checksum of today's text.
+    const std::string& content = applied_.at(row)->content;
+    if (is_repeatable(row) || (content != written.content && !is_step_of(content, written.content))) continue;
+    const StepId gone = migration_id(row);
+    if (order_.find(gone) != nullptr) continue;
     const std::string& path = written.path;
     const std::string& id = migration.id.value;
     const auto at = path.find(id, path.rfind('/') + 1);

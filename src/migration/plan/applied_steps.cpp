@@ -21,10 +21,12 @@ std::unexpected<Error> changed_steps(const Migration& migration, const StepId& i
   const Script& up = original_of(migration).up;
   const std::string by_hand = suggest(suggested::kAbandon, flags, {id.value, "--by-hand"});
   if (is_amended(up)) {
-    const std::string repair = half_finished ? "begun the earlier steps. Take them back: " + abandon_command(id, flags)
-                                             : "applied the earlier steps, which git log -p shows. Undo them by hand; "
-                                               "dropped data must come from a backup. Then run: " +
-                                                   by_hand;
+    const std::string repair =
+        half_finished ? "begun the earlier steps. Roll back any release that has them, then take them back: " +
+                            abandon_command(id, flags)
+                      : "applied the earlier steps, which git log -p shows. Undo them by hand; "
+                        "dropped data must come from a backup. Then run: " +
+                            by_hand;
     return planning::refuse(
         "STEP_AMENDED",
         up.path + ": migration " + id.value + " was " + amendment_text(up) + ".\nBut this database has " + repair,
@@ -40,14 +42,14 @@ std::unexpected<Error> changed_steps(const Migration& migration, const StepId& i
 }
 
 // `row` is a step of `migration`, for which the directory has `step`, or nullptr.
-Result<void> check_applied_step(const AppliedStep& row, const Migration& migration, const Migration* step,
+Result<void> check_applied_step(const AppliedStep& row, bool is_last, const Migration& migration, const Migration* step,
                                 bool half_finished, const CommandFlags& flags) {
   const StepId id = migration_id(row.id);
   const auto changed = [&](const std::string& what) {
     return changed_steps(migration, id, what, half_finished, flags);
   };
   if (migration.step == 0 && !is_step_of(row.content, migration.up.content)) {
-    if (is_later_step(row.id) || migration.up.cannot_run) return {};  // the first step decides
+    if (!is_last || migration.up.cannot_run) return {};  // the earlier steps may have run before a correction
     return changed("migration " + id.value + " was changed after this database had applied steps of it");
   }
   if (migration.step == 0) {
@@ -117,11 +119,15 @@ Result<void> check_steps(const std::vector<Migration>& migrations, const std::ve
   if (!has_steps_files(migrations) && std::ranges::none_of(applied, is_step)) return {};
   const DirectoryOrder order(migrations);
   const WholeMigrations whole = whole_migrations(applied);
+  std::map<StepId, const AppliedStep*, IdOrder> last_rows;
+  for (const AppliedStep& row : applied) last_rows[migration_id(row.id)] = &row;
   for (const AppliedStep& row : applied) {
     const Migration* migration = is_step(row) ? order.find(migration_id(row.id)) : nullptr;
     if (migration == nullptr) continue;
     const bool half_finished = whole.half_finished.contains(migration->id);
-    if (auto same = check_applied_step(row, *migration, order.find(row.id), half_finished, flags); !same) return same;
+    const bool is_last = last_rows.at(migration->id) == &row;
+    if (auto same = check_applied_step(row, is_last, *migration, order.find(row.id), half_finished, flags); !same)
+      return same;
   }
   std::set<StepId, IdOrder> begun;
   for (const AppliedStep& row : whole.applied) begun.insert(row.id);
