@@ -134,7 +134,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   syzygy split migrations/0009_mixed.sql --organize             # only sorts the statements
   syzygy split migrations/0010_rename.sql --bridge-renames      # both names work during the deployment
 
-Split only migrations that have not been applied anywhere. The schema is read from earlier migrations, or from --database.
+With steps_files = true, it writes steps beside the migration. Otherwise it replaces the migration, which must not have been
+applied anywhere. The schema is read from earlier migrations, or from --database.
 Exit codes: 0 written, or nothing to split; 1 with --check: there is something to split; 2 usage; 65 it cannot be split.)");
 }
 

@@ -109,7 +109,8 @@ See syzygy run --help-all for all flags and the exit codes.
 constexpr const char* kSplitHelp = R"(Split a migration into pre-deploy and post-deploy migrations
 Usage: syzygy split [OPTIONS] [FILE]
 
-Split only migrations that have not been applied anywhere. If split needs a flag, it says which.
+With steps_files = true, it writes steps beside the migration. Otherwise it replaces the migration, which must not have
+been applied anywhere. If split needs a flag, it says which.
 
 Options:
   --diff                Write nothing; show what would be written
