@@ -185,6 +185,7 @@ paths:
       description: "The applier asks before it starts a step that is not pre-deploy. If the release gate is closed, the round ends with the steps before it."
       parameters:
         - $ref: "#/components/parameters/target"
+        - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
         content:
           application/json:
@@ -724,12 +725,14 @@ components:
       description: "0 or absent: 100; at most 1,000."
       schema:
         type: integer
+        minimum: 0
     revision:
       in: query
       name: revision
       description: "The revision last seen."
       schema:
         type: integer
+        minimum: 0
     epoch:
       in: query
       name: epoch
@@ -748,6 +751,7 @@ components:
       description: "Only events with a higher revision."
       schema:
         type: integer
+        minimum: 0
     afterInstance:
       in: query
       name: afterInstance
@@ -2750,7 +2754,7 @@ components:
           description: "0 to 100; an estimate"
         rows:
           type: string
-          format: uint64
+          pattern: "^[0-9]+$"
           description: "processed so far"
         rowsPerSecond:
           type: number
@@ -2829,6 +2833,7 @@ components:
             $ref: "#/components/schemas/UsageHold.Evidence"
         evidenceOmitted:
           type: integer
+          minimum: 0
         ended:
           type: boolean
           description: "the process has exited, or stopped reporting, while the migration was held"
@@ -2852,7 +2857,7 @@ components:
           type: string
         calls:
           type: string
-          format: uint64
+          pattern: "^[0-9]+$"
           description: "the statement's total in pg_stat_statements"
         server:
           type: string

@@ -168,7 +168,6 @@ std::expected<Match, Problem> match(std::string_view method, std::string_view ta
     if (route.method != (head ? kGet : method)) {
       if (!allow.empty()) allow += ", ";
       allow += route.method == kGet ? "GET, HEAD" : route.method;
-      if (method == "OPTIONS") break;
       continue;
     }
     Match found;
