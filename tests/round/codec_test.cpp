@@ -217,7 +217,7 @@ TEST(Codec, OnlyAStepOfUnknownStageNeedsVersionThree) {
 // A field that version_of() overlooks is written in an older version and lost.
 TEST(Codec, EachFieldOfTheReleaseGateNeedsVersionSix) {
   const std::vector<void (*)(Record&)> changes = {
-      [](Record& r) { r.catalog.assign(Catalog{{}, {}, 0, true}); },
+      [](Record& r) { r.catalog.assign(ReleaseCatalog{{}, {}, 0, true}); },
       [](Record& r) { r.ballots[PartyName{"a"}].since[1] = Instant{1}; },
       [](Record& r) { r.archived = true; },
       [](Record& r) { r.gate.opened = Override{}; },

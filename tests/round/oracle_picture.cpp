@@ -18,7 +18,7 @@ std::string written(const Quorum& quorum) {
 
 std::string written(const StepKey& key) { return key.id.value + ':' + key.checksum; }
 
-std::string written(const Catalog& catalog, const StepSet& set) {
+std::string written(const ReleaseCatalog& catalog, const StepSet& set) {
   std::string text = " floor " + set.floor.value + " lists";
   for (const auto& [key, entry] : catalog.steps) {
     if (set.lists(entry.number)) text += ' ' + written(key);
@@ -34,7 +34,7 @@ std::string written(const Waiver& waiver) {
 }
 
 void draw_releases(std::ostream& out, const Record& record) {
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   out << (catalog.has_history ? "\nhistory" : "\nno history");
   for (const auto& [key, entry] : catalog.steps) {
     if (entry.applied) out << ' ' << written(key);

@@ -34,8 +34,8 @@ Manifest shipping(std::vector<ListedStep> steps, const std::string& floor = "") 
   return {std::move(steps), StepId{floor}};
 }
 
-TEST(Catalog, ContainsAStepByIdAndChecksum) {
-  Catalog catalog;
+TEST(ReleaseCatalog, ContainsAStepByIdAndChecksum) {
+  ReleaseCatalog catalog;
   const StepSet set = catalog.add(shipping({expand("0001"), drop("0002", "fax")}), kStart);
   EXPECT_TRUE(catalog.contains(set, key(drop("0002", "fax"))));
   EXPECT_TRUE(catalog.contains(set, key(drop("2", "fax")))) << "IDs are compared by value";
@@ -43,25 +43,25 @@ TEST(Catalog, ContainsAStepByIdAndChecksum) {
   EXPECT_FALSE(catalog.contains(set, key(drop("0003", "fax"))));
 }
 
-TEST(Catalog, AnEmptyChecksumMatchesAny) {
-  Catalog catalog;
+TEST(ReleaseCatalog, AnEmptyChecksumMatchesAny) {
+  ReleaseCatalog catalog;
   const StepSet set = catalog.add(shipping({{StepId{"2"}, "", Stage::kUnknown}}), kStart);
   EXPECT_TRUE(catalog.contains(set, key(drop("2", "fax"))));
   EXPECT_FALSE(catalog.contains(set, key(drop("3", "fax"))));
 }
 
-TEST(Catalog, ContainsWhatIsBelowTheFloorUnlessItListsAnotherChecksum) {
-  Catalog catalog;
+TEST(ReleaseCatalog, ContainsWhatIsBelowTheFloorUnlessItListsAnotherChecksum) {
+  ReleaseCatalog catalog;
   const StepSet set = catalog.add(shipping({drop("5", "fax"), expand("10")}, "10"), kStart);
   EXPECT_TRUE(catalog.contains(set, key(drop("9"))));
   EXPECT_FALSE(catalog.contains(set, key(drop("5", "telex"))));
   EXPECT_FALSE(catalog.contains(set, key(drop("11"))));
 }
 
-TEST(Catalog, AcceptedChecksumsAreEqualUntilTheStepIsReverted) {
+TEST(ReleaseCatalog, AcceptedChecksumsAreEqualUntilTheStepIsReverted) {
   const ListedStep original = drop("2", "original");
   const ListedStep edited = drop("2", "edited");
-  Catalog catalog;
+  ReleaseCatalog catalog;
   const StepSet set = catalog.add(shipping({original}), kStart);
   catalog.set_history(std::vector{original}, 1, kStart);
   EXPECT_FALSE(catalog.contains(set, key(edited)));
@@ -72,7 +72,7 @@ TEST(Catalog, AcceptedChecksumsAreEqualUntilTheStepIsReverted) {
   EXPECT_FALSE(catalog.contains(set, key(edited)));
 }
 
-TEST(Catalog, RedefinesANameOnlyIfItsSetChanges) {
+TEST(ReleaseCatalog, RedefinesANameOnlyIfItsSetChanges) {
   struct Case {
     const char* name;
     std::vector<ListedStep> first;
@@ -95,7 +95,7 @@ TEST(Catalog, RedefinesANameOnlyIfItsSetChanges) {
            {"a directory that lacks the plan", {b}, false, {a}, true, true, {a}},
        }) {
     const ReleaseName name{"latest"};
-    Catalog catalog;
+    ReleaseCatalog catalog;
     catalog.define(name, catalog.add(shipping(c.first), kStart), c.first_exact, kStart);
     catalog.define(name, catalog.add(shipping(c.second), kLater), c.second_exact, kLater);
     EXPECT_EQ(catalog.find(name)->redefined_at, c.redefined ? kLater : Instant{}) << c.name;
@@ -103,8 +103,8 @@ TEST(Catalog, RedefinesANameOnlyIfItsSetChanges) {
   }
 }
 
-TEST(Catalog, PruningKeepsWhatIsAppliedInUseOrVotedFor) {
-  Catalog catalog;
+TEST(ReleaseCatalog, PruningKeepsWhatIsAppliedInUseOrVotedFor) {
+  ReleaseCatalog catalog;
   catalog.set_history(std::vector{expand("1")}, 1, kStart);
   catalog.define(ReleaseName{"running"}, catalog.add(shipping({drop("2")}), kStart), true, kStart);
   catalog.define(ReleaseName{"abandoned"}, catalog.add(shipping({drop("3")}), kStart), true, kStart);
@@ -311,7 +311,7 @@ TEST_F(Releases, TheRecordStaysBelow300KiBAndStopsGrowing) {
   for (int i = 0; i < 5'000; ++i) history.push_back(drop(std::to_string(kFirstId + i), std::to_string(i)));
   report_history(history);
 
-  Catalog catalog = *record_.catalog;
+  ReleaseCatalog catalog = *record_.catalog;
   const StepSet applied = catalog.add(shipping(history), now_);
   std::vector<std::size_t> sizes;
   for (int i = 1; i <= 1'500; ++i) {

@@ -248,7 +248,7 @@ class Walk {
       }
     }
     if (!r.catalog->steps.empty()) {
-      Catalog catalog = *r.catalog;
+      ReleaseCatalog catalog = *r.catalog;
       for (auto& [step, entry] : catalog.steps) {
         entry.changed = 0;
         entry.first_seen = Instant{};

@@ -129,7 +129,7 @@ class AlertFinder {
 
   // The gated steps that are not applied and that a party has voted for, in order.
   [[nodiscard]] std::vector<PendingStep> pending_steps() const {
-    const round::Catalog& catalog = *record_.catalog;
+    const round::ReleaseCatalog& catalog = *record_.catalog;
     const std::set<round::StepKey> planned = planned_steps();
     std::vector<PendingStep> pending;
     for (const auto& [key, entry] : catalog.steps) {

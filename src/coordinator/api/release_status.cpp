@@ -84,7 +84,7 @@ class PendingList {
   }
 
   void add_deferred(const std::set<ReleaseName>& current) {
-    const round::Catalog& catalog = *record_.catalog;
+    const round::ReleaseCatalog& catalog = *record_.catalog;
     for (const auto& [key, entry] : catalog.steps) {
       if (entry.applied || entry.stage != Stage::kPostDeploy || catalog.is_applied(key.id)) continue;
       const auto ships = [&](const ReleaseName& name) { return catalog.find(name)->steps.lists(entry.number); };
@@ -99,7 +99,7 @@ class PendingList {
 
 // The releases before the newest current one, newest first. Where instances report, only those that have run.
 std::vector<ReleaseName> earlier_releases(const round::Record& record, const std::set<ReleaseName>& current) {
-  const round::Catalog& catalog = *record.catalog;
+  const round::ReleaseCatalog& catalog = *record.catalog;
   ReleaseRank newest;
   for (const ReleaseName& name : current) newest = std::max(newest, rank_of(*catalog.find(name)));
   std::vector<std::pair<ReleaseRank, ReleaseName>> ranked;
@@ -161,7 +161,8 @@ std::optional<ReleaseName> returned_to(const round::Rollout& rollout, const std:
 }
 
 // Another service of the target also starts and stops beside the application, but it is not in the catalog.
-bool is_rollback(const round::Catalog& catalog, const ReleaseName& from, const ReleaseName& to, bool from_is_live) {
+bool is_rollback(const round::ReleaseCatalog& catalog, const ReleaseName& from, const ReleaseName& to,
+                 bool from_is_live) {
   const round::Release* newer = catalog.find(from);
   const round::Release* older = catalog.find(to);
   if (newer == nullptr) return false;

@@ -40,12 +40,12 @@ void end_ballot(Ballot& ballot, Instant now) {
   ballot.since.clear();
 }
 
-bool supported_before_expiry(const Catalog& catalog, const Ballot& ballot, const StepKey& key) {
+bool supported_before_expiry(const ReleaseCatalog& catalog, const Ballot& ballot, const StepKey& key) {
   return supports(catalog, ballot, key, Instant{});
 }
 
 void inherit(const Draft& draft, const Ballot& before, Ballot& ballot) {
-  const Catalog& catalog = *draft.record.catalog;
+  const ReleaseCatalog& catalog = *draft.record.catalog;
   for (const auto& [key, entry] : catalog.steps) {
     if (!is_pending_and_gated(catalog, key, entry)) continue;
     if (supports(catalog, before, key, draft.now) && catalog.contains(ballot.steps, key)) {
@@ -120,7 +120,7 @@ void revoke_ballots_for(Draft& draft, const Plan& plan) {
 }
 
 std::vector<PartyName> revoke_pending_ballots(Draft& draft) {
-  const Catalog& catalog = *draft.record.catalog;
+  const ReleaseCatalog& catalog = *draft.record.catalog;
   std::vector<PartyName> parties;
   for (auto& [party, ballot] : draft.record.ballots) {
     const auto supported = [&](const auto& step) {
@@ -135,7 +135,7 @@ std::vector<PartyName> revoke_pending_ballots(Draft& draft) {
 }
 
 Manifest retained_steps(const Record& record, const PartyName& party, const StepSet& shipped) {
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   const auto ballot = record.ballots.find(party);
   Manifest retained;
   if (ballot == record.ballots.end()) return retained;
@@ -153,7 +153,7 @@ void narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& rele
   if (found == draft.record.ballots.end()) return;
   Ballot& ballot = found->second;
   const auto is_lacked = [&](const auto& step) {
-    const Catalog& catalog = *draft.record.catalog;
+    const ReleaseCatalog& catalog = *draft.record.catalog;
     return ballot.steps.lists(step.second.number) && is_pending_and_gated(catalog, step.first, step.second) &&
            supports(catalog, ballot, step.first, draft.now) && !catalog.contains(shipped, step.first);
   };

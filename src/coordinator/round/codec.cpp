@@ -66,9 +66,9 @@ bool needs_version_6(const Record& record) {
   };
   const auto of_presence = [](const auto& entry) { return entry.second.silent_since != Instant{}; };
   const ReleaseGate& gate = record.gate;
-  return *record.catalog != Catalog{} || !record.ballots.empty() || record.archived || gate.opened || gate.unreported ||
-         gate.paused || !gate.compatible.empty() || !gate.rejected.empty() || gate.rejections_ended != Instant{} ||
-         gate.expire_after.count() != 0 || gate.expiry_from != Instant{} ||
+  return *record.catalog != ReleaseCatalog{} || !record.ballots.empty() || record.archived || gate.opened ||
+         gate.unreported || gate.paused || !gate.compatible.empty() || !gate.rejected.empty() ||
+         gate.rejections_ended != Instant{} || gate.expire_after.count() != 0 || gate.expiry_from != Instant{} ||
          std::ranges::any_of(record.rounds, of_round) || (record.past && of_round(*record.past)) ||
          std::ranges::any_of(record.guests, of_member) || std::ranges::any_of(gate.presences.all(), of_presence);
 }

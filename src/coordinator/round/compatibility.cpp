@@ -14,7 +14,7 @@ namespace {
 using Kind = Compatibility::Kind;
 
 // The highest ID that the set lists and that is applied; empty if there is none.
-StepId newest_applied(const Catalog& catalog, const StepSet& set) {
+StepId newest_applied(const ReleaseCatalog& catalog, const StepSet& set) {
   for (const auto& [key, entry] : catalog.steps | std::views::reverse) {
     if (set.lists(entry.number) && catalog.is_applied(key.id)) return key.id;
   }
@@ -25,7 +25,7 @@ StepId newest_applied(const Catalog& catalog, const StepSet& set) {
 class Comparison {
  public:
   // `names` are the releases that have this set.
-  Comparison(const Record& record, const Catalog& catalog, const StepSet& set, Instant registered_at,
+  Comparison(const Record& record, const ReleaseCatalog& catalog, const StepSet& set, Instant registered_at,
              std::vector<ReleaseName> names)
       : record_(record), catalog_(catalog), set_(set), registered_at_(registered_at), names_(std::move(names)) {}
 
@@ -95,14 +95,14 @@ class Comparison {
   }
 
   const Record& record_;
-  const Catalog& catalog_;
+  const ReleaseCatalog& catalog_;
   const StepSet& set_;
   const Instant registered_at_;
   const std::vector<ReleaseName> names_;
   Compatibility worst_;
 };
 
-Compatibility compare_manifest(const Record& record, Catalog catalog, const Manifest& manifest) {
+Compatibility compare_manifest(const Record& record, ReleaseCatalog catalog, const Manifest& manifest) {
   const StepSet set = catalog.add(manifest, record.now);
   Instant registered_at = record.now;
   std::vector<ReleaseName> names;
@@ -129,7 +129,7 @@ Compatibility compatibility(const Record& record, const Manifest& manifest) {
 }
 
 Compatibility compatibility(const Record& record, const Manifest& manifest, std::span<const ListedStep> history) {
-  Catalog catalog = *record.catalog;
+  ReleaseCatalog catalog = *record.catalog;
   catalog.set_history(history, record.order, record.now);
   return compare_manifest(record, std::move(catalog), manifest);
 }

@@ -9,7 +9,7 @@ namespace syzygy::round {
 namespace {
 
 // The pending gated steps that `release` lists and `other` lacks.
-std::vector<StepKey> pending_beyond(const Catalog& catalog, const ReleaseName& release, const StepSet& other) {
+std::vector<StepKey> pending_beyond(const ReleaseCatalog& catalog, const ReleaseName& release, const StepSet& other) {
   const Release* known = catalog.find(release);
   std::vector<StepKey> keys;
   if (known == nullptr) return keys;

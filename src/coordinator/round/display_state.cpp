@@ -52,7 +52,7 @@ void learn_summaries(Record& record, const StepSummaries& sent) {
       if (summaries.contains(key_of(step))) planned.insert(key_of(step));
     }
   }
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   std::erase_if(summaries, [&](const auto& entry) {
     const bool deferred = catalog.find(entry.first) != nullptr && !catalog.is_applied(entry.first.id);
     return !deferred && !planned.contains(entry.first);

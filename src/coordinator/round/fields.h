@@ -142,15 +142,15 @@ void fields(Io& io, Release& v) {
   io(v.steps, v.exact, v.registered_at, v.redefined_at);
 }
 template <class Io>
-void fields(Io& io, Catalog& v) {
+void fields(Io& io, ReleaseCatalog& v) {
   io(v.steps, v.releases, v.next_number, v.has_history);
 }
 template <class Io>
 void fields(Io& io, SharedCatalog& v) {
   if constexpr (requires { io.out; }) {
-    io(const_cast<Catalog&>(*v));  // written, never changed
+    io(const_cast<ReleaseCatalog&>(*v));  // written, never changed
   } else {
-    Catalog catalog;
+    ReleaseCatalog catalog;
     io(catalog);
     v.assign(std::move(catalog));
   }

@@ -201,7 +201,7 @@ ReleaseName release_of(const Record& record, const Presence& presence) {
 bool breaks(const Record& record, const Plan& plan, const Step& step, const std::set<ReleaseName>& named,
             const ReleaseName& release) {
   if (is_declared_compatible(record.gate, release, step)) return false;
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   const Release* known = plan.opaque ? nullptr : catalog.find(release);
   const bool vouched = named.contains(release);
   if (known == nullptr) return !vouched;

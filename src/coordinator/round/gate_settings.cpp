@@ -209,7 +209,7 @@ class GateChange {
   // Adds to an earlier declaration.
   void set_compatible_with_applied() {
     Waiver& declared = gate_.compatible.try_emplace(set_.compatible, waiver({})).first->second;
-    const Catalog& catalog = *record_.catalog;
+    const ReleaseCatalog& catalog = *record_.catalog;
     const Release* release = catalog.find(ReleaseName{set_.compatible});
     for (const auto& [key, entry] : catalog.steps) {
       const bool ships = release != nullptr && catalog.contains(release->steps, key);
@@ -228,7 +228,7 @@ class GateChange {
     Waiver declared = waiver({});
     declared.all_steps = set_.compatible_scope == CompatibleScope::kAllSteps;
     if (!declared.all_steps) declared.steps = waiting_steps(record_);
-    Catalog catalog = *record_.catalog;
+    ReleaseCatalog catalog = *record_.catalog;
     const Release* release = catalog.find(ReleaseName{set_.compatible});
     // A second service may have a directory of its own, which says nothing about this target's files.
     const bool shares_history =

@@ -103,7 +103,7 @@ struct UserOfId {
 // A release that ships `other` instead of `key`, and is live or has the vote of another party than `joiner`.
 std::optional<UserOfId> user_of(const Record& record, const PartyName& joiner, const StepKey& key,
                                 const StepKey& other) {
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   const std::uint64_t number = catalog.steps.at(other).number;
   const auto ships = [&](const StepSet& set) { return set.lists(number) && !catalog.contains(set, key); };
   for (const auto& [instance, presence] : record.gate.presences.all()) {
@@ -123,7 +123,7 @@ std::optional<UserOfId> user_of(const Record& record, const PartyName& joiner, c
 
 // Considers the other migrations under the ID of `step` that are not pre-deploy.
 std::optional<UserOfId> other_user_of_id(const Record& record, const PartyName& joiner, const Step& step) {
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   const StepKey key = key_of(step);
   for (auto other = catalog.steps.lower_bound({step.id, ""});
        other != catalog.steps.end() && same_id(other->first.id, step.id); ++other) {

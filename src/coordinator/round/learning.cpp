@@ -45,7 +45,7 @@ bool precedes(const Snapshot& snapshot, const Outcome& outcome) {
 StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& manifest, bool exact) {
   if (draft.settings.format < kFormatOfReleaseSets) return {};
   Record& record = draft.record;
-  Catalog catalog = *record.catalog;
+  ReleaseCatalog catalog = *record.catalog;
   StepSet set = catalog.add(manifest, draft.now);
   if (!name.empty()) catalog.define(name, set, exact, draft.now);
   if (catalog == *record.catalog) return set;
@@ -75,7 +75,7 @@ void learn_applied(Draft& draft, const Join& join) {
   Record& record = draft.record;
   if (draft.settings.format < kFormatOfReleaseSets) return;
   if (!join.snapshot || (!join.snapshot->applied && !record.catalog->has_history) || is_outdated(record, join)) return;
-  Catalog catalog = *record.catalog;
+  ReleaseCatalog catalog = *record.catalog;
   if (join.snapshot->applied) {
     catalog.set_history(*join.snapshot->applied, record.order, draft.now);
   } else {
@@ -101,13 +101,13 @@ void learn_outcome(Draft& draft, const Round& round, std::size_t done) {
     end_ballots(draft);
   }
   if (record.catalog->steps.empty() && !record.catalog->has_history) return;
-  Catalog catalog = *record.catalog;
+  ReleaseCatalog catalog = *record.catalog;
   for (const Step& step : steps) catalog.record(step, record.order, draft.now);
   record.catalog.assign(std::move(catalog));
 }
 
 void forget_history(Draft& draft) {
-  Catalog catalog = *draft.record.catalog;
+  ReleaseCatalog catalog = *draft.record.catalog;
   catalog.set_history({}, draft.record.order, draft.now);
   catalog.has_history = false;
   draft.record.catalog.assign(std::move(catalog));

@@ -34,13 +34,13 @@ std::vector<StepSet::Range> merged(std::vector<StepSet::Range> ranges) {
   return out;
 }
 
-bool includes(const Catalog& catalog, const StepSet& whole, const StepSet& part) {
+bool includes(const ReleaseCatalog& catalog, const StepSet& whole, const StepSet& part) {
   return std::ranges::all_of(catalog.steps, [&](const auto& step) {
     return !part.lists(step.second.number) || catalog.contains(whole, step.first);
   });
 }
 
-CatalogEntry& entry_of(Catalog& catalog, const StepId& id, const std::string& checksum, Instant now) {
+CatalogEntry& entry_of(ReleaseCatalog& catalog, const StepId& id, const std::string& checksum, Instant now) {
   const auto [at, is_new] = catalog.steps.try_emplace(StepKey{id, checksum.substr(0, kChecksumDigits)});
   if (is_new) {
     at->second.number = catalog.next_number++;
@@ -69,17 +69,17 @@ bool StepSet::lists(std::uint64_t number) const {
   return range != ranges.end() && range->first <= number;
 }
 
-const Release* Catalog::find(const ReleaseName& name) const {
+const Release* ReleaseCatalog::find(const ReleaseName& name) const {
   const auto found = releases.find(name);
   return found == releases.end() ? nullptr : &found->second;
 }
 
-const CatalogEntry* Catalog::find(const StepKey& key) const {
+const CatalogEntry* ReleaseCatalog::find(const StepKey& key) const {
   const auto found = steps.find(key);
   return found == steps.end() ? nullptr : &found->second;
 }
 
-bool Catalog::contains(const StepSet& set, const StepKey& key) const {
+bool ReleaseCatalog::contains(const StepSet& set, const StepKey& key) const {
   const CatalogEntry* wanted = find(key);
   bool lists_id = false;
   for (const auto& [other, entry] : variants(steps, key.id)) {
@@ -92,17 +92,17 @@ bool Catalog::contains(const StepSet& set, const StepKey& key) const {
   return !lists_id && is_below_floor(set, key.id);
 }
 
-bool Catalog::contains_applied(const StepSet& set, const StepId& id) const {
+bool ReleaseCatalog::contains_applied(const StepSet& set, const StepId& id) const {
   if (!is_applied(id)) return contains(set, {id, ""});
   return std::ranges::any_of(variants(steps, id),
                              [&](const auto& step) { return step.second.applied && contains(set, step.first); });
 }
 
-bool Catalog::is_applied(const StepId& id) const {
+bool ReleaseCatalog::is_applied(const StepId& id) const {
   return std::ranges::any_of(variants(steps, id), [](const auto& step) { return step.second.applied; });
 }
 
-std::size_t Catalog::bytes() const {
+std::size_t ReleaseCatalog::bytes() const {
   constexpr std::size_t kFixedBytes = 48;
   constexpr std::size_t kRangeBytes = 20;
   std::size_t sum = 0;
@@ -114,7 +114,7 @@ std::size_t Catalog::bytes() const {
   return sum;
 }
 
-StepSet Catalog::add(const Manifest& manifest, Instant now) {
+StepSet ReleaseCatalog::add(const Manifest& manifest, Instant now) {
   std::vector<StepSet::Range> ranges;
   ranges.reserve(manifest.steps.size());
   for (const ListedStep& step : manifest.steps) {
@@ -125,7 +125,7 @@ StepSet Catalog::add(const Manifest& manifest, Instant now) {
   return {merged(std::move(ranges)), manifest.floor};
 }
 
-void Catalog::define(const ReleaseName& name, StepSet set, bool exact, Instant now) {
+void ReleaseCatalog::define(const ReleaseName& name, StepSet set, bool exact, Instant now) {
   const auto [at, is_new] = releases.try_emplace(name, Release{set, exact, now, {}});
   Release& known = at->second;
   if (is_new || (known.exact && !exact && includes(*this, known.steps, set))) return;
@@ -141,7 +141,7 @@ void Catalog::define(const ReleaseName& name, StepSet set, bool exact, Instant n
   known.exact = exact;
 }
 
-void Catalog::set_history(std::span<const ListedStep> applied, std::uint64_t order, Instant now) {
+void ReleaseCatalog::set_history(std::span<const ListedStep> applied, std::uint64_t order, Instant now) {
   std::set<StepKey> ids;
   for (const ListedStep& step : applied) {
     CatalogEntry& entry = entry_of(*this, step.id, step.checksum, now);
@@ -157,7 +157,7 @@ void Catalog::set_history(std::span<const ListedStep> applied, std::uint64_t ord
   has_history = true;
 }
 
-void Catalog::record(const Step& step, std::uint64_t order, Instant now) {
+void ReleaseCatalog::record(const Step& step, std::uint64_t order, Instant now) {
   if (step.direction == Direction::kDown) {
     for (auto& [key, entry] : variants(steps, step.id)) set_applied(entry, false, order);
   } else if (has_history || find(key_of(step)) != nullptr) {
@@ -167,7 +167,7 @@ void Catalog::record(const Step& step, std::uint64_t order, Instant now) {
   }
 }
 
-void Catalog::prune(const std::set<ReleaseName>& in_use, std::span<const StepSet* const> votes) {
+void ReleaseCatalog::prune(const std::set<ReleaseName>& in_use, std::span<const StepSet* const> votes) {
   std::vector<std::pair<Instant, ReleaseName>> unused;
   for (const auto& [name, release] : releases) {
     if (!in_use.contains(name)) unused.emplace_back(release.registered_at, name);

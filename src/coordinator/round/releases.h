@@ -86,7 +86,7 @@ struct Release {
   friend bool operator==(const Release&, const Release&) = default;
 };
 
-struct Catalog {
+struct ReleaseCatalog {
   std::map<StepKey, CatalogEntry> steps;
   std::map<ReleaseName, Release> releases;
   std::uint64_t next_number = 0;
@@ -114,7 +114,7 @@ struct Catalog {
   // Forgets the oldest releases that are not `in_use` until the limits hold, then the steps that nothing refers to.
   void prune(const std::set<ReleaseName>& in_use, std::span<const StepSet* const> votes);
 
-  friend bool operator==(const Catalog&, const Catalog&) = default;
+  friend bool operator==(const ReleaseCatalog&, const ReleaseCatalog&) = default;
 };
 
 inline constexpr std::size_t kReleasesMax = 512;  // not counting those in use
@@ -126,13 +126,13 @@ Manifest manifest_of(const Plan& plan);
 // Copies of a record share the catalog until one of them changes it.
 class SharedCatalog {
  public:
-  const Catalog& operator*() const {
-    static const Catalog kEmpty;
+  const ReleaseCatalog& operator*() const {
+    static const ReleaseCatalog kEmpty;
     return catalog_ ? *catalog_ : kEmpty;
   }
-  const Catalog* operator->() const { return &**this; }
-  void assign(Catalog catalog) {
-    if (catalog != **this) catalog_ = std::make_shared<const Catalog>(std::move(catalog));
+  const ReleaseCatalog* operator->() const { return &**this; }
+  void assign(ReleaseCatalog catalog) {
+    if (catalog != **this) catalog_ = std::make_shared<const ReleaseCatalog>(std::move(catalog));
   }
 
   friend bool operator==(const SharedCatalog& a, const SharedCatalog& b) {
@@ -140,7 +140,7 @@ class SharedCatalog {
   }
 
  private:
-  std::shared_ptr<const Catalog> catalog_;
+  std::shared_ptr<const ReleaseCatalog> catalog_;
 };
 
 }  // namespace syzygy::round

@@ -22,13 +22,13 @@ bool meets(const Quorum& quorum, std::span<const Support::Backer> backers) {
 }  // namespace
 
 // By ID, because a client may list the history without checksums.
-bool is_pending_and_gated(const Catalog& catalog, const StepKey& key, const CatalogEntry& entry) {
+bool is_pending_and_gated(const ReleaseCatalog& catalog, const StepKey& key, const CatalogEntry& entry) {
   return !entry.applied && entry.stage != Stage::kPreDeploy && !catalog.is_applied(key.id);
 }
 
 bool takes_ballots(const Plan& plan) { return !plan.opaque && is_gated(plan) && is_forward(plan); }
 
-bool supports(const Catalog& catalog, const Ballot& ballot, const StepKey& key, Instant now) {
+bool supports(const ReleaseCatalog& catalog, const Ballot& ballot, const StepKey& key, Instant now) {
   const auto changed_since = [&](const CatalogEntry* entry) {
     return entry != nullptr && entry->changed >= ballot.voter.order;
   };
@@ -37,7 +37,7 @@ bool supports(const Catalog& catalog, const Ballot& ballot, const StepKey& key, 
   return ballot.is_current(now) && !spent && catalog.contains(ballot.steps, key);
 }
 
-Instant supported_since(const Catalog& catalog, const Ballot& ballot, const StepKey& key) {
+Instant supported_since(const ReleaseCatalog& catalog, const Ballot& ballot, const StepKey& key) {
   const CatalogEntry* entry = catalog.find(key);
   const auto since = entry == nullptr ? ballot.since.end() : ballot.since.find(entry->number);
   return since == ballot.since.end() ? ballot.voter.voted_since : since->second;

@@ -15,12 +15,12 @@ namespace syzygy::round {
 // Whether votes for other plans can count for this one: it is gated, not opaque, and reverts nothing.
 bool takes_ballots(const Plan& plan);
 
-bool is_pending_and_gated(const Catalog& catalog, const StepKey& key, const CatalogEntry& entry);
+bool is_pending_and_gated(const ReleaseCatalog& catalog, const StepKey& key, const CatalogEntry& entry);
 
 // Whether the ballot is current, contains the step, and was cast after the step was last applied or reverted.
-bool supports(const Catalog& catalog, const Ballot& ballot, const StepKey& key, Instant now);
+bool supports(const ReleaseCatalog& catalog, const Ballot& ballot, const StepKey& key, Instant now);
 // The time since which its party has voted for the step without a break. REQUIRES: it supports the step.
-Instant supported_since(const Catalog& catalog, const Ballot& ballot, const StepKey& key);
+Instant supported_since(const ReleaseCatalog& catalog, const Ballot& ballot, const StepKey& key);
 
 class Support {
  public:
