@@ -335,7 +335,8 @@ TEST(OpenApi, ParametersAreTheFieldsOfTheRequest) {
     Shapes known;
     for (int i = 0; i < call->input_type()->field_count(); ++i) {
       const FieldDescriptor* field = call->input_type()->field(i);
-      if (route.method == "GET" || written.contains(name_in_url(field))) known[name_in_url(field)] = shape_in_url(field);
+      if (route.method == "GET" || written.contains(name_in_url(field)))
+        known[name_in_url(field)] = shape_in_url(field);
     }
     EXPECT_EQ(written, known) << route.id;
   }
