@@ -16,35 +16,28 @@ class ActivityCalls final : public v1::Activity::CallbackService {
 
   grpc::ServerUnaryReactor* ReportActivity(grpc::CallbackServerContext* call, const v1::ReportActivityRequest* request,
                                            v1::ReportActivityResponse* /*response*/) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    auto report = wire::to_report(*request);
-    if (!report) {
-      unary->fail(report.error());
-      return unary.get();
-    }
-    context_.service.report_activity(caller_of(context_, *call), request->target(), *std::move(report),
-                                     [unary](const Result<void>& stored) {
-                                       if (!stored) return unary->fail(stored.error());
-                                       unary->reply([]() -> Result<void> { return {}; });
-                                     });
-    return unary.get();
+    return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
+      auto report = wire::to_report(*request);
+      if (!report) return unary->fail(report.error());
+      context_.service.report_activity(caller_of(context_, *call), request->target(), *std::move(report),
+                                       [unary](const Result<void>& stored) {
+                                         if (!stored) return unary->fail(stored.error());
+                                         unary->reply([]() -> Result<void> { return {}; });
+                                       });
+    });
   }
 
   grpc::ServerUnaryReactor* ListActivity(grpc::CallbackServerContext* call, const v1::ListActivityRequest* request,
                                          v1::ListActivityResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    unary->reply([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
-      const auto page = context_.service.list_activity(caller, request->target(), request->page_token(),
-                                                       wire::page_size(request->page_size()));
-      if (!page) return std::unexpected(page.error());
-      *response = wire::to_activity_response(*page);
-      return {};
+    return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
+      unary->reply([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
+        const auto page = context_.service.list_activity(caller, request->target(), request->page_token(),
+                                                         wire::page_size(request->page_size()));
+        if (!page) return std::unexpected(page.error());
+        *response = wire::to_activity_response(*page);
+        return {};
+      });
     });
-    return unary.get();
   }
 
  private:

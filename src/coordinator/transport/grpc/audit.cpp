@@ -29,10 +29,7 @@ class Audit final : public v1::Audit::CallbackService {
 
   grpc::ServerUnaryReactor* ListDeeds(grpc::CallbackServerContext* call, const v1::ListDeedsRequest* request,
                                       v1::ListDeedsResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    unary->read([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
+    return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const auto found =
           context_.service.audit_entries(caller, request->after(), wire::page_size(request->page_size()));
       if (!found) return std::unexpected(found.error());
@@ -41,7 +38,6 @@ class Audit final : public v1::Audit::CallbackService {
       response->set_hash(found->hash);
       return {};
     });
-    return unary.get();
   }
 
  private:

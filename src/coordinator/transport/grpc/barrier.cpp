@@ -30,40 +30,31 @@ class Barrier final : public v1::Barrier::CallbackService {
     return submit(call, *request, response);
   }
   Unary* ListBarriers(Call* call, const v1::ListBarriersRequest* request, v1::ListBarriersResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    unary->read([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
+    return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const auto found = context_.service.barriers(caller, request->prefix(), request->page_token(),
                                                    wire::page_size(request->page_size()));
       if (!found) return std::unexpected(found.error());
       *response = wire::to_proto(*found);
       return {};
     });
-    return unary.get();
   }
 
  private:
   template <class Request>
   Unary* submit(Call* call, const Request& request, v1::BarrierResponse* response) {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    auto command = wire::to_command(request);
-    if (!command) {
-      unary->fail(command.error());
-      return unary.get();
-    }
-    if (command->wait > Duration{0}) unary->park();
-    const engine::WaitId wait = context_.service.barrier(
-        caller_of(context_, *call), command->name, std::move(command->command), within_deadline(command->wait, *call),
-        [unary, response, name = command->name](Result<engine::BarrierAnswer> answer) {
-          if (!answer) return unary->fail(answer.error());
-          unary->reply(
-              [response, name, answer = *std::move(answer)] { return wire::to_response(name, answer, response); });
-        });
-    unary->waits_as(wait);
-    return unary.get();
+    return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
+      auto command = wire::to_command(request);
+      if (!command) return unary->fail(command.error());
+      if (command->wait > Duration{0}) unary->park();
+      const engine::WaitId wait = context_.service.barrier(
+          caller_of(context_, *call), command->name, std::move(command->command), within_deadline(command->wait, *call),
+          [unary, response, name = command->name](Result<engine::BarrierAnswer> answer) {
+            if (!answer) return unary->fail(answer.error());
+            unary->reply(
+                [response, name, answer = *std::move(answer)] { return wire::to_response(name, answer, response); });
+          });
+      unary->waits_as(wait);
+    });
   }
 
   Context& context_;

@@ -10,7 +10,7 @@
 
 #include "api/service.h"
 #include "transport/grpc/fanout.h"
-#include "transport/grpc/gate.h"
+#include "transport/grpc/open_calls.h"
 #include "transport/grpc/parking.h"
 #include "transport/wire/bearer.h"
 #include "transport/wire/update_cache.h"
@@ -24,7 +24,7 @@ struct Context {
   api::Service& service;
   wire::Bearer bearer;
   wire::UpdateCache updates{wire::UpdateCache::Form::kBinary};
-  Gate gate;
+  OpenCalls open_calls;
   Parking parking;
   std::atomic<std::uint64_t> calls{0};
   std::atomic<std::uint64_t> streams{0};

@@ -59,33 +59,25 @@ class Coordinator final : public Base {
   }
 
   Unary* GetTarget(Call* call, const v1::GetTargetRequest* request, v1::GetTargetResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    const auto wait = wire::to_duration(request->wait(), "wait");
-    if (!wait) {
-      unary->fail(wait.error());
-      return unary.get();
-    }
-    if (*wait > Duration{0}) unary->park();
-    const engine::WaitId parked = context_.service.get(
-        caller_of(context_, *call), request->target(), request->epoch(), Revision(request->after_revision()),
-        within_deadline(*wait, *call), [unary, response](Result<engine::TargetStatePtr> state) {
-          if (!state) return unary->fail(state.error());
-          unary->reply([response, state = *std::move(state)]() -> Result<void> {
-            *response->mutable_target() = wire::to_proto(*state);
-            return {};
+    return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
+      const auto wait = wire::to_duration(request->wait(), "wait");
+      if (!wait) return unary->fail(wait.error());
+      if (*wait > Duration{0}) unary->park();
+      const engine::WaitId parked = context_.service.get(
+          caller_of(context_, *call), request->target(), request->epoch(), Revision(request->after_revision()),
+          within_deadline(*wait, *call), [unary, response](Result<engine::TargetStatePtr> state) {
+            if (!state) return unary->fail(state.error());
+            unary->reply([response, state = *std::move(state)]() -> Result<void> {
+              *response->mutable_target() = wire::to_proto(*state);
+              return {};
+            });
           });
-        });
-    unary->waits_as(parked);
-    return unary.get();
+      unary->waits_as(parked);
+    });
   }
 
   Unary* ListTargets(Call* call, const v1::ListTargetsRequest* request, v1::ListTargetsResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    unary->read([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
+    return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const std::size_t limit = wire::page_size(request->page_size());
       const auto targets = context_.service.list(caller, request->prefix(), request->page_token(), limit);
       if (!targets) return std::unexpected(targets.error());
@@ -100,14 +92,10 @@ class Coordinator final : public Base {
       if (!next->empty()) response->set_next_page_token(last);
       return {};
     });
-    return unary.get();
   }
 
   Unary* ListEvents(Call* call, const v1::ListEventsRequest* request, v1::ListEventsResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    unary->read([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
+    return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const std::size_t limit = wire::page_size(request->page_size());
       const auto events =
           context_.service.events(caller, request->target(), Revision(request->after_revision()), limit);
@@ -119,7 +107,6 @@ class Coordinator final : public Base {
       response->set_more(!next->empty());
       return {};
     });
-    return unary.get();
   }
 
   grpc::ServerWriteReactor<grpc::ByteBuffer>* WatchTarget(Call* call, const grpc::ByteBuffer* request) override {

@@ -23,41 +23,34 @@ class PresenceCalls final : public v1::Presence::CallbackService {
   }
   grpc::ServerUnaryReactor* ListPresences(grpc::CallbackServerContext* call, const v1::ListPresencesRequest* request,
                                           v1::ListPresencesResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    context_.service.get(caller_of(context_, *call), request->target(), "", Revision{}, Duration{0},
-                         [unary, response, after = request->after(),
-                          size = wire::page_size(request->page_size())](Result<engine::TargetStatePtr> state) {
-                           if (!state) return unary->fail(state.error());
-                           unary->reply([response, after, size, state = *std::move(state)]() -> Result<void> {
-                             *response = wire::to_presences(*state, after, size);
-                             return {};
+    return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
+      context_.service.get(caller_of(context_, *call), request->target(), "", Revision{}, Duration{0},
+                           [unary, response, after = request->after(),
+                            size = wire::page_size(request->page_size())](Result<engine::TargetStatePtr> state) {
+                             if (!state) return unary->fail(state.error());
+                             unary->reply([response, after, size, state = *std::move(state)]() -> Result<void> {
+                               *response = wire::to_presences(*state, after, size);
+                               return {};
+                             });
                            });
-                         });
-    return unary.get();
+    });
   }
   grpc::ServerUnaryReactor* CheckRelease(grpc::CallbackServerContext* call, const v1::CheckReleaseRequest* request,
                                          v1::CheckReleaseResponse* response) override {
-    say_version(*call);
-    const auto unary = UnaryCall::start(context_);
-    if (unary->refused()) return unary.get();
-    auto query = wire::to_query(*request);
-    if (!query) {
-      unary->fail(query.error());
-      return unary.get();
-    }
-    context_.service.check_release(
-        caller_of(context_, *call), *std::move(query),
-        [unary, response, release = request->release(),
-         applied = request->has_applied()](Result<round::Compatibility> found) {
-          if (!found) return unary->fail(found.error());
-          unary->reply([response, release, applied, found = *std::move(found)]() -> Result<void> {
-            *response = wire::to_check_response(found, release, applied);
-            return {};
+    return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
+      auto query = wire::to_query(*request);
+      if (!query) return unary->fail(query.error());
+      context_.service.check_release(
+          caller_of(context_, *call), *std::move(query),
+          [unary, response, release = request->release(),
+           applied = request->has_applied()](Result<round::Compatibility> found) {
+            if (!found) return unary->fail(found.error());
+            unary->reply([response, release, applied, found = *std::move(found)]() -> Result<void> {
+              *response = wire::to_check_response(found, release, applied);
+              return {};
+            });
           });
-        });
-    return unary.get();
+    });
   }
 
  private:

@@ -221,11 +221,11 @@ class Server final : public GrpcServer {
   void stop(Duration drain) override {
     if (listener_) listener_->stop();
     if (!server_) return;
-    context_.gate.close();
+    context_.open_calls.close();
     server_->GetHealthCheckService()->Shutdown();
     context_.parking.close(shutting_down());
     // Not Shutdown(drain), which also waits for idle clients to disconnect and for incomplete requests.
-    (void)context_.gate.wait_empty(drain);
+    (void)context_.open_calls.wait_empty(drain);
     server_->Shutdown(std::chrono::system_clock::now());
     server_->Wait();
     server_.reset();

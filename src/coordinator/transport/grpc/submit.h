@@ -13,21 +13,16 @@ namespace syzygy::transport {
 template <class Request, class Response>
 grpc::ServerUnaryReactor* submit(Context& context, grpc::CallbackServerContext* call, const Request& request,
                                  Response* response) {
-  say_version(*call);
-  const auto unary = UnaryCall::start(context);
-  if (unary->refused()) return unary.get();
-  auto command = wire::to_command(request);
-  if (!command) {
-    unary->fail(command.error());
-    return unary.get();
-  }
-  context.service.submit(
-      caller_of(context, *call), command->target, std::move(command->command),
-      [unary, response](Result<engine::TargetAnswer> answer) {
-        if (!answer) return unary->fail(answer.error());
-        unary->reply([response, answer = *std::move(answer)] { return wire::to_response(answer, response); });
-      });
-  return unary.get();
+  return UnaryCall::serve(context, call, [&](const UnaryCall::Ptr& unary) {
+    auto command = wire::to_command(request);
+    if (!command) return unary->fail(command.error());
+    context.service.submit(
+        caller_of(context, *call), command->target, std::move(command->command),
+        [unary, response](Result<engine::TargetAnswer> answer) {
+          if (!answer) return unary->fail(answer.error());
+          unary->reply([response, answer = *std::move(answer)] { return wire::to_response(answer, response); });
+        });
+  });
 }
 
 }  // namespace syzygy::transport

@@ -7,17 +7,23 @@
 
 namespace syzygy::transport {
 
-std::shared_ptr<UnaryCall> UnaryCall::start(Context& context) {
-  std::shared_ptr<UnaryCall> call(new UnaryCall(context));
-  call->self_ = call;
+UnaryCall::Ptr UnaryCall::start(Context& context, grpc::CallbackServerContext& call) {
+  say_version(call);
+  Ptr unary(new UnaryCall(context));
+  unary->self_ = unary;
   context.calls.fetch_add(1, std::memory_order_relaxed);
-  if (call->refused_) call->fail(shutting_down());
-  return call;
+  if (unary->refused_) unary->fail(shutting_down());
+  return unary;
+}
+
+UnaryCall* UnaryCall::serve_read(Context& context, grpc::CallbackServerContext* call,
+                                 std::function<Result<void>(const api::Caller&)> write) {
+  return serve(context, call, [&](const Ptr& unary) {
+    unary->answer_on(context.reading, std::bind_front(std::move(write), caller_of(context, *call)));
+  });
 }
 
 void UnaryCall::reply(Write write) { answer_on(context_.fanout, std::move(write)); }
-
-void UnaryCall::read(Write write) { answer_on(context_.reading, std::move(write)); }
 
 void UnaryCall::answer_on(Fanout& threads, Write write) {
   if (!claim()) return;
@@ -60,7 +66,7 @@ void UnaryCall::OnDone() {
   context_.parking.remove(this);
   claim();  // orders the destruction after an OnCancel() on another thread
   const std::shared_ptr<UnaryCall> last = std::move(self_);
-  context_.gate.leave();
+  context_.open_calls.leave();
 }
 
 }  // namespace syzygy::transport

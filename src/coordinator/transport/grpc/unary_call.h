@@ -18,17 +18,22 @@ namespace syzygy::transport {
 
 class UnaryCall final : public grpc::ServerUnaryReactor, public Parked, public std::enable_shared_from_this<UnaryCall> {
  public:
-  static std::shared_ptr<UnaryCall> start(Context& context);
+  using Ptr = std::shared_ptr<UnaryCall>;
 
-  // Whether the call was refused because the server is stopping. If so, do not call the service.
-  [[nodiscard]] bool refused() const { return refused_; }
+  // Starts a call and passes it to `handle`, which must see that it ends. A stopping server refuses it instead.
+  template <class Handle>
+  static UnaryCall* serve(Context& context, grpc::CallbackServerContext* call, const Handle& handle) {
+    const Ptr unary = start(context, *call);
+    if (!unary->refused_) handle(unary);
+    return unary.get();
+  }
+  // Serves a call whose `write` may block on the store. It uses a separate thread, so that it cannot delay replies.
+  static UnaryCall* serve_read(Context& context, grpc::CallbackServerContext* call,
+                               std::function<Result<void>(const api::Caller&)> write);
 
   // `write` fills in the response on a fan-out thread, unless the call has ended.
   using Write = std::move_only_function<Result<void>()>;
   void reply(Write write);
-  // Like reply(), for a `write` that may block on the store. It uses a separate thread, so that it cannot delay
-  // replies.
-  void read(Write write);
   void fail(const Error& error);
 
   // Registers a call that will wait, so that shutdown can end it.
@@ -42,7 +47,8 @@ class UnaryCall final : public grpc::ServerUnaryReactor, public Parked, public s
 
  private:
   explicit UnaryCall(Context& context)
-      : context_(context), shard_(context.fanout.next_shard()), refused_(!context.gate.enter()) {}
+      : context_(context), shard_(context.fanout.next_shard()), refused_(!context.open_calls.enter()) {}
+  static Ptr start(Context& context, grpc::CallbackServerContext& call);
   void answer_on(Fanout& threads, Write write);
   void cancel_wait();
   bool claim() { return !ended_.exchange(true); }
@@ -52,7 +58,7 @@ class UnaryCall final : public grpc::ServerUnaryReactor, public Parked, public s
   const bool refused_;
   std::atomic<bool> ended_{false};
   std::atomic<engine::WaitId> wait_{0};
-  std::shared_ptr<UnaryCall> self_;  // gRPC's reference, until OnDone()
+  Ptr self_;  // gRPC's reference, until OnDone()
 };
 
 }  // namespace syzygy::transport

@@ -33,7 +33,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
     std::shared_ptr<Stream> stream(new Stream(context));
     stream->self_ = stream;
     context.streams.fetch_add(1, std::memory_order_relaxed);
-    (void)context.gate.enter();  // if it is closed, parking is too, and ends the stream
+    (void)context.open_calls.enter();  // if it is closed, parking is too, and ends the stream
     context.parking.add(stream);
     return stream;
   }
@@ -78,7 +78,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
       const std::lock_guard lock(mutex_);
       last = std::move(self_);
     }
-    context_.gate.leave();
+    context_.open_calls.leave();
   }
 
  private:

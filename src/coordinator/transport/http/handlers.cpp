@@ -40,10 +40,7 @@ Error invalid(std::string reason, std::string message, const std::string& field)
 
 Response answer_error(const Error& error) { return respond_with(to_problem(error)); }
 
-template <class Message>
-Response answer_message(const Message& message) {
-  return respond_with(wire::to_json(message) + "\n");
-}
+Response answer_message(const google::protobuf::Message& body) { return respond_with(wire::to_json(body) + "\n"); }
 
 Result<Duration> wait_of(const Match& match) {
   const auto text = match.parameter("wait");
