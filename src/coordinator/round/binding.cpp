@@ -24,11 +24,11 @@ bool at_one_place(const Binding& a, const Binding& b) {
 }
 
 // The database's entry in Record::former.
-std::string life_of(const Binding& binding) { return "database " + binding.minted_id; }
+std::string former_id(const Binding& binding) { return "database " + binding.minted_id; }
 
 // Whether the database was replaced earlier. A delayed join must not undo that.
 bool is_over(const Record& record, const Binding& binding) {
-  return std::ranges::find(record.former, life_of(binding)) != record.former.end();
+  return std::ranges::find(record.former, former_id(binding)) != record.former.end();
 }
 
 // Whether the joiner's database is a recreation of the bound one: nothing was ever claimed in it, and no other party is
@@ -76,8 +76,8 @@ std::string named(const Binding& binding) {
 void bind(Draft& draft, const Binding& binding, Event said) {
   Record& record = draft.record;
   const bool another = record.binding && record.binding->minted_id != binding.minted_id;
-  if (another) remember_ended(record, life_of(*record.binding));
-  std::erase(record.former, life_of(binding));  // an operator may bind a former database again
+  if (another) remember_ended(record, former_id(*record.binding));
+  std::erase(record.former, former_id(binding));  // an operator may bind a former database again
   record.binding = binding;
   Event& event = draft.note(EventKind::kBound);
   event.party = std::move(said.party);

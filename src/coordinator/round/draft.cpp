@@ -25,6 +25,16 @@ Event& Draft::note(EventKind kind, const Round* round, const Member& member) {
   return event;
 }
 
+Round& Draft::open(Round round, std::string why) {
+  round.generation = record.generation = record.generation.next();
+  round.opened_at = now;
+  Round& opened = record.rounds.emplace_back(std::move(round));
+  Event& event = note(EventKind::kRoundOpened, &opened);
+  event.data = opened_data(opened);
+  event.text = std::move(why);
+  return opened;
+}
+
 void Draft::move(Round& round, State to, std::string why) {
   if (!may_move(round.state, to)) {
     if (broken.empty()) {

@@ -27,6 +27,9 @@ class Draft {
   Event& note(EventKind kind, const Round* round = nullptr);
   Event& note(EventKind kind, const Round* round, const Member& member);
 
+  // Adds a gathering round as the next generation.
+  Round& open(Round round, std::string why);
+
   // The only way to change a round's state. A transition that is not in the table sets `broken` and is not made.
   void move(Round& round, State to, std::string why);
 

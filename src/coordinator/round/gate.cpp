@@ -42,35 +42,37 @@ class Evaluator {
   [[nodiscard]] GateView view(std::size_t index) const {
     const Step& step = round_.plan.steps[index];
     const std::vector<Support::Backer> backers = support_.of(index);
+    const Override* opened = override_for(step);
+    const Instant last_user_ended = last_end(step);
     GateView view;
     view.step = index;
-    view.overridden = gate_.opened && gate_.opened->waiver.steps.contains(tag_of(step));
+    view.overridden = opened != nullptr;
     view.paused = gate_.paused.has_value();
     for (const ReleaseName& release : named_) {
       if (!breaks(step, release)) view.tolerates.insert(release);
     }
-    add_instances(step, view);
-    add_parties(backers, view);
-    const Instant last_user_ended = last_end(step);
-    view.sees_old_code = view.sees_old_code || last_user_ended != Instant{};
-    // Once a round is elected, only the instances and an operator can close the gate again. A late party cannot.
-    const bool unattended = round_.state == State::kGathering &&
-                            std::ranges::any_of(backers, [](const auto& backer) { return backer.member->unattended; });
-    view.unconfirmed = unattended && !view.sees_old_code && !is_confirmed(step) && !view.overridden;
-    const Annex& annex = record_.annex;
-    view.unheard = gate_.unsure_until > now_ && !(view.overridden && gate_.opened->waiver.at >= annex.outage_ended);
-    view.after_outage = annex.outage_ended != Instant{};
-    for (const auto& [tag, backfill] : annex.backfills) {
-      if (backfill.holds.contains(tag_of(step))) view.stale_backfill = step_of_tag(tag);
-    }
-    view.hold_ends = hold_end(index, backers, last_user_ended, view.overridden);
+    view.sees_old_code = last_user_ended != Instant{};
+    add_instances(step, opened, view);
+    add_unobserved_parties(backers, opened, view);
+    view.unconfirmed = !view.sees_old_code && needs_confirmation(step, backers, opened);
+    view.stale_backfill = stale_backfill(step);
+    view.unheard = unheard(opened);
+    view.hold_ends = hold_end(index, backers, last_user_ended, opened);
     view.opens_at = view.hold_ends;
-    if (view.unheard) view.opens_at = std::max(view.hold_ends.value_or(Instant{}), gate_.unsure_until);
+    if (view.unheard != Unheard::kNo) view.opens_at = std::max(view.hold_ends.value_or(Instant{}), gate_.unsure_until);
+    // Clients and operators ask for a hold or a pause explicitly, so these apply in every mode.
     view.shut = gate_.mode == GateMode::kEnforce ? !view.clear() : view.paused || view.hold_ends.has_value();
     return view;
   }
 
  private:
+  using Backers = std::span<const Support::Backer>;
+
+  // The operator's override, if it covers the step. It lifts only what closed the gate when it was given.
+  [[nodiscard]] const Override* override_for(const Step& step) const {
+    return gate_.opened && gate_.opened->waiver.steps.contains(tag_of(step)) ? &*gate_.opened : nullptr;
+  }
+
   [[nodiscard]] bool breaks(const Step& step, const ReleaseName& release) const {
     return round::breaks(record_, round_.plan, step, named_, release);
   }
@@ -80,32 +82,55 @@ class Evaluator {
     return gate_.unreported && gate_.unreported->steps.contains(tag_of(step));
   }
 
+  // Whether the step must not pass on the mere absence of reports, because no operator would read the warning.
+  [[nodiscard]] bool needs_confirmation(const Step& step, Backers backers, const Override* opened) const {
+    if (round_.state != State::kGathering) return false;  // a late party cannot close the gate again
+    if (opened != nullptr || is_confirmed(step)) return false;
+    return std::ranges::any_of(backers, [](const auto& backer) { return backer.member->unattended; });
+  }
+
+  [[nodiscard]] Unheard unheard(const Override* opened) const {
+    const Instant outage_ended = record_.annex.outage_ended;
+    if (gate_.unsure_until <= now_) return Unheard::kNo;
+    if (opened != nullptr && opened->waiver.at >= outage_ended) return Unheard::kNo;  // given after the outage, if any
+    return outage_ended == Instant{} ? Unheard::kNewStore : Unheard::kAfterOutage;
+  }
+
+  [[nodiscard]] StepId stale_backfill(const Step& step) const {
+    StepId last;
+    for (const auto& [tag, backfill] : record_.annex.backfills) {
+      if (backfill.holds.contains(tag_of(step))) last = step_of_tag(tag);
+    }
+    return last;
+  }
+
   // When the longest hold that the step's backers asked for ends; nullopt if it has ended or was overridden.
-  [[nodiscard]] std::optional<Instant> hold_end(std::size_t index, std::span<const Support::Backer> backers,
-                                                Instant last_user_ended, bool overridden) const {
+  [[nodiscard]] std::optional<Instant> hold_end(std::size_t index, Backers backers, Instant last_user_ended,
+                                                const Override* opened) const {
     Duration hold{0};
     for (const Support::Backer& backer : backers) hold = std::max(hold, backer.member->hold);
     if (hold.count() == 0) return std::nullopt;
     const bool enforced = gate_.mode == GateMode::kEnforce;
     Instant from;
     if (enforced && last_user_ended != Instant{}) {
-      from = last_user_ended;
+      from = last_user_ended;  // the application can be rolled back until the hold ends
     } else if (round_.state == State::kGathering) {
-      from = support_.decided_at(index);
+      from = support_.decided_at(index);  // after the election, such a hold no longer closes the gate
     }
-    if (enforced) from = std::max(from, gate_.rejections_ended);
+    if (enforced) from = std::max(from, gate_.rejections_ended);  // an unknown instance may have run until then
     if (is_confirmed(round_.plan.steps[index])) from = std::max(from, gate_.unreported->at);
-    const bool waived = overridden && from <= gate_.opened->waiver.at;
+    const bool waived = opened != nullptr && from <= opened->waiver.at;
     if (waived || from + hold <= now_) return std::nullopt;
     return from + hold;
   }
 
-  void add_instances(const Step& step, GateView& view) const {
+  // Any instance that the step breaks shows that old code reports, even if the override names it.
+  void add_instances(const Step& step, const Override* opened, GateView& view) const {
     for (const auto& [key, sum] : groups_) {
       const auto& [party, name, release, overridden] = key;
       if (!breaks(step, release)) continue;
       view.sees_old_code = true;
-      if (overridden && view.overridden) continue;
+      if (overridden && opened != nullptr) continue;
       if (view.holds.empty() || view.holds.back().party != party || view.holds.back().release != name) {
         view.holds.push_back({party, name});
       }
@@ -114,9 +139,10 @@ class Evaluator {
     }
   }
 
-  void add_parties(std::span<const Support::Backer> backers, GateView& view) const {
+  // Adds the parties in which old code could run unseen.
+  void add_unobserved_parties(Backers backers, const Override* opened, GateView& view) const {
     const auto must_report = [&](const PartyName& party) {
-      return !gate_.exempt.contains(party) && !(view.overridden && gate_.opened->parties.contains(party));
+      return !gate_.exempt.contains(party) && (opened == nullptr || !opened->parties.contains(party));
     };
     for (const Support::Backer& backer : backers) {
       const PartyName& party = backer.member->party;
@@ -252,10 +278,6 @@ bool must_yield(const Record& record, const Round& round, Instant now) {
   return view.shut && !view.only_unheard();
 }
 
-bool gate_is_shut(const Record& record, const Round& round, Instant now) {
-  return look_at_gate(record, round, now).shut;
-}
-
 std::size_t ready_steps(const Record& record, const Round& round, Instant now) {
   const std::size_t voted = voted_steps(record, round);
   if (voted == 0) return 0;
@@ -285,8 +307,9 @@ std::string why_not_clear(const GateView& view) {
         " has run since the backfill began, and may have written rows that it missed");
   }
   for (const PartyName& party : first(view.blind)) add("no instance in " + party.value + " has ever reported");
-  if (text.empty() && view.unheard) {
-    add(std::string(view.after_outage ? "the daemon or its store was unavailable" : "the daemon's store is new") +
+  if (text.empty() && view.unheard != Unheard::kNo) {
+    const bool outage = view.unheard == Unheard::kAfterOutage;
+    add(std::string(outage ? "the daemon or its store was unavailable" : "the daemon's store is new") +
         ", and the instances have not had time to report");
   }
   if (view.unconfirmed) add("no earlier release has reported, so old code may be running without a sidecar");

@@ -46,6 +46,9 @@ const Step* breaking_step(const Record& record, const Round& elected, const Rele
 // The releases that the counted parties name. Frozen at the election.
 std::set<ReleaseName> named_releases(const Record& record, const Round& round);
 
+// Whether the instances have not had time to report, and why.
+enum class Unheard : std::uint8_t { kNo, kNewStore, kAfterOutage };
+
 // What the gate says of one step.
 struct GateView {
   std::size_t step = 0;  // its index in the plan
@@ -56,11 +59,10 @@ struct GateView {
   std::map<PartyName, std::string> rejected_from;  // the callers' addresses, where known
   std::optional<Instant> hold_ends;
   std::optional<Instant> opens_at;  // the end of the hold or of `unheard`, whichever is later
-  bool unheard = false;             // the instances have not had time to report, after an outage or to a new store
-  bool after_outage = false;        // which of the two
-  StepId stale_backfill;            // that the step depends on; a release that lacks it has run since it began
-  bool unconfirmed = false;         // a party is unattended, `sees_old_code` is false, and no operator has checked
-  bool sees_old_code = false;       // an instance that the step would break has reported at some time
+  Unheard unheard = Unheard::kNo;
+  StepId stale_backfill;       // that the step depends on; a release that lacks it has run since it began
+  bool unconfirmed = false;    // a party is unattended, `sees_old_code` is false, and no operator has checked
+  bool sees_old_code = false;  // an instance that the step would break has reported at some time
   bool paused = false;
   bool overridden = false;  // an operator's override covers the step
   bool shut = false;        // by the gate's mode
@@ -72,7 +74,9 @@ struct GateView {
     return !holds.empty() || !blind.empty() || !rejected.empty() || unconfirmed || !stale_backfill.empty();
   }
   // Whether it is shut only until the instances have had time to report.
-  [[nodiscard]] bool only_unheard() const { return shut && unheard && !needs_action() && !hold_ends && !paused; }
+  [[nodiscard]] bool only_unheard() const {
+    return shut && unheard != Unheard::kNo && !needs_action() && !hold_ends && !paused;
+  }
   // Whether the step only waits for the end of its hold.
   [[nodiscard]] bool on_hold(GateMode mode) const {
     return hold_ends && !paused && (mode != GateMode::kEnforce || !needs_action());
@@ -85,9 +89,6 @@ GateView look_at_gate(const Record& record, const Round& round, Instant now, std
 GateView look_at_step(const Record& record, const Round& round, std::size_t index, Instant now);
 // Whether the gate has closed for the step that the round's applier was last allowed to start.
 bool must_yield(const Record& record, const Round& round, Instant now);
-
-// Whether the gate holds any step of a gathering round.
-bool gate_is_shut(const Record& record, const Round& round, Instant now);
 
 // The length of the longest prefix that has its quorum and passes the gate, as gated_prefix() limits it.
 std::size_t ready_steps(const Record& record, const Round& round, Instant now);

@@ -385,16 +385,10 @@ Reply open(Draft& draft, const Join& join, PlanHash hash) {
                        record.target.value + " PARTY --end), or add a party to --expect in every pipeline",
                    {{"asked", describe(round.asked)}});
   }
-  record.generation = record.generation.next();
-  round.generation = record.generation;
   round.plan = *join.plan;
   round.hash = std::move(hash);
-  round.opened_at = draft.now;
-  record.rounds.push_back(std::move(round));
-  Event& event = draft.note(EventKind::kRoundOpened, &record.rounds.back());
-  event.data = opened_data(record.rounds.back());
-  event.text = "quorum " + describe(record.rounds.back().effective);
-  return move_in(draft, record.rounds.back(), join, 0);
+  std::string why = "quorum " + describe(round.effective);
+  return move_in(draft, draft.open(std::move(round), std::move(why)), join, 0);
 }
 
 // Records a party with nothing pending. It becomes a guest only if a round must be settled.

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/sha256.h"
-#include "round/history.h"
 #include "round/rules.h"
 #include "round/view.h"
 
@@ -19,6 +18,8 @@ constexpr std::uint64_t kBreakGlass = 1 << 20;
 constexpr std::uint64_t kUnclaimed = 1 << 16;
 // Skips tokens that the lost epoch granted but that were never claimed, and so never seen.
 constexpr std::uint64_t kLeap = 1'024;
+// How many resynchronised epochs are remembered. For older ones, only a higher token is evidence.
+constexpr std::size_t kFormerMax = 16;
 
 bool claimed_in_lost_epoch(Token row, Token known) {
   if (row <= known || row >= kTokenMax) return false;
@@ -31,29 +32,29 @@ std::string behind_database(Token row, Token known) {
          ", but the store has " + std::to_string(known.value);
 }
 
-// How many resynchronised epochs are remembered. For older ones, only a higher token is evidence.
-constexpr std::size_t kFormerMax = 16;
-
+// What one command reveals about the target's past. It points into the command.
 struct Evidence {
+  enum class Witness : std::uint8_t { kJoiner, kMember, kDaemon };
+  Witness witness = Witness::kMember;
+  std::string name = {};  // of the witness, for messages
   const Memory* memory = nullptr;
-  const Snapshot* snapshot = nullptr;
-  std::string from;
-  bool joins = false;
+  const Snapshot* snapshot = nullptr;  // only a joiner has one
 };
 
 Evidence evidence_of(const Record& record, const Command& command) {
+  using enum Evidence::Witness;
+  const auto if_sent = [](const auto& field) { return field ? &*field : nullptr; };
   if (const auto* join = std::get_if<Join>(&command)) {
-    const bool another = join->binding && record.binding && *join->binding != *record.binding;
-    const bool looked = join->snapshot && !another;
-    return {join->memory ? &*join->memory : nullptr, looked ? &*join->snapshot : nullptr, join->party.value, true};
+    // The fence row of another database proves nothing about this target.
+    const bool foreign = join->binding && record.binding && *join->binding != *record.binding;
+    return {kJoiner, join->party.value, if_sent(join->memory), foreign ? nullptr : if_sent(join->snapshot)};
   }
-  if (const auto* renew = std::get_if<Renew>(&command)) {
-    return {renew->memory ? &*renew->memory : nullptr, nullptr, renew->incarnation.value};
-  }
+  if (const auto* renew = std::get_if<Renew>(&command))
+    return {kMember, renew->incarnation.value, if_sent(renew->memory)};
   if (const auto* report = std::get_if<Report>(&command)) {
-    return {report->memory ? &*report->memory : nullptr, nullptr, report->request.incarnation.value};
+    return {kMember, report->request.incarnation.value, if_sent(report->memory)};
   }
-  if (const auto* remind = std::get_if<Remind>(&command)) return {&remind->memory, nullptr, "a daemon"};
+  if (const auto* remind = std::get_if<Remind>(&command)) return {kDaemon, "a daemon", &remind->memory};
   return {};
 }
 
@@ -65,47 +66,73 @@ bool begins_at_rest(const Record& record, const Snapshot& seen) {
 }
 
 // Nothing can have been lost for a target that was never claimed.
-bool never_claimed(const Evidence& evidence) {
-  if (evidence.memory->token.value > 0 || evidence.memory->round) return false;
-  return evidence.snapshot != nullptr ? evidence.snapshot->token.value == 0 : !evidence.joins;
+bool never_claimed(const Evidence& evidence, const Memory& memory) {
+  if (memory.token.value > 0 || memory.round) return false;
+  if (evidence.snapshot != nullptr) return evidence.snapshot->token.value == 0;
+  return evidence.witness != Evidence::Witness::kJoiner;  // a joiner that has not read the fence row cannot tell
 }
 
-// Why the evidence shows that the record is outdated; empty if it does not.
-std::string older_than(const Record& record, const Evidence& evidence) {
-  if (const Memory* memory = evidence.memory; memory != nullptr && memory->token < kTokenMax) {
-    const bool known = std::ranges::find(record.former, memory->epoch) != record.former.end();
-    if (memory->epoch == record.epoch && memory->revision > record.revision) {
-      return "the store was rolled back to revision " + std::to_string(record.revision.value) + " (" + evidence.from +
-             " saw revision " + std::to_string(memory->revision.value) + ")";
-    }
-    if (memory->epoch != record.epoch && !known && !never_claimed(evidence)) {
-      return "the store was reset or restored (" + evidence.from + " saw revision " +
-             std::to_string(memory->revision.value) + " and token " + std::to_string(memory->token.value) +
-             " before that)";
-    }
-    if (memory->epoch != record.epoch && memory->token > record.token) {
-      return "the store was reset or restored and has token " + std::to_string(record.token.value) + " (" +
-             evidence.from + " saw token " + std::to_string(memory->token.value) + " before that)";
-    }
+bool is_former(const Record& record, const std::string& id) {
+  return std::ranges::find(record.former, id) != record.former.end();
+}
+
+// Shows that the record is outdated.
+struct Proof {
+  enum class Kind : std::uint8_t { kHigherRevision, kUnknownEpoch, kHigherToken, kFenceRow };
+  Kind kind;
+  std::string why;  // for people
+};
+
+std::optional<Proof> proof_in_memory(const Record& record, const Evidence& evidence, const Memory& memory) {
+  using std::to_string;
+  if (memory.token >= kTokenMax) return std::nullopt;  // implausible
+  if (memory.epoch == record.epoch) {
+    if (memory.revision <= record.revision) return std::nullopt;
+    return Proof{Proof::Kind::kHigherRevision, "the store was rolled back to revision " +
+                                                   to_string(record.revision.value) + " (" + evidence.name +
+                                                   " saw revision " + to_string(memory.revision.value) + ")"};
   }
-  if (evidence.snapshot != nullptr && claimed_in_lost_epoch(evidence.snapshot->token, record.token) &&
-      !begins_at_rest(record, *evidence.snapshot)) {
-    return behind_database(evidence.snapshot->token, record.token);
+  const std::string token = "token " + to_string(memory.token.value) + " before that)";
+  if (!is_former(record, memory.epoch) && !never_claimed(evidence, memory)) {
+    return Proof{Proof::Kind::kUnknownEpoch, "the store was reset or restored (" + evidence.name + " saw revision " +
+                                                 to_string(memory.revision.value) + " and " + token};
   }
-  return {};
+  // A late client of a resynchronised epoch matters only if that resynchronisation missed its token.
+  if (memory.token <= record.token) return std::nullopt;
+  return Proof{Proof::Kind::kHigherToken, "the store was reset or restored and has token " +
+                                              to_string(record.token.value) + " (" + evidence.name + " saw " + token};
+}
+
+std::optional<Proof> proof_in(const Record& record, const Evidence& evidence) {
+  if (evidence.memory != nullptr) {
+    if (auto proof = proof_in_memory(record, evidence, *evidence.memory)) return proof;
+  }
+  const Snapshot* seen = evidence.snapshot;
+  if (seen == nullptr || !claimed_in_lost_epoch(seen->token, record.token) || begins_at_rest(record, *seen))
+    return std::nullopt;
+  return Proof{Proof::Kind::kFenceRow, behind_database(seen->token, record.token)};
 }
 
 // Whether the round's steps run in a known database, where they are fenced or leave a begun marker.
-bool guarded(const Record& record, const Round& round) { return record.binding && !round.plan.opaque; }
+bool is_guarded(const Record& record, const Round& round) { return record.binding && !round.plan.opaque; }
+// Whether a run may be in progress that no claim would stop.
+bool has_unfenced_run(const Round& round) {
+  return round.last_run && !round.last_run->fenced && !round.last_run->ended;
+}
+// Whether the parties may have received an outcome.
+bool is_reported(State state) { return state == State::kSucceeded || state == State::kFailed; }
 
-// The holder of a grant may have progressed further than this record shows.
-void begin(Draft& draft, const std::string& from, std::string why) {
+// Removes a round that ended in the lost epoch; only the target has its outcome. Invalidates references to rounds.
+void discard_round(Draft& draft, const Round& round, std::string why) {
+  draft.note(EventKind::kRoundRetired, &round).text = std::move(why);
+  std::erase_if(draft.record.rounds, [id = round.id](const Round& other) { return other.id == id; });
+}
+
+void begin_resync(Draft& draft, const std::string& witness, std::string why) {
   Record& record = draft.record;
   record.resync = Resync{draft.now, draft.now + draft.settings.resync(), why, {}};
-  const std::string before = std::exchange(
-      record.epoch,
-      sha256_hex(record.epoch + "\n" + std::to_string(draft.now.ms) + "\n" + from + "\n" + why).substr(0, 32));
-  remember_ended(record, before);
+  const std::string seed = record.epoch + "\n" + std::to_string(draft.now.ms) + "\n" + witness + "\n" + why;
+  remember_ended(record, std::exchange(record.epoch, sha256_hex(seed).substr(0, 32)));
   draft.note(EventKind::kResyncBegun).text = std::move(why);
   // An old copy may contain a vote that was since withdrawn, and no process is left to correct it.
   for (Round& round : record.rounds) {
@@ -116,42 +143,38 @@ void begin(Draft& draft, const std::string& from, std::string why) {
   }
   end_ballots(draft);
   record.gate.opened.reset();
+  // The holder of a grant may have progressed further than this record shows.
   Round* held = draft.holder();
   if (held == nullptr || held->state == State::kIndeterminate) return;
   assume_run(draft, *held);
   if (held->grant) draft.recover(*held, "the target is resynchronising");
 }
 
-// A daemon saw a later revision of this epoch in which the round no longer held the target, so it had ended. Only the
-// target has its outcome, and the fence stops what is left of its run. An unfenced round is kept.
-void end_if_forgotten(Draft& draft, const Memory& later) {
+// `later` is a daemon's memory of a later revision of this record. A round that no longer held the target had ended.
+void discard_ended_holder(Draft& draft, const Memory& later) {
   const Round* held = draft.holder();
   if (held == nullptr || held->state == State::kIndeterminate) return;
-  if (!guarded(draft.record, *held) || (held->last_run && !held->last_run->fenced && !held->last_run->ended)) return;
+  if (!is_guarded(draft.record, *held) || has_unfenced_run(*held)) return;  // no fence stops what is left of its run
   if (later.round && later.round->id == held->id) return;
-  const RoundId gone = held->id;
-  draft.note(EventKind::kRoundRetired, held).text = "it had ended before the store was rolled back";
-  std::erase_if(draft.record.rounds, [&](const Round& round) { return round.id == gone; });
+  discard_round(draft, *held, "it had ended before the store was rolled back");
 }
 
-void open_again(Draft& draft, const RememberedRound& seen) {
-  Record& record = draft.record;
+// Does nothing if the plan is invalid, or if the record has no room for it.
+void reopen_round(Draft& draft, const RememberedRound& seen) {
+  const auto discards_it = [&](const Event& e) { return e.kind == EventKind::kRoundRetired && e.round == seen.id; };
+  if (std::ranges::any_of(draft.events, discards_it)) return;  // a conflicting memory in this step has prevailed
+  if (!check_plan(seen.plan)) return;
+  if (weight(draft.record) + weight_of_joining(&seen.plan) > draft.settings.record_bytes_max) return;
   Round round;
   round.id = seen.id;
   round.effective = seen.quorum;  // `asked` is unknown, so no joiner is refused because of it
-  record.generation = record.generation.next();
-  round.generation = record.generation;
   round.plan = seen.plan;
   round.hash = plan_hash(seen.plan);
-  round.opened_at = draft.now;
-  record.rounds.push_back(std::move(round));
-  Event& event = draft.note(EventKind::kRoundOpened, &record.rounds.back());
-  event.data = opened_data(record.rounds.back());
-  event.text = "reopened after the store lost it";
+  draft.open(std::move(round), "reopened after the store lost it");
 }
 
 // This round's outcome was already reported, so all parties must receive the same one.
-void end_again(Draft& draft, const RememberedRound& seen) {
+void restore_outcome(Draft& draft, const RememberedRound& seen) {
   Round* round = draft.find(seen.id);
   if (round == nullptr || is_final(round->state)) return;
   if (round->state != State::kRecovering && round->state != State::kIndeterminate) {
@@ -164,37 +187,50 @@ void end_again(Draft& draft, const RememberedRound& seen) {
   draft.conclude(*round, seen.state, std::move(outcome));
 }
 
-// A round that was seen beyond GATHERING holds its target again, and is assessed when the resynchronisation ends.
-void come_back(Draft& draft, const RememberedRound& seen) {
-  if (seen.id.empty()) return;
-  if (seen.state == State::kSucceeded || seen.state == State::kFailed) return end_again(draft, seen);
-  if (!holds_target(seen.state)) return;
+// A round that was seen holding its target does so again, and is assessed when the resynchronisation ends.
+void restore_holder(Draft& draft, const RememberedRound& seen) {
   if (const Round* held = draft.holder(); held != nullptr && held->id != seen.id) {
+    // The round with the higher token was elected after the other had ended.
     if ((held->last_run ? held->last_run->token : Token{}) >= seen.token) return;
-    // The lost epoch elected the newer round, so this one had ended. Only the target has its outcome.
-    draft.note(EventKind::kRoundRetired, held).text = "the store lost its outcome";
-    const RoundId gone = held->id;
-    std::erase_if(draft.record.rounds, [&](const Round& round) { return round.id == gone; });
+    discard_round(draft, *held, "the store lost its outcome");
   }
-  // If two memories conflict, a round that was discarded in this step stays discarded.
-  const auto given_up = [&](const Event& event) {
-    return event.kind == EventKind::kRoundRetired && event.round == seen.id;
-  };
-  if (draft.find(seen.id) == nullptr && std::ranges::none_of(draft.events, given_up)) {
-    if (check_plan(seen.plan) &&
-        weight(draft.record) + weight_of_joining(&seen.plan) <= draft.settings.record_bytes_max) {
-      open_again(draft, seen);
-    }
-  }
+  if (draft.find(seen.id) == nullptr) reopen_round(draft, seen);
   Round* round = draft.find(seen.id);
   if (round == nullptr || is_final(round->state) || round->state == State::kIndeterminate) return;
   if (!round->last_run || round->last_run->token <= seen.token) {
-    const bool known = round->last_run && round->last_run->token == seen.token;
-    const bool fenced = (seen.fenced || (known && round->last_run->fenced)) && !round->plan.opaque;
+    // The witness may have seen this run before its claim.
+    const bool known_fenced = round->last_run && round->last_run->token == seen.token && round->last_run->fenced;
+    const bool fenced = (seen.fenced || known_fenced) && !round->plan.opaque;
     round->last_run = Run{seen.applier, seen.applier_party, seen.token, fenced, false};
   }
   if (round->state == State::kGathering)
     draft.recover(*round, "it was seen in a later state before the store was rolled back");
+}
+
+void note_token(Draft& draft, Resync& resync, Token token) {
+  if (token >= kTokenMax) return;
+  resync.seen = std::max(resync.seen, token);
+  draft.raise_token(token, nullptr);
+}
+
+void restore_from(Draft& draft, Resync& resync, const Memory& memory) {
+  remember_ended(draft.record, memory.epoch);
+  note_token(draft, resync, memory.token);
+  if (!memory.round || memory.round->token >= kTokenMax) return;
+  const RememberedRound& seen = *memory.round;
+  note_token(draft, resync, seen.token);
+  if (seen.id.empty()) return;
+  if (is_reported(seen.state)) return restore_outcome(draft, seen);
+  if (holds_target(seen.state)) restore_holder(draft, seen);
+}
+
+void restore_from(Draft& draft, Resync& resync, const Snapshot& snapshot) {
+  note_token(draft, resync, snapshot.token);
+  // A round whose outcome is in the target had left GATHERING, whatever this record says.
+  Round* round = snapshot.last_outcome ? draft.find(snapshot.last_outcome->round) : nullptr;
+  if (round == nullptr || round->state != State::kGathering || draft.holder() != nullptr) return;
+  round->last_run = Run{{}, {}, snapshot.last_outcome->token, true, true};
+  draft.recover(*round, "its outcome was found in the database");
 }
 
 // A new record that meets a target at rest needs no resynchronisation, only a token above the target's.
@@ -207,17 +243,27 @@ void adopt_idle_target(Draft& draft, const Command& command, const Snapshot& sna
   if (join != nullptr && !join->release.empty()) record.gate.unsure_until = draft.now + draft.settings.presence_lease;
 }
 
+// The round that holds the target or, failing that, the last one whose outcome was reported.
+const Round* round_to_remember(const Record& record) {
+  if (const Round* held = holder(record)) return held;
+  const Round* last = nullptr;
+  for (const Round& round : record.rounds) {
+    if (is_reported(round.state) && (last == nullptr || round.ended_at >= last->ended_at)) last = &round;
+  }
+  return last;
+}
+
 }  // namespace
 
-void remember_ended(Record& record, const std::string& life) {
-  if (life.empty() || life == record.epoch || std::ranges::find(record.former, life) != record.former.end()) return;
+void remember_ended(Record& record, const std::string& id) {
+  if (id.empty() || id == record.epoch || is_former(record, id)) return;
   if (record.former.size() == kFormerMax) record.former.erase(record.former.begin());
-  record.former.push_back(life);
+  record.former.push_back(id);
 }
 
 void assume_run(Draft& draft, Round& round) {
   if (round.last_run && !round.last_run->ended) return;
-  const bool fenced = guarded(draft.record, round);
+  const bool fenced = is_guarded(draft.record, round);
   if (round.grant) {
     round.last_run = Run{round.grant->incarnation, round.grant->party, round.grant->token, fenced, false};
   } else if (round.last_run) {
@@ -231,68 +277,41 @@ void assume_run(Draft& draft, Round& round) {
 void take_evidence(Draft& draft, const Command& command) {
   Record& record = draft.record;
   const Evidence evidence = evidence_of(record, command);
-  if (evidence.memory == nullptr && evidence.snapshot == nullptr) return;
   if (!record.resync) {
-    std::string why = older_than(record, evidence);
-    if (why.empty()) {
+    std::optional<Proof> proof = proof_in(record, evidence);
+    if (!proof) {
       if (evidence.snapshot != nullptr) adopt_idle_target(draft, command, *evidence.snapshot);
       return;
     }
-    const bool later = std::holds_alternative<Remind>(command) && evidence.memory->epoch == record.epoch;
-    begin(draft, evidence.from, std::move(why));
-    if (later) end_if_forgotten(draft, *evidence.memory);
-  }
-  if (evidence.memory != nullptr) remember_ended(record, evidence.memory->epoch);
-  const auto saw = [&](Token token) {
-    if (token >= kTokenMax) return;
-    record.resync->seen = std::max(record.resync->seen, token);
-    draft.raise_token(token, nullptr);
-  };
-  if (evidence.memory != nullptr) {
-    saw(evidence.memory->token);
-    if (evidence.memory->round) {
-      saw(evidence.memory->round->token);
-      if (evidence.memory->round->token < kTokenMax) come_back(draft, *evidence.memory->round);
+    begin_resync(draft, evidence.name, std::move(proof->why));
+    // A client remembers its own round, so only a daemon's memory shows that the holder had ended.
+    if (evidence.witness == Evidence::Witness::kDaemon && proof->kind == Proof::Kind::kHigherRevision) {
+      discard_ended_holder(draft, *evidence.memory);
     }
   }
-  if (evidence.snapshot == nullptr) return;
-  saw(evidence.snapshot->token);
-  // Its outcome is in the target, so it had left GATHERING, whatever this record says.
-  const auto& outcome = evidence.snapshot->last_outcome;
-  Round* round = outcome ? draft.find(outcome->round) : nullptr;
-  if (round != nullptr && round->state == State::kGathering && draft.holder() == nullptr) {
-    round->last_run = Run{{}, {}, outcome->token, true, true};
-    draft.recover(*round, "its outcome was found in the database");
-  }
+  if (evidence.memory != nullptr) restore_from(draft, *record.resync, *evidence.memory);
+  if (evidence.snapshot != nullptr) restore_from(draft, *record.resync, *evidence.snapshot);
 }
 
 Memory memory_of(const Record& record) {
-  Memory memory;
-  memory.epoch = record.epoch;
-  memory.revision = record.revision;
-  memory.token = record.token;
-  const Round* shown = holder(record);
-  for (const Round& round : record.rounds) {
-    if (shown != nullptr && holds_target(shown->state)) break;
-    if (round.state != State::kSucceeded && round.state != State::kFailed) continue;
-    if (shown == nullptr || round.ended_at >= shown->ended_at) shown = &round;
-  }
+  Memory memory{record.epoch, record.revision, record.token, std::nullopt};
+  const Round* shown = round_to_remember(record);
   if (shown == nullptr) return memory;
   RememberedRound& was = memory.round.emplace();
   was.id = shown->id;
   was.plan = shown->plan;
   was.quorum = shown->effective;
   was.state = shown->state;
+  const auto take_applier = [&was](const auto& run) {
+    was.applier = run.incarnation;
+    was.applier_party = run.party;
+    was.token = run.token;
+    was.fenced = run.fenced;
+  };
   if (shown->grant) {
-    was.applier = shown->grant->incarnation;
-    was.applier_party = shown->grant->party;
-    was.token = shown->grant->token;
-    was.fenced = shown->grant->fenced;
+    take_applier(*shown->grant);
   } else if (shown->last_run) {
-    was.applier = shown->last_run->incarnation;
-    was.applier_party = shown->last_run->party;
-    was.token = shown->last_run->token;
-    was.fenced = shown->last_run->fenced;
+    take_applier(*shown->last_run);
   } else if (shown->outcome) {
     was.applier_party = shown->outcome->applier;
     was.token = shown->outcome->token;
@@ -302,21 +321,19 @@ Memory memory_of(const Record& record) {
 
 void check_fence_row(Draft& draft, Token row, Token known, const PartyName& party) {
   if (draft.record.resync || !claimed_in_lost_epoch(row, known)) return;
-  begin(draft, party.value, behind_database(row, known));
+  begin_resync(draft, party.value, behind_database(row, known));
   draft.record.resync->seen = row;
 }
 
 void end_resync(Draft& draft) {
   Record& record = draft.record;
   if (!record.resync || record.resync->until > draft.now) return;
-  if (record.token.value > 0) {
-    draft.raise_token(Token{record.token.value + kLeap}, nullptr);
-  }
+  if (record.token.value > 0) draft.raise_token(Token{record.token.value + kLeap}, nullptr);
   record.resync.reset();
   draft.note(EventKind::kResyncEnded);
   Round* held = draft.holder();
-  if (held == nullptr || held->state != State::kRecovering) return;
-  if (!held->last_run || held->last_run->fenced || held->last_run->ended) return;
+  // The next claim reads the result of any other run from the target.
+  if (held == nullptr || held->state != State::kRecovering || !has_unfenced_run(*held)) return;
   Outcome outcome;
   outcome.message = std::string("the store lost this round's outcome, and its run was unfenced") + kResolveAdvice;
   outcome.applier = held->last_run->party;

@@ -102,7 +102,7 @@ void check_fence_row(Draft& draft, Token row, Token known, const PartyName& part
 // The record may be an old copy, so assumes that the round has run. Only the target can tell the result. (resync.cpp)
 void assume_run(Draft& draft, Round& round);
 // Records that an epoch or a database has ended, so that a late client from it triggers nothing. (resync.cpp)
-void remember_ended(Record& record, const std::string& life);
+void remember_ended(Record& record, const std::string& id);
 // Ends the resynchronisation if its time is up. (resync.cpp)
 void end_resync(Draft& draft);
 

@@ -26,23 +26,13 @@ const RequestId* request_of(const Command& command) {
 }
 
 // The digest ignores the fresh ID that the daemon adds to each attempt, and the client's memory.
-std::string digest_of(const Command& command) {
-  if (const Join* join = std::get_if<Join>(&command)) {
-    Join plain = *join;
-    plain.fresh_round = RoundId{};
-    plain.memory.reset();
-    return sha256_hex(encode(Command{std::move(plain)})).substr(0, 32);
+std::string digest_of(Command command) {
+  if (Join* join = std::get_if<Join>(&command)) {
+    join->fresh_round = RoundId{};
+    join->memory.reset();
   }
-  if (const Report* report = std::get_if<Report>(&command)) {
-    Report plain = *report;
-    plain.memory.reset();
-    return sha256_hex(encode(Command{std::move(plain)})).substr(0, 32);
-  }
-  if (const SetTarget* set = std::get_if<SetTarget>(&command)) {
-    SetTarget plain = *set;
-    plain.known_only = false;
-    return sha256_hex(encode(Command{std::move(plain)})).substr(0, 32);
-  }
+  if (Report* report = std::get_if<Report>(&command)) report->memory.reset();
+  if (SetTarget* set = std::get_if<SetTarget>(&command)) set->known_only = false;
   return sha256_hex(encode(command)).substr(0, 32);
 }
 

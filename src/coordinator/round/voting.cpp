@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/sha256.h"
-#include "round/history.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -258,18 +257,11 @@ void reopen_with_votes(Draft& draft) {
     if (was->state == State::kFailed && !was->last_run) acknowledge_for_all(draft, *draft.find(id));
     Round round;
     round.id = next_id(*was);
-    record.generation = record.generation.next();
-    round.generation = record.generation;
     round.plan = std::move(plan);
     round.hash = std::move(hash);
     round.asked = was->asked;
     round.effective = effective;
-    round.opened_at = draft.now;
-    record.rounds.push_back(std::move(round));
-    Round& again = record.rounds.back();
-    Event& event = draft.note(EventKind::kRoundOpened, &again);
-    event.data = opened_data(again);
-    event.text = "reopened with the remaining votes: quorum " + describe(effective);
+    Round& again = draft.open(std::move(round), "reopened with the remaining votes: quorum " + describe(effective));
     for (const Member& vote : votes) {
       draft.note(EventKind::kPartyJoined, &again, vote).text = "its vote was carried over";
       again.members.push_back(vote);
