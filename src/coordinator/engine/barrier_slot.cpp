@@ -22,7 +22,7 @@ void BarrierSlot::adopt(barrier::Record record) {
   loaded_ = true;
 }
 
-Result<void> BarrierSlot::take(std::optional<store::Loaded> loaded, bool) {
+Result<void> BarrierSlot::take(std::optional<store::Loaded> loaded, LoadCause) {
   barrier::Record record;
   record.name = name_;
   version_ = std::nullopt;

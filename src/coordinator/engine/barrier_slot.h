@@ -56,7 +56,7 @@ class BarrierSlot final : public FoldingSlot<BarrierMachine> {
   BarrierSlot(LaneSide& lane, std::string key, std::string name) : FoldingSlot(lane, std::move(key), std::move(name)) {}
 
   void unload() override;
-  Result<void> take(std::optional<store::Loaded> loaded, bool hinted) override;
+  Result<void> take(std::optional<store::Loaded> loaded, LoadCause cause) override;
   void serve_reads(const Error*) override {}
   void expire(WaitId id) override;
   void cancel(WaitId id) override;

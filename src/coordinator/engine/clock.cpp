@@ -1,6 +1,6 @@
 #include "engine/clock.h"
 
-#include <time.h>
+#include "store/server_clock.h"
 
 namespace syzygy::engine {
 namespace {
@@ -8,11 +8,7 @@ namespace {
 class MachineClock final : public Clock {
  public:
   [[nodiscard]] Steady steady() const override { return std::chrono::steady_clock::now(); }
-  [[nodiscard]] Duration boot() const override {
-    timespec at{};
-    ::clock_gettime(CLOCK_BOOTTIME, &at);
-    return std::chrono::duration_cast<Duration>(std::chrono::seconds(at.tv_sec) + std::chrono::nanoseconds(at.tv_nsec));
-  }
+  [[nodiscard]] Duration boot() const override { return store::ServerClock::boot(); }
 };
 
 }  // namespace

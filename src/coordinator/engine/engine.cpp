@@ -77,8 +77,8 @@ class EngineOfLanes final : public SteppedEngine {
     const auto liveness = std::make_shared<StoreLiveness>(store_.shared());
     const auto seen = std::make_shared<SeenVersions>();
     for (std::size_t i = 0; i < lanes; ++i) {
-      std::function<void(Moved)> route;
-      if (i == 0 && store_.shared()) route = [this](Moved moved) { route_moved(std::move(moved)); };
+      std::function<void(Changed)> route;
+      if (i == 0 && store_.shared()) route = [this](Changed change) { route_changed(std::move(change)); };
       lanes_.push_back(
           std::make_shared<Lane>(store_, options_, time_, counters_, liveness, seen, *audience_, std::move(route)));
     }
@@ -116,9 +116,9 @@ class EngineOfLanes final : public SteppedEngine {
   Lane& lane_of_target(const TargetName& target) { return *lanes_[lane_index(kTargetPrefix, target.value)]; }
   // The ID modulo the number of lanes is the lane's index.
   WaitId new_wait(std::size_t lane) { return next_wait_.fetch_add(1) * lanes_.size() + lane; }
-  void route_moved(Moved moved) {
-    const std::size_t lane = lane_index({}, moved.key);
-    lanes_[lane]->put(std::move(moved));
+  void route_changed(Changed change) {
+    const std::size_t lane = lane_index({}, change.key);
+    lanes_[lane]->put(std::move(change));
   }
 
   store::Store& store_;
@@ -147,7 +147,8 @@ Result<void> EngineOfLanes::start() {
     for (const auto& lane : lanes_) lane->start();
   }
   if (store_.shared()) {
-    store_.watch([this](const std::string& key, const store::Version& version) { route_moved(Moved{key, version}); });
+    store_.watch(
+        [this](const std::string& key, const store::Version& version) { route_changed(Changed{key, version}); });
   }
   Result<void> outcome{};
   for (const std::string_view prefix : {kTargetPrefix, kBarrierPrefix}) {
@@ -158,7 +159,7 @@ Result<void> EngineOfLanes::start() {
         outcome = std::unexpected(page.error());
         break;
       }
-      for (const store::Listed& listed : *page) route_moved(Moved{listed.key, std::nullopt});
+      for (const store::Listed& listed : *page) route_changed(Changed{listed.key, std::nullopt});
       if (page->size() < kScanPage) break;
       after = page->back().key;
     }
@@ -166,7 +167,7 @@ Result<void> EngineOfLanes::start() {
   for (const auto& lane : lanes_) {
     auto done = std::make_shared<std::promise<Result<void>>>();
     auto recovered = done->get_future();
-    lane->put(Recovered{std::move(done)});
+    lane->put(EndStartup{std::move(done)});
     if (turns_ == Turns::kByHand) lane->turn_now();
     auto of_lane = recovered.get();
     if (outcome) outcome = std::move(of_lane);
@@ -182,7 +183,7 @@ void EngineOfLanes::stop() {
   if (store_.shared()) store_.watch({});
   for (const auto& lane : lanes_) lane->put(Stop{});
   for (const auto& lane : lanes_) {
-    while (turns_ == Turns::kByHand && !lane->over()) lane->turn_now();
+    while (turns_ == Turns::kByHand && !lane->stopped()) lane->turn_now();
     lane->join();
   }
 }
@@ -360,7 +361,7 @@ Health EngineOfLanes::health() const {
     return health;
   }
   for (const auto& lane : lanes_) {
-    health.why = lane->trouble();
+    health.why = lane->outage_cause();
     if (!health.why.empty()) return health;
   }
   health.why = store_.refuses_writes();

@@ -31,7 +31,7 @@ class FoldingSlot : public Slot {
     askers_.push_back(std::move(asker));
   }
 
-  void grace(const std::string& id) final { grace_ = id; }
+  void extend_leases(const std::string& id) final { grace_ = id; }
   void tick() final { tick_ = true; }
 
   [[nodiscard]] bool has_commands() const final {
@@ -53,7 +53,7 @@ class FoldingSlot : public Slot {
     if (reminder_) own.push_back(*reminder_);
     if (!grace_.empty() && Machine::has_leases(record())) {
       own.push_back(Machine::grace(grace_));
-    } else if (judges_unseen()) {
+    } else if (has_unrenewable_lease()) {
       own.push_back(Machine::grace(lane_.new_grace()));
     }
     own_ = static_cast<std::ptrdiff_t>(own.size());
@@ -80,7 +80,7 @@ class FoldingSlot : public Slot {
     version_ = version;
     bytes_ = encoded_bytes_;
     adopt(std::move(decision_.record));
-    learn_look();
+    learn_probing();
     settle();
   }
 
@@ -136,7 +136,7 @@ class FoldingSlot : public Slot {
 
   // Computes the next wake-up time of a freshly loaded record, without changing it.
   void learn_wake(const Record& loaded) {
-    learn_look();
+    learn_probing();
     try {
       wake_at_ = Machine::step(loaded, {}, loaded.now, lane_).wake_at;
     } catch (const std::exception& e) {
@@ -149,22 +149,22 @@ class FoldingSlot : public Slot {
 
  private:
   // Whether a lease has expired during a possible store outage. Any fold would end it, whatever its commands.
-  [[nodiscard]] bool judges_unseen() const {
-    bool unseen = false;
+  [[nodiscard]] bool has_unrenewable_lease() const {
+    bool found = false;
     Machine::for_each_lease(record(), [&](const Lease& lease) {
-      unseen = unseen || (lease.until <= lane_.now() && !lease.graced && !lane_.saw_the_end_of(lease));
+      found = found || (lease.until <= lane_.now() && !lease.graced && !lane_.was_renewable(lease));
     });
-    return unseen;
+    return found;
   }
 
-  void learn_look() {
-    look_ = std::nullopt;
+  void learn_probing() {
+    probing_ = std::nullopt;
     Machine::for_each_lease(record(), [this](const Lease& lease) {
       if (lease.graced) return;
-      const Look look{watched_from(lease), look_every(lease.ttl)};
-      if (!look_) look_ = look;
-      look_->from = std::min(look_->from, look.from);
-      look_->every = std::min(look_->every, look.every);
+      const Probing needed{watched_from(lease), probe_interval(lease.ttl)};
+      if (!probing_) probing_ = needed;
+      probing_->from = std::min(probing_->from, needed.from);
+      probing_->every = std::min(probing_->every, needed.every);
     });
   }
 

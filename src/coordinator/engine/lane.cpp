@@ -3,6 +3,9 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <cassert>
+#include <iterator>
+#include <tuple>
 
 #include "base/kill_point.h"
 #include "base/reasons.h"
@@ -12,7 +15,7 @@ namespace syzygy::engine {
 namespace {
 
 // The retry interval after a failure. Shorter than the poll interval, so that recovery does not wait for a poll.
-constexpr Duration kProbe{500};
+constexpr Duration kRetryInterval{500};
 // Each conflict means that another daemon committed. After this many in a row, the commands fail with STORE_CONTENDED.
 constexpr int kAttemptsMax = 50;
 constexpr int kEvictionsPerTurn = 64;
@@ -20,6 +23,22 @@ constexpr int kEvictionsPerTurn = 64;
 constexpr Duration kIdleWake{100};
 // A sidecar's attempt to report outlasts a shorter stall.
 constexpr Duration kReportPatience{5'000};
+constexpr Instant kOutageOngoing{};
+
+bool has_version(const Slot& slot, const std::optional<store::Version>& version) {
+  return slot.loaded() && version && slot.version() == version;
+}
+
+bool is_busy(const Slot& slot) { return !slot.idle() || slot.is_scheduled || slot.is_renewing || slot.is_deferred; }
+
+void refuse_commands(Slot& slot, const Error& error) {
+  slot.refuse(error);
+  slot.serve_reads(&error);
+}
+
+Error retryable(std::string reason, std::string message, std::map<std::string, std::string> metadata = {}) {
+  return {ErrorCode::kUnavailable, std::move(reason), std::move(message), std::move(metadata), kRetryInterval};
+}
 
 // "engine.before_commit" and, for what this commit means, "engine.before_commit.ELECTED".
 void pass_kill_points([[maybe_unused]] const char* moment, [[maybe_unused]] const std::vector<Slot*>& slots) {
@@ -71,7 +90,7 @@ std::size_t Audience::announce(const Update& update) const {
 
 Lane::Lane(store::Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
            std::shared_ptr<StoreLiveness> liveness, std::shared_ptr<SeenVersions> seen, Audience& audience,
-           std::function<void(Moved)> route)
+           std::function<void(Changed)> route)
     : store_(store),
       options_(options),
       time_(time),
@@ -102,12 +121,10 @@ bool Lane::offer(Item& item) {
   const auto* command = std::get_if<ToTarget>(&item);
   return mailbox_.offer(item, command != nullptr && TargetMachine::is_renewal(command->command));
 }
-void Lane::put(Item item) { mailbox_.put(std::move(item)); }
-std::size_t Lane::queued() const { return mailbox_.size(); }
 
-std::string Lane::trouble() const {
-  const std::lock_guard lock(trouble_mutex_);
-  return trouble_;
+std::string Lane::outage_cause() const {
+  const std::lock_guard lock(outage_cause_mutex_);
+  return outage_cause_;
 }
 
 // ---- LaneSide ----
@@ -130,7 +147,7 @@ void Lane::wait_begins(WaitId id, Slot& slot, Steady deadline) {
 void Lane::wait_over(WaitId id) {
   const auto waiting = waits_.find(id);
   if (waiting == waits_.end()) return;
-  touch(*waiting->second.slot);
+  touched_.add(*waiting->second.slot);
   deadlines_.erase({waiting->second.deadline, id});
   waits_.erase(waiting);
 }
@@ -138,7 +155,7 @@ void Lane::wait_over(WaitId id) {
 // ---- the loop ----
 
 void Lane::run() {
-  while (!over()) {
+  while (!stopped()) {
     const std::optional<Steady> until = next_turn();
     mailbox_.take(items_, until, renewals_at_.has_value());
     turn_at(until);
@@ -146,7 +163,7 @@ void Lane::run() {
 }
 
 std::optional<Steady> Lane::due() {
-  if (over()) return std::nullopt;
+  if (stopped()) return std::nullopt;
   return mailbox_.ready(renewals_at_.has_value()) ? time_.steady() : next_turn();
 }
 
@@ -162,7 +179,7 @@ void Lane::turn_at(std::optional<Steady> expected) {
   boot_now_ = time_.boot();
   // This thread was paused, so it may have missed renewals that arrived in time.
   if (expected && steady_now_ > *expected + ClockWatch::kTolerance) grace_due_ = true;
-  if (expected && steady_now_ > *expected + kReportPatience) outage_ended_ = Instant{};
+  if (expected && steady_now_ > *expected + kReportPatience) outage_ended_ = kOutageOngoing;
   turn();
   items_.clear();
   // This turn took long, and meanwhile there may be renewals in the mailbox that came in time.
@@ -172,79 +189,76 @@ void Lane::turn_at(std::optional<Steady> expected) {
 std::optional<Steady> Lane::next_turn() const {
   std::optional<Steady> next;
   const auto at = [&](Steady when) { next = std::min(next.value_or(when), when); };
-  // While the store is unreachable, work that needs it waits for the probe.
+  // While the store is unreachable, work that needs it waits for the retry.
   if (!down_since_) {
-    if (!wakes_.empty()) at(wake_time());
+    if (!wakes_.empty()) at(to_steady(wakes_.begin()->at));
     if (poll_at_) at(*poll_at_);
-    if (const auto look = look_time()) at(*look);
+    if (const auto probe = probe_time()) at(*probe);
     if (grace_due_) at(steady_now_);
   }
   if (!deadlines_.empty()) at(deadlines_.begin()->first);
   if (renewals_at_) at(*renewals_at_);
-  if (probe_at_) at(*probe_at_);
+  if (retry_at_) at(*retry_at_);
   return next;
 }
 
 // Converts a store time to local time. A time in the past becomes now_at_.
-Steady Lane::when(Instant at) const { return now_at_ + std::max(Duration{0}, at - now_); }
+Steady Lane::to_steady(Instant at) const { return now_at_ + std::max(Duration{0}, at - now_); }
+// The store's time, without asking the store.
+Instant Lane::estimated_now() const { return now_ + std::chrono::duration_cast<Duration>(steady_now_ - now_at_); }
 
 // When the store must next be probed, so that leases near expiry can be expired. Usually the poll comes first.
-std::optional<Steady> Lane::look_time() const {
-  if (looks_.empty() || !store_.shared()) return std::nullopt;
-  const Instant now = now_ + std::chrono::duration_cast<Duration>(steady_now_ - now_at_);
+std::optional<Steady> Lane::probe_time() const {
+  if (probes_.empty() || !store_.shared()) return std::nullopt;
   std::optional<Duration> every;
-  for (const auto& [from, slot] : looks_) {
-    if (every && from > now) break;
-    if (const auto look = slot->look()) every = std::min(every.value_or(look->every), look->every);
+  for (const auto& [from, slot] : probes_) {
+    if (every && from > estimated_now()) break;
+    if (const auto probing = slot->probing()) every = std::min(every.value_or(probing->every), probing->every);
   }
   if (!every) return std::nullopt;
   const Duration since = boot_now_ - liveness_->last();
-  return std::max(when(looks_.begin()->at), steady_now_ + (*every - std::min(since, *every)));
+  return std::max(to_steady(probes_.begin()->at), steady_now_ + (*every - std::min(since, *every)));
 }
 
-bool Lane::saw_the_end_of(const Lease& lease) const {
+bool Lane::was_renewable(const Lease& lease) const {
   const Duration since = liveness_->seen_since(outage_survived(lease.ttl), now_at_boot_);
   return now_ - (now_at_boot_ - since) <= watched_from(lease);
 }
 
 // Reading a remote store's clock costs a command, so a turn without work for the store skips it.
 bool Lane::needs_store() const {
-  if (!store_.shared() || down_since_ || probe_at_ || grace_due_) return true;
+  if (!store_.shared() || down_since_ || retry_at_ || grace_due_) return true;
   if (route_ && (!poll_at_ || *poll_at_ <= steady_now_)) return true;
-  if (!work_.empty() || !moved_.empty() || !recovered_.empty()) return true;
-  if (!wakes_.empty() && wake_time() <= steady_now_) return true;
-  const auto look = look_time();
-  return look && *look <= steady_now_;
+  if (!scheduled_.empty() || !changed_.empty() || (startup_ && startup_->done)) return true;
+  return (!wakes_.empty() && to_steady(wakes_.begin()->at) <= steady_now_) || probe_is_due();
 }
 
 void Lane::turn() {
   Counters::add(counters_->turns);
   for (Item& item : items_) std::visit([this](auto& what) { take(what); }, item);
   if (renewals_at_ && (steady_now_ >= *renewals_at_ || stopping_)) {
-    for (Slot* slot : std::exchange(renewing_, {})) {
-      slot->in_renewing = false;
-      put_to_work(*slot);
-    }
+    for (Slot* slot : renewing_.take()) schedule(*slot);
     renewals_at_ = std::nullopt;
   }
   if (!needs_store()) {
     // Nothing in this turn needs the store.
-  } else if (store_is_up()) {
-    look_at_moved();
-    give_grace();
-    wake_due();
-    work_through();
+  } else if (reach_store()) {
+    reload_changed();
+    start_grace_period();  // before any fold, which could expire a lease
+    tick_due_slots();
+    process_slots();
     poll();
   } else {
-    work_through_without_store();
+    refuse_slots();
   }
   expire_waits();
   if (stopping_) end_all_waits();
-  finish_touched();
+  // These may destroy slots, so they come last.
+  update_touched();
   evict();
-  for (const auto& done : std::exchange(recovered_, {})) {
-    recovering_ = false;
-    done->set_value(recovery_error_ ? Result<void>(std::unexpected(*recovery_error_)) : Result<void>{});
+  if (startup_ && startup_->done) {
+    startup_->done->set_value(startup_->result);
+    startup_.reset();
   }
 }
 
@@ -270,72 +284,65 @@ Slot* Lane::slot_of(const std::string& key) {
   } else {
     return nullptr;
   }
-  slot->number = ++slots_made_;
+  slot->number = ++slots_created_;
   return slots_.emplace(key, std::move(slot)).first->second.get();
 }
 
-void Lane::touch(Slot& slot) {
-  if (std::exchange(slot.is_touched, true)) return;
-  touched_.push_back(&slot);
+void Lane::schedule(Slot& slot) {
+  scheduled_.add(slot);
+  touched_.add(slot);
 }
 
-void Lane::put_to_work(Slot& slot) {
-  if (std::exchange(slot.in_work, true)) return;
-  work_.push_back(&slot);
-  touch(slot);
+void Lane::defer(Slot& slot) {
+  schedule_retry();
+  deferred_.add(slot);
 }
 
-void Lane::put_off(Slot& slot) {
-  if (!probe_at_) probe_at_ = steady_now_ + std::min(kProbe, options_.poll);
-  if (std::exchange(slot.in_later, true)) return;
-  later_.push_back(&slot);
+void Lane::schedule_retry() {
+  if (!retry_at_) retry_at_ = steady_now_ + std::min(kRetryInterval, options_.poll);
 }
 
 void Lane::take(ToTarget& item) {
   TargetSlot& slot = target(item.name);
-  if (auto* attend = std::get_if<round::Attend>(&item.command)) {
-    // An estimate of the store's time is enough here, because presence leases are long.
-    const Instant now = now_ + std::chrono::duration_cast<Duration>(steady_now_ - now_at_);
-    if (slot.hears(*attend, item.done, now)) return;
-  }
+  // Most presence heartbeats are only buffered. An estimate of the time is enough, because their leases are long.
+  auto* attend = std::get_if<round::Attend>(&item.command);
+  if (attend != nullptr && slot.hears(*attend, item.done, estimated_now())) return;
   slot.add(std::move(item.command), {std::move(item.done), item.came});
-  if (!slot.only_renewals()) {
-    put_to_work(slot);
-    return;
-  }
+  if (!slot.only_renewals()) return schedule(slot);
+  // Renewals wait briefly, so that several share one commit.
   if (!renewals_at_) renewals_at_ = steady_now_ + std::min(options_.renew_window, options_.rounds.lease / 10);
-  if (!std::exchange(slot.in_renewing, true)) renewing_.push_back(&slot);
+  renewing_.add(slot);
 }
 
 void Lane::take(ToBarrier& item) {
   BarrierSlot& slot = barrier(item.name);
   slot.add(std::move(item.command), {std::move(item.done), item.id, item.deadline, std::move(item.place)});
-  put_to_work(slot);
+  schedule(slot);
 }
 
 void Lane::take(ReadTarget& item) {
   TargetSlot& slot = target(item.name);
   slot.get(std::move(item.done));
-  put_to_work(slot);
+  schedule(slot);
 }
 
 void Lane::take(WaitForTarget& item) {
   TargetSlot& slot = target(item.name);
   slot.get_after(item.id, item.deadline, std::move(item.wait));
-  put_to_work(slot);
+  schedule(slot);
 }
 
 void Lane::take(WatchTarget& item) {
   TargetSlot& slot = target(item.name);
   slot.watch(std::move(item.sink), std::move(item.epoch), item.after);
-  put_to_work(slot);
+  schedule(slot);
 }
 
 void Lane::take(Unwatch& item) {
   const auto found = slots_.find(std::string(kTargetPrefix) + item.name);
   if (found == slots_.end()) return;
-  sweeps_.push_back(found->second.get());
-  touch(*found->second);
+  sweeps_.push_back(&target(item.name));
+  touched_.add(*found->second);
 }
 
 void Lane::take(CancelWait& item) {
@@ -347,41 +354,25 @@ void Lane::take(CancelWait& item) {
   }
 }
 
-void Lane::take(Moved& item) {
-  const auto found = slots_.find(item.key);  // usually a hint about our own commit
-  const bool known =
-      found != slots_.end() && found->second->loaded() && item.version && found->second->version() == item.version;
-  if (!known) moved_.push_back(std::move(item));
+void Lane::take(Changed& item) {
+  const auto found = slots_.find(item.key);
+  if (found != slots_.end() && has_version(*found->second, item.version)) return;  // usually this lane's own commit
+  changed_.push_back(std::move(item));
 }
-void Lane::take(Recovered& item) { recovered_.push_back(std::move(item.done)); }
+
+void Lane::take(EndStartup& item) {
+  assert(startup_ && !startup_->done);
+  startup_->done = std::move(item.done);
+}
+
 void Lane::take(Stop&) { stopping_ = true; }
 
 // ---- store availability and time ----
 
-void Lane::store_failed(const Error& error) {
-  Counters::add(counters_->store_errors);
-  if (recovering_ && !recovery_error_) recovery_error_ = error;
-  if (error.code != ErrorCode::kUnavailable) return;
-  if (!down_since_) down_since_ = steady_now_;
-  probe_at_ = time_.steady() + std::min(kProbe, options_.poll);
-  const std::lock_guard lock(trouble_mutex_);
-  trouble_ = error.message;
-}
-
-Error Lane::unavailable(bool reached) const {
-  const std::string summary =
-      (reached ? "the store does not accept writes (" : "the store cannot be reached (") + trouble() + ")";
-  Error error{
-      ErrorCode::kUnavailable,
-      reasons::kStoreUnavailable,
-      summary + ", so it is not known whether this took effect; repeat the same request, with the same request id",
-      {{"summary", summary}},
-      kProbe};
-  return error;
-}
-
-bool Lane::store_is_up() {
-  if (down_since_ && steady_now_ < *probe_at_) return false;
+// Sets this turn's time, and ends an outage. Returns false if the store is unavailable.
+bool Lane::reach_store() {
+  assert(!down_since_ || retry_at_);
+  if (down_since_ && steady_now_ < *retry_at_) return false;
   const auto now = store_.now();
   if (!now) {
     store_failed(now.error());
@@ -390,208 +381,195 @@ bool Lane::store_is_up() {
   now_ = *now;
   now_at_ = steady_now_;
   now_at_boot_ = time_.boot();
-  suspect();
-  if (clock_.stepped(Duration{now_.ms}, time_.boot())) grace_due_ = true;
-  // The store's clock and the boot clock both run during a suspend, so neither reveals one. Check after reading now_,
-  // so that now_ cannot include an undetected suspend.
-  const Duration awake = std::chrono::duration_cast<Duration>(time_.steady().time_since_epoch());
-  if (sleep_.stepped(time_.boot(), awake)) {
-    grace_due_ = true;
-    outage_ended_ = Instant{};
-  }
-  const auto look = look_time();
-  if (down_since_ || (look && *look <= steady_now_)) {
-    // Only a read proves that the store is available; its clock does not.
-    if (const auto probe = read(std::string(kTargetPrefix)); !probe) {
-      store_failed(probe.error());
-      return false;
-    }
-  }
-  notice_outage();
+  detect_failover();
+  detect_clock_jumps();  // after reading now_, so that now_ cannot include an undetected suspend
+  // Only a read proves that the store is available; its clock does not.
+  if ((down_since_ || probe_is_due()) && !read(std::string(kTargetPrefix))) return false;
+  update_outage_end();  // while down_since_ is still set
   if (down_since_) {
     if (steady_now_ - *down_since_ > ClockWatch::kTolerance) grace_due_ = true;
     down_since_ = std::nullopt;
-    const std::lock_guard lock(trouble_mutex_);
-    trouble_.clear();
+    const std::lock_guard lock(outage_cause_mutex_);
+    outage_cause_.clear();
   }
-  if (probe_at_ && steady_now_ >= *probe_at_) {
-    probe_at_ = std::nullopt;
-    for (Slot* slot : std::exchange(later_, {})) {
-      slot->in_later = false;
-      put_to_work(*slot);
-    }
+  if (retry_at_ && steady_now_ >= *retry_at_) {
+    retry_at_ = std::nullopt;
+    for (Slot* slot : deferred_.take()) schedule(*slot);
   }
   return true;
 }
 
-// Reports could not be stored before this daemon started, while it was paused, or while the store was unavailable. The
-// store's other lanes may be the only ones that saw that.
-void Lane::notice_outage() {
-  const Duration gap_ended = liveness_->seen_since(kReportPatience + options_.poll, now_at_boot_);
-  if (std::exchange(gap_ended_, gap_ended) != gap_ended && now_at_boot_ - gap_ended < options_.rounds.report_retry &&
-      outage_ended_ != Instant{}) {
-    outage_ended_ = std::max(outage_ended_, now_ - std::max(now_at_boot_ - gap_ended, Duration{0}));
-  }
-  if (outage_ended_ == Instant{} || down_since_) outage_ended_ = now_;
-  outage_ended_ = std::min(outage_ended_, now_);  // the store's clock may have jumped back
-}
-
-void Lane::learn_format(Moved moved) {
-  const auto loaded = read(moved.key);
-  if (!loaded) {
-    store_failed(loaded.error());
-    return look_again(std::move(moved));
-  }
-  if (*loaded) counters_->raise_format(parse_format((*loaded)->bytes));
-}
-
 // If the store failed over or was reset, acknowledged writes may be missing. Compare every cached record, and pause
 // elections so that clients can report newer state than this daemon saw.
-void Lane::suspect() {
-  const std::string life = store_.epoch() + " " + store_.lineage();
-  const std::string before = std::exchange(life_, life);
-  if (before.empty() || before == life) return;
+void Lane::detect_failover() {
+  const std::string before = std::exchange(store_identity_, store_.epoch() + " " + store_.lineage());
+  if (before.empty() || before == store_identity_) return;
   quiet_until_ = now_ + options_.rounds.lease;
   for (const auto& [key, slot] : slots_) {
-    if (slot->loaded()) moved_.push_back(Moved{key, std::nullopt});
+    if (slot->loaded()) changed_.push_back(Changed{key, std::nullopt});
   }
   grace_due_ = true;
 }
 
+void Lane::detect_clock_jumps() {
+  if (clock_.stepped(Duration{now_.ms}, time_.boot())) grace_due_ = true;
+  // The store's clock and the boot clock both run during a suspend, so only the steady clock reveals one.
+  const Duration awake = std::chrono::duration_cast<Duration>(time_.steady().time_since_epoch());
+  if (sleep_.stepped(time_.boot(), awake)) {
+    grace_due_ = true;
+    outage_ended_ = kOutageOngoing;
+  }
+}
+
+// Reports could not be stored before this daemon started, while it was paused, or while the store was unavailable.
+void Lane::update_outage_end() {
+  const Duration gap_ended = liveness_->seen_since(kReportPatience + options_.poll, now_at_boot_);
+  const bool is_new_gap = std::exchange(gap_ended_, gap_ended) != gap_ended;
+  const Duration gap_age = now_at_boot_ - gap_ended;
+  if (outage_ended_ == kOutageOngoing || down_since_) {
+    outage_ended_ = now_;
+  } else if (is_new_gap && gap_age < options_.rounds.report_retry) {
+    outage_ended_ = std::max(outage_ended_, now_ - gap_age);  // perhaps only other lanes saw it
+  }
+  outage_ended_ = std::min(outage_ended_, now_);  // the store's clock may have jumped back
+}
+
+void Lane::store_failed(const Error& error) {
+  Counters::add(counters_->store_errors);
+  fail_startup(error);
+  if (error.code != ErrorCode::kUnavailable) return;
+  if (!down_since_) down_since_ = steady_now_;
+  retry_at_ = time_.steady() + std::min(kRetryInterval, options_.poll);  // from now: the call may have taken long
+  const std::lock_guard lock(outage_cause_mutex_);
+  outage_cause_ = error.message;
+}
+
+void Lane::fail_startup(const Error& error) {
+  if (startup_ && startup_->result) startup_->result = std::unexpected(error);
+}
+
+Error Lane::unavailable(StoreFault fault) const {
+  const char* what =
+      fault == StoreFault::kReadOnly ? "the store does not accept writes (" : "the store cannot be reached (";
+  const std::string summary = what + outage_cause() + ")";
+  return retryable(
+      reasons::kStoreUnavailable,
+      summary + ", so it is not known whether this took effect; repeat the same request, with the same request id",
+      {{"summary", summary}});
+}
+
+// ---- loading ----
+
 Result<std::optional<store::Loaded>> Lane::read(const std::string& key) {
   const Duration sent = time_.boot();
   auto loaded = store_.load(key);
-  if (loaded) liveness_->answered(sent, time_.boot());
+  if (loaded) {
+    liveness_->answered(sent, time_.boot());
+  } else {
+    store_failed(loaded.error());
+  }
   return loaded;
 }
 
-Result<void> Lane::load(Slot& slot, bool hinted) {
-  touch(slot);
+// Fails if the store does, or if the record cannot be decoded. Only the latter freezes the slot.
+Result<void> Lane::load(Slot& slot, Slot::LoadCause cause) {
+  touched_.add(slot);
   auto loaded = read(slot.key());
-  if (!loaded) {
-    store_failed(loaded.error());
-    return std::unexpected(std::move(loaded.error()));
-  }
-  return slot.take(*std::move(loaded), hinted);
-}
-
-// Retries later. The poll has already recorded this version and will not report it again.
-void Lane::look_again(Moved moved) {
-  if (!probe_at_) probe_at_ = steady_now_ + std::min(kProbe, options_.poll);
-  const auto waits = std::ranges::find(moved_, moved.key, &Moved::key);
-  if (waits == moved_.end()) {
-    moved_.push_back(std::move(moved));
-  } else {
-    waits->version = std::move(moved.version);
-  }
+  if (!loaded) return std::unexpected(std::move(loaded.error()));
+  return slot.take(*std::move(loaded), cause);
 }
 
 // Loads the records that another user of the store changed or, at startup, all records.
-void Lane::look_at_moved() {
-  std::vector<Moved> moved = std::exchange(moved_, {});
-  for (std::size_t i = 0; i < moved.size(); ++i) {
-    if (down_since_) {  // the previous item failed and is back in moved_
-      moved_.insert(moved_.end(), std::make_move_iterator(moved.begin() + static_cast<std::ptrdiff_t>(i)),
-                    std::make_move_iterator(moved.end()));
-      return;
-    }
-    if (moved[i].key == kFormatKey) {
-      learn_format(std::move(moved[i]));
-      continue;
-    }
-    Slot* slot = slot_of(moved[i].key);
-    if (slot == nullptr || slot->frozen()) continue;
-    if (slot->loaded() && moved[i].version && slot->version() == moved[i].version) continue;
-    const auto taken = load(*slot, !recovering_);
-    if (slot->has_commands()) put_to_work(*slot);  // the record regressed
-    if (!taken && !slot->frozen()) {               // the read failed, but local watchers still need the change
-      look_again(std::move(moved[i]));
-      continue;
-    }
-    // A record from a newer version stops the startup. A damaged record freezes only its own target.
-    if (!taken && recovering_ && taken.error().reason == reasons::kRecordNewer && !recovery_error_) {
-      recovery_error_ = taken.error();
-    }
-    if (recovering_ && !slot->frozen() && slot->wake_at()) {
-      slot->grace(options_.boot);
-      put_to_work(*slot);
+void Lane::reload_changed() {
+  for (Changed& change : std::exchange(changed_, {})) {
+    if (down_since_) {
+      changed_.push_back(std::move(change));  // an earlier read in this loop failed
+    } else if (change.key == kFormatKey) {
+      reload_format(std::move(change));
+    } else {
+      reload_record(std::move(change));
     }
   }
 }
 
-// Extends each lease by one full term, because renewals may have been missed.
-void Lane::give_grace() {
-  if (!std::exchange(grace_due_, false) || recovering_) return;
-  grace_ = new_grace();
+void Lane::reload_format(Changed change) {
+  const auto loaded = read(change.key);
+  if (!loaded) return reload_later(std::move(change));
+  if (*loaded) counters_->raise_format(parse_format((*loaded)->bytes));
+}
+
+void Lane::reload_record(Changed change) {
+  Slot* slot = slot_of(change.key);
+  if (slot == nullptr || slot->frozen() || has_version(*slot, change.version)) return;
+  const auto loaded = load(*slot, startup_ ? Slot::LoadCause::kNeeded : Slot::LoadCause::kChangedElsewhere);
+  if (slot->has_commands()) schedule(*slot);  // the record regressed
+  if (slot->frozen()) {
+    // A record from a newer version stops the startup. A damaged record freezes only its own target.
+    if (!loaded && loaded.error().reason == reasons::kRecordNewer) fail_startup(loaded.error());
+  } else if (!loaded) {
+    reload_later(std::move(change));  // local watchers still need the change
+  } else if (startup_ && slot->wake_at()) {
+    slot->extend_leases(options_.boot);  // their holders could not renew while this daemon was down
+    schedule(*slot);
+  }
+}
+
+// The poll has already recorded this version and will not report it again.
+void Lane::reload_later(Changed change) {
+  schedule_retry();
+  const auto queued = std::ranges::find(changed_, change.key, &Changed::key);
+  if (queued == changed_.end()) return changed_.push_back(std::move(change));
+  queued->version = std::move(change.version);
+}
+
+// ---- leases ----
+
+// Until the period ends, each record has its leases extended by one full term before it is next folded. That includes
+// records that are unknown or have no lease now, because leases that another daemon granted are affected too.
+void Lane::start_grace_period() {
+  if (!std::exchange(grace_due_, false) || startup_) return;  // reload_record() extends the leases at startup
+  grace_id_ = new_grace();
   grace_until_ = steady_now_ + std::max(options_.rounds.lease, options_.rounds.lease_unfenced);
-  for (const auto& [at, slot] : wakes_) put_to_work(*slot);
+  for (const auto& [at, slot] : wakes_) schedule(*slot);
 }
 
-// A record that was unknown or had no lease when grace was given gets it before any lease expires: leases that another
-// daemon granted meanwhile are affected too.
-void Lane::pass_grace_on(Slot& slot) {
-  if (steady_now_ >= grace_until_ || slot.grace_given == grace_) return;
-  slot.grace_given = grace_;
-  slot.grace(grace_);
+void Lane::extend_leases_once(Slot& slot) {
+  if (steady_now_ >= grace_until_ || slot.grace_given == grace_id_) return;
+  slot.grace_given = grace_id_;
+  slot.extend_leases(grace_id_);
 }
 
-void Lane::wake_due() {
+void Lane::tick_due_slots() {
   for (const auto& [at, slot] : wakes_) {
     if (at > now_) break;
     slot->tick();
-    put_to_work(*slot);
+    schedule(*slot);
   }
 }
 
 // ---- fold, commit, release ----
 
-void Lane::refuse(Slot& slot, const Error& error) {
-  slot.refuse(error);
-  slot.serve_reads(&error);
-}
-
-void Lane::work_through() {
-  std::vector<Slot*> open = std::exchange(work_, {});
-  for (Slot* slot : open) slot->in_work = false;
-  std::vector<Slot*> folded;
-  std::vector<Slot*> stale;
-  std::vector<store::Change> changes;
+// Folds the scheduled slots and commits their changes in one call. Repeats for those whose record was outdated.
+void Lane::process_slots() {
+  std::vector<Slot*> open = scheduled_.take();
   for (int attempt = 0; !open.empty(); ++attempt) {
-    folded.clear();
-    changes.clear();
-    stale.clear();
+    std::vector<Slot*> folded;
+    std::vector<store::Change> changes;  // one for each of `folded`
+    std::vector<Slot*> stale;
     for (Slot* slot : open) {
-      if (!slot->loaded()) {
-        if (down_since_) {
-          refuse(*slot, unavailable());
-          put_off(*slot);
-          continue;
-        }
-        if (auto loaded = load(*slot, false); !loaded && !slot->frozen()) {
-          const bool away = loaded.error().code == ErrorCode::kUnavailable;
-          refuse(*slot, away ? unavailable() : loaded.error());
-          if (away || !slot->idle()) put_off(*slot);
-          continue;
-        }
-      }
-      if (attempt == kAttemptsMax) {
-        Error error{ErrorCode::kUnavailable,
-                    "STORE_CONTENDED",
-                    "another daemon kept changing the same record; retry the same request",
-                    {},
-                    kProbe};
-        refuse(*slot, error);
-        put_off(*slot);
-        continue;
-      }
-      pass_grace_on(*slot);
+      if (!prepare_fold(*slot, attempt)) continue;
       Slot::Folded fold = slot->fold();
-      if (fold.kind == Slot::Folded::Kind::kChanged) {
-        folded.push_back(slot);
-        changes.push_back(std::move(fold.change));
-      } else {
-        if (fold.kind == Slot::Folded::Kind::kUnchanged && !settle_unchanged(*slot)) stale.push_back(slot);
-        slot->serve_reads(nullptr);
+      switch (fold.kind) {
+        case Slot::Folded::Kind::kChanged:  // its reads wait for the commit
+          folded.push_back(slot);
+          changes.push_back(std::move(fold.change));
+          break;
+        case Slot::Folded::Kind::kUnchanged:
+          settle_unchanged(*slot, stale);
+          [[fallthrough]];
+        case Slot::Folded::Kind::kNothing:
+          slot->serve_reads(nullptr);
+          break;
       }
     }
     open = changes.empty() ? std::vector<Slot*>{} : commit(folded, changes);
@@ -599,98 +577,112 @@ void Lane::work_through() {
   }
 }
 
-// A reply that changes nothing is not validated by a commit. On a shared store, reread the record instead; otherwise a
-// party that joined through another daemon would be reported as unknown. Returns false if the slot must be folded again
-// on a newer record.
-bool Lane::settle_unchanged(Slot& slot) {
-  if (store_.shared()) {
-    auto loaded = read(slot.key());
-    if (!loaded) {
-      store_failed(loaded.error());
-      refuse(slot, loaded.error().code == ErrorCode::kUnavailable ? unavailable() : loaded.error());
-      put_off(slot);
-      return true;
+// Returns false if the slot cannot be folded now. Its commands have then been refused.
+bool Lane::prepare_fold(Slot& slot, int attempt) {
+  if (!slot.loaded()) {
+    if (down_since_) {  // it failed earlier in this turn; do not wait for it once per slot
+      refuse_and_defer(slot, unavailable());
+      return false;
     }
-    const auto version = *loaded ? std::optional((*loaded)->version) : std::nullopt;
-    if (version != slot.version()) {
-      [[maybe_unused]] const auto taken =
-          slot.take(*std::move(loaded), false);  // a damaged one freezes the slot, and fold() says so
+    if (const auto loaded = load(slot, Slot::LoadCause::kNeeded); !loaded && !slot.frozen()) {
+      const bool is_outage = loaded.error().code == ErrorCode::kUnavailable;
+      refuse_commands(slot, is_outage ? unavailable() : loaded.error());
+      if (is_outage || !slot.idle()) defer(slot);  // after another error, only for the sake of its waiters and timers
       return false;
     }
   }
-  slot.settle();
+  if (attempt == kAttemptsMax) {
+    refuse_and_defer(
+        slot, retryable("STORE_CONTENDED", "another daemon kept changing the same record; retry the same request"));
+    return false;
+  }
+  extend_leases_once(slot);
   return true;
+}
+
+// A reply that changes nothing is not validated by a commit. On a shared store, reread the record instead; otherwise a
+// party that joined through another daemon would be reported as unknown. Adds the slot to `stale` if it was outdated.
+void Lane::settle_unchanged(Slot& slot, std::vector<Slot*>& stale) {
+  if (!store_.shared()) return slot.settle();
+  auto loaded = read(slot.key());
+  if (!loaded) {
+    return refuse_and_defer(slot, loaded.error().code == ErrorCode::kUnavailable ? unavailable() : loaded.error());
+  }
+  const auto version = *loaded ? std::optional((*loaded)->version) : std::nullopt;
+  if (version == slot.version()) return slot.settle();
+  std::ignore = slot.take(*std::move(loaded), Slot::LoadCause::kNeeded);
+  stale.push_back(&slot);
 }
 
 // Returns the slots that must be folded again on the current stored record.
 std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes) {
+  assert(folded.size() == changes.size());
   pass_kill_points("engine.before_commit", folded);
   for (Slot* slot : folded) ++slot->attempts;
-  const Steady began = time_.steady();
-  const Duration sent = time_.boot();
-  const auto results = store_.commit(changes);
-  if (results && std::ranges::any_of(*results, [](const store::CommitResult& r) {
-        return r.outcome != store::CommitOutcome::kUnknown;
-      }))
-    liveness_->answered(sent, time_.boot());
-  counters_->committed_in(static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::microseconds>(time_.steady() - began).count()));
-
-  if (!results) {
-    const Error& error = results.error();
-    const bool all_alike = error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kResourceExhausted;
-    if (!all_alike && changes.size() > 1) {
-      // The store rejected one of the changes. Commit them separately so that the others succeed.
-      std::vector<Slot*> again;
-      for (std::size_t i = 0; i < changes.size(); ++i) {
-        const auto more = commit({folded[i]}, {changes[i]});
-        again.insert(again.end(), more.begin(), more.end());
-      }
-      return again;
-    }
-    store_failed(error);
-    const bool reached = store::takes_no_writes(error);
-    if (reached) liveness_->refused(time_.boot());
-    for (Slot* slot : folded) {
-      refuse(*slot, error.code == ErrorCode::kUnavailable ? unavailable(reached) : error);
-      put_off(*slot);
-    }
-    return {};
-  }
-
+  const auto results = write(changes);
+  if (!results) return commit_failed(folded, changes, results.error());
   pass_kill_points("engine.after_commit", folded);
   pass_kill_points("engine.before_reply", folded);
   Counters::add(counters_->commits);
   std::vector<Slot*> again;
   for (std::size_t i = 0; i < folded.size(); ++i) {
+    Slot& slot = *folded[i];
     const store::CommitResult& result = (*results)[i];
     if (result.outcome == store::CommitOutcome::kCommitted) {
       Counters::add(counters_->committed_records);
-      folded[i]->committed(result.version);
-      folded[i]->serve_reads(nullptr);
+      slot.committed(result.version);
+      slot.serve_reads(nullptr);
       continue;
     }
+    // If an unknown commit did happen, the next fold recognises its requests as repeated.
     const bool conflict = result.outcome == store::CommitOutcome::kConflict;
     Counters::add(conflict ? counters_->conflicts : counters_->unknown_commits);
-    folded[i]->unload();
-    if (result.held) {
-      [[maybe_unused]] const auto taken =
-          folded[i]->take(result.held, false);  // a damaged one freezes the slot, and fold() says so
-    }
-    again.push_back(folded[i]);
+    slot.unload();
+    if (result.held) std::ignore = slot.take(result.held, Slot::LoadCause::kNeeded);
+    again.push_back(&slot);
   }
   return again;
 }
 
-// Fails commands and reads immediately. Waits and watches stay open.
-void Lane::work_through_without_store() {
-  const Error error = unavailable();
-  for (Slot* slot : std::exchange(work_, {})) {
-    slot->in_work = false;
-    refuse(*slot, error);
-    put_off(*slot);
+Result<std::vector<store::CommitResult>> Lane::write(const std::vector<store::Change>& changes) {
+  const Steady began = time_.steady();
+  const Duration sent = time_.boot();
+  auto results = store_.commit(changes);
+  const auto is_known = [](const store::CommitResult& r) { return r.outcome != store::CommitOutcome::kUnknown; };
+  if (results && std::ranges::any_of(*results, is_known)) liveness_->answered(sent, time_.boot());
+  counters_->committed_in(static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::microseconds>(time_.steady() - began).count()));
+  return results;
+}
+
+// Returns as commit() does.
+std::vector<Slot*> Lane::commit_failed(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes,
+                                       const Error& error) {
+  const bool affects_all = error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kResourceExhausted;
+  if (!affects_all && changes.size() > 1) {
+    // The store rejected one of the changes. Commit them separately so that the others succeed.
+    std::vector<Slot*> again;
+    for (std::size_t i = 0; i < changes.size(); ++i)
+      std::ranges::copy(commit({folded[i]}, {changes[i]}), std::back_inserter(again));
+    return again;
   }
-  if (!recovered_.empty() && !recovery_error_) recovery_error_ = error;
+  store_failed(error);
+  const StoreFault fault = store::takes_no_writes(error) ? StoreFault::kReadOnly : StoreFault::kUnreachable;
+  if (fault == StoreFault::kReadOnly) liveness_->refused(time_.boot());
+  for (Slot* slot : folded) refuse_and_defer(*slot, error.code == ErrorCode::kUnavailable ? unavailable(fault) : error);
+  return {};
+}
+
+// Fails commands and reads. Waits, watches and the engine's own commands stay for the retry.
+void Lane::refuse_and_defer(Slot& slot, const Error& error) {
+  refuse_commands(slot, error);
+  defer(slot);
+}
+
+void Lane::refuse_slots() {
+  const Error error = unavailable();
+  for (Slot* slot : scheduled_.take()) refuse_and_defer(*slot, error);
+  if (startup_ && startup_->done) fail_startup(error);
 }
 
 void Lane::expire_waits() {
@@ -706,11 +698,7 @@ void Lane::expire_waits() {
 }
 
 void Lane::end_all_waits() {
-  const Error error{ErrorCode::kUnavailable,
-                    "SHUTTING_DOWN",
-                    "this daemon is shutting down; try again, or use another daemon",
-                    {},
-                    kProbe};
+  const Error error = retryable("SHUTTING_DOWN", "this daemon is shutting down; try again, or use another daemon");
   for (const auto& [key, slot] : slots_) slot->end_waits(error);
 }
 
@@ -724,13 +712,10 @@ void Lane::poll() {
   for (;;) {
     const Duration sent = time_.boot();
     const auto page = store_.scan({}, after, kScanPage);  // targets and barriers with one command
-    if (!page) {
-      store_failed(page.error());
-      return;
-    }
+    if (!page) return store_failed(page.error());
     liveness_->answered(sent, time_.boot());
     for (const store::Listed& listed : *page) {
-      if (seen_->note(listed.key, listed.version)) route_(Moved{listed.key, listed.version});
+      if (seen_->note(listed.key, listed.version)) route_(Changed{listed.key, listed.version});
     }
     if (page->size() < kScanPage) break;
     after = page->back().key;
@@ -746,52 +731,49 @@ void Lane::arm(std::set<Wake>& in, std::optional<Instant>& armed, std::optional<
   armed = at;
 }
 
-void Lane::finish_touched() {
-  for (Slot* slot : std::exchange(sweeps_, {})) static_cast<TargetSlot*>(slot)->sweep_closed_sinks();
-  for (Slot* slot : std::exchange(touched_, {})) {
-    slot->is_touched = false;
+void Lane::update_touched() {
+  for (TargetSlot* slot : std::exchange(sweeps_, {})) slot->sweep_closed_sinks();
+  for (Slot* slot : touched_.take()) {
     if (store_.shared() && slot->loaded()) seen_->note(slot->key(), slot->version());
 
     std::optional<Instant> wake = slot->wake_at();
     if (wake && *wake <= now_) wake = now_ + kIdleWake;
     arm(wakes_, slot->armed, wake, *slot);
-    arm(looks_, slot->looked_from, slot->look() ? std::optional(slot->look()->from) : std::nullopt, *slot);
+    arm(probes_, slot->probed_from, slot->probing() ? std::optional(slot->probing()->from) : std::nullopt, *slot);
 
-    if (slot->cached) {
-      cached_bytes_ -= slot->counted_bytes;
-      cached_.erase(slot->cached_at);
-      slot->cached = false;
-    }
+    uncache(*slot);
     if (slot->loaded() && slot->version()) {
-      slot->counted_bytes = slot->bytes();
-      cached_bytes_ += slot->counted_bytes;
-      slot->cached_at = cached_.insert(cached_.end(), slot);
-      slot->cached = true;
+      slot->cached = cached_.insert(cached_.end(), {slot, slot->bytes()});
+      cached_bytes_ += slot->bytes();
     } else {
-      forget(*slot);
+      drop_if_unused(*slot);
     }
   }
 }
 
-// Drops an idle slot. A slot with a pending wake-up stays, without its record.
-void Lane::forget(Slot& slot) {
-  if (!slot.idle() || slot.armed || slot.looked_from || slot.in_work || slot.in_renewing || slot.in_later) return;
-  slots_.erase(std::string(slot.key()));
+void Lane::uncache(Slot& slot) {
+  if (!slot.cached) return;
+  cached_bytes_ -= (*slot.cached)->bytes;
+  cached_.erase(*std::exchange(slot.cached, std::nullopt));
+}
+
+// A slot with a pending wake-up stays, without its record.
+void Lane::drop_if_unused(Slot& slot) {
+  assert(!slot.cached && !slot.is_touched);
+  if (!is_busy(slot) && !slot.armed && !slot.probed_from) slots_.erase(std::string(slot.key()));
 }
 
 void Lane::evict() {
   for (int n = 0; n < kEvictionsPerTurn && cached_bytes_ > options_.cache_bytes_max && !cached_.empty(); ++n) {
-    Slot* slot = cached_.front();
-    if (!slot->idle() || slot->in_work || slot->in_renewing || slot->in_later) {
+    Slot& slot = *cached_.front().slot;
+    if (is_busy(slot)) {
       cached_.splice(cached_.end(), cached_, cached_.begin());
       continue;
     }
-    cached_.pop_front();
-    slot->cached = false;
-    cached_bytes_ -= slot->counted_bytes;
-    slot->unload();
-    slot->shrink();
-    forget(*slot);
+    uncache(slot);
+    slot.unload();
+    slot.shrink();
+    drop_if_unused(slot);
   }
 }
 

@@ -2,7 +2,7 @@
 //
 // Each turn takes all queued items, reads the store's clock once, loads missing records, folds, commits everything in
 // one call and sends the replies. After a conflict or an unknown commit it repeats with the same commands. While the
-// store is unreachable, commands are rejected immediately, waits stay open, and a probe checks for recovery.
+// store is unreachable, commands are rejected immediately, waits stay open, and the lane retries at an interval.
 #pragma once
 
 #include <atomic>
@@ -69,18 +69,18 @@ struct CancelWait {
   WaitId id = 0;
 };
 // Another user of the store changed `key`, or it was found at startup.
-struct Moved {
+struct Changed {
   std::string key;
   std::optional<store::Version> version;
 };
-// Completes when all earlier items have been processed, with the store's error if one failed.
-struct Recovered {
+// Sent once. Completes when all earlier items have been processed, with the store's error if one failed.
+struct EndStartup {
   std::shared_ptr<std::promise<Result<void>>> done;
 };
 struct Stop {};
 
-using Item = std::variant<ToTarget, ToBarrier, ReadTarget, WaitForTarget, WatchTarget, Unwatch, CancelWait, Moved,
-                          Recovered, Stop>;
+using Item = std::variant<ToTarget, ToBarrier, ReadTarget, WaitForTarget, WatchTarget, Unwatch, CancelWait, Changed,
+                          EndStartup, Stop>;
 
 // The watchers of all targets. Shared by the lanes.
 class Audience {
@@ -105,7 +105,7 @@ class Lane final : public LaneSide {
   // poll. All lanes of an engine share `liveness` and `seen`.
   Lane(store::Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
        std::shared_ptr<StoreLiveness> liveness, std::shared_ptr<SeenVersions> seen, Audience& audience,
-       std::function<void(Moved)> route);
+       std::function<void(Changed)> route);
   ~Lane() override;
 
   void start();
@@ -116,15 +116,15 @@ class Lane final : public LaneSide {
   std::optional<Steady> due();
   void turn_now();
   // Whether all items queued before Stop are done.
-  [[nodiscard]] bool over() const { return stopping_ && mailbox_.size() == 0; }
+  [[nodiscard]] bool stopped() const { return stopping_ && mailbox_.size() == 0; }
 
   // Returns false, leaving `item` unchanged, if the mailbox is full.
   bool offer(Item& item);
-  void put(Item item);
+  void put(Item item) { mailbox_.put(std::move(item)); }
 
-  [[nodiscard]] std::size_t queued() const;
+  [[nodiscard]] std::size_t queued() const { return mailbox_.size(); }
   // Why the store is unavailable; empty if it is available.
-  [[nodiscard]] std::string trouble() const;
+  [[nodiscard]] std::string outage_cause() const;
 
  private:
   // Ties go to the older slot, so that the order never depends on addresses.
@@ -136,6 +136,29 @@ class Lane final : public LaneSide {
     }
   };
 
+  // Slots in the order of their arrival, each at most once. `kQueued` is the slot's flag for this queue.
+  template <bool Slot::* kQueued>
+  class Queue {
+   public:
+    void add(Slot& slot) {
+      if (!std::exchange(slot.*kQueued, true)) slots_.push_back(&slot);
+    }
+    std::vector<Slot*> take() {
+      for (Slot* slot : slots_) slot->*kQueued = false;
+      return std::exchange(slots_, {});
+    }
+    [[nodiscard]] bool empty() const { return slots_.empty(); }
+
+   private:
+    std::vector<Slot*> slots_;
+  };
+
+  struct Startup {
+    std::shared_ptr<std::promise<Result<void>>> done;  // set by EndStartup
+    Result<void> result;                               // the first error
+  };
+  enum class StoreFault : std::uint8_t { kUnreachable, kReadOnly };
+
   // ---- LaneSide ----
   store::Store& store() override { return store_; }
   const Options& options() const override { return options_; }
@@ -143,7 +166,7 @@ class Lane final : public LaneSide {
   Counters& counters() override { return *counters_; }
   Instant now() const override { return now_; }
   Steady steady_now() const override { return steady_now_; }
-  bool saw_the_end_of(const Lease& lease) const override;
+  bool was_renewable(const Lease& lease) const override;
   std::string new_grace() override { return options_.boot + "/" + std::to_string(++graces_); }
   void announce(const Update& update) override;
   void wait_begins(WaitId id, Slot& slot, Steady deadline) override;
@@ -151,9 +174,10 @@ class Lane final : public LaneSide {
 
   void run();
   std::optional<Steady> next_turn() const;
-  [[nodiscard]] Steady when(Instant at) const;
-  [[nodiscard]] Steady wake_time() const { return when(wakes_.begin()->at); }
-  [[nodiscard]] std::optional<Steady> look_time() const;
+  [[nodiscard]] Steady to_steady(Instant at) const;
+  [[nodiscard]] Instant estimated_now() const;
+  [[nodiscard]] std::optional<Steady> probe_time() const;
+  [[nodiscard]] bool probe_is_due() const { return probe_time().value_or(Steady::max()) <= steady_now_; }
   static void arm(std::set<Wake>& in, std::optional<Instant>& armed, std::optional<Instant> at, Slot& slot);
   [[nodiscard]] bool needs_store() const;
   void turn_at(std::optional<Steady> expected);
@@ -165,81 +189,89 @@ class Lane final : public LaneSide {
   void take(WatchTarget& item);
   void take(Unwatch& item);
   void take(CancelWait& item);
-  void take(Moved& item);
-  void take(Recovered& item);
+  void take(Changed& item);
+  void take(EndStartup& item);
   void take(Stop& item);
-  void touch(Slot& slot);
-  void put_to_work(Slot& slot);
-  void put_off(Slot& slot);
-  void look_again(Moved moved);
+  void schedule(Slot& slot);
+  void defer(Slot& slot);
+  void schedule_retry();
   TargetSlot& target(const std::string& name);
   BarrierSlot& barrier(const std::string& name);
   Slot* slot_of(const std::string& key);
 
-  bool store_is_up();
-  Result<std::optional<store::Loaded>> read(const std::string& key);
-  void suspect();
-  void notice_outage();
-  void learn_format(Moved moved);
-  void look_at_moved();
-  void give_grace();
-  void pass_grace_on(Slot& slot);
-  void wake_due();
-  void work_through();
-  void work_through_without_store();
-  Result<void> load(Slot& slot, bool hinted);
-  std::vector<Slot*> commit(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes);
-  bool settle_unchanged(Slot& slot);
-  void refuse(Slot& slot, const Error& error);
-  void expire_waits();
-  void poll();
-  void finish_touched();
-  void forget(Slot& slot);
-  void evict();
-  void end_all_waits();
-
+  bool reach_store();
+  void detect_failover();
+  void detect_clock_jumps();
+  void update_outage_end();
   void store_failed(const Error& error);
-  [[nodiscard]] Error unavailable(bool reached = false) const;
+  void fail_startup(const Error& error);
+  [[nodiscard]] Error unavailable(StoreFault fault = StoreFault::kUnreachable) const;
+
+  Result<std::optional<store::Loaded>> read(const std::string& key);
+  Result<void> load(Slot& slot, Slot::LoadCause cause);
+  void reload_changed();
+  void reload_format(Changed change);
+  void reload_record(Changed change);
+  void reload_later(Changed change);
+  void start_grace_period();
+  void extend_leases_once(Slot& slot);
+  void tick_due_slots();
+
+  void process_slots();
+  bool prepare_fold(Slot& slot, int attempt);
+  void settle_unchanged(Slot& slot, std::vector<Slot*>& stale);
+  std::vector<Slot*> commit(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes);
+  std::vector<Slot*> commit_failed(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes,
+                                   const Error& error);
+  Result<std::vector<store::CommitResult>> write(const std::vector<store::Change>& changes);
+  void refuse_and_defer(Slot& slot, const Error& error);
+  void refuse_slots();
+  void expire_waits();
+  void end_all_waits();
+  void poll();
+  void update_touched();
+  void uncache(Slot& slot);
+  void drop_if_unused(Slot& slot);
+  void evict();
 
   store::Store& store_;
   const Options options_;
-  std::string life_;                      // the store's epoch and lineage, as last seen
-  Instant quiet_until_;                   // elections are paused until then, because life_ changed
-  Instant outage_ended_;                  // see round::Settings. 0: it ends at the next contact with the store
+  std::string store_identity_;            // the store's epoch and lineage, as last seen
+  Instant quiet_until_;                   // elections are paused until then, because store_identity_ changed
+  Instant outage_ended_;                  // see round::Settings; kOutageOngoing until the next contact with the store
   Duration gap_ended_ = Duration::min();  // of the last gap in liveness_ that outage_ended_ accounts for
   const Clock& time_;
   const std::shared_ptr<Counters> counters_;
   const std::shared_ptr<StoreLiveness> liveness_;
   const std::shared_ptr<SeenVersions> seen_;
   Audience& audience_;
-  const std::function<void(Moved)> route_;
-  std::uint64_t slots_made_ = 0;
+  const std::function<void(Changed)> route_;
+  std::uint64_t slots_created_ = 0;
   Mailbox<Item> mailbox_;
   std::thread thread_;
 
   // Used only by the lane's thread.
   std::vector<Item> items_;  // of this turn
   std::unordered_map<std::string, std::unique_ptr<Slot>> slots_;
-  std::vector<Slot*> work_;      // to be folded or read in this turn
-  std::vector<Slot*> renewing_;  // with renewals only: to be folded at renewals_at_
+  Queue<&Slot::is_scheduled> scheduled_;  // to be folded or read in this turn
+  Queue<&Slot::is_renewing> renewing_;    // with renewals only: to be folded at renewals_at_
   std::optional<Steady> renewals_at_;
-  std::vector<Slot*> later_;  // deferred to the next probe
-  std::vector<Moved> moved_;
-  std::vector<Slot*> touched_;  // timers and cache entries to update at the end of the turn
-  std::vector<Slot*> sweeps_;   // target slots with closed watchers
-  std::set<WaitId> cancelled_;  // in this turn, before they began to wait
+  Queue<&Slot::is_deferred> deferred_;  // to be scheduled again at retry_at_
+  std::vector<Changed> changed_;
+  Queue<&Slot::is_touched> touched_;  // timers and cache entries to update at the end of the turn
+  std::vector<TargetSlot*> sweeps_;   // with closed watchers
+  std::set<WaitId> cancelled_;        // in this turn, before they began to wait
   std::set<Wake> wakes_;
-  std::set<Wake> looks_;  // when to start probing the store for leases near expiry
+  std::set<Wake> probes_;  // when to start probing the store for leases near expiry
   std::set<std::pair<Steady, WaitId>> deadlines_;
   struct Waiting {
     Slot* slot;
     Steady deadline;
   };
   std::unordered_map<WaitId, Waiting> waits_;
-  std::list<Slot*> cached_;  // least recently used first
+  std::list<CacheEntry> cached_;  // least recently used first
   std::size_t cached_bytes_ = 0;
-  std::vector<std::shared_ptr<std::promise<Result<void>>>> recovered_;
-  std::optional<Error> recovery_error_;
+  std::optional<Startup> startup_ = Startup{};  // until the end of the turn that takes EndStartup
 
   Instant now_;
   Steady now_at_{};  // when now_ was read
@@ -249,17 +281,16 @@ class Lane final : public LaneSide {
   ClockWatch clock_;  // the store's against boot's, which counts suspend
   ClockWatch sleep_;  // boot's against the steady one, which does not
   std::uint64_t graces_ = 0;
-  std::string grace_;     // ID of the latest grace
-  Steady grace_until_{};  // end of that grace period
-  bool grace_due_ = false;
-  bool recovering_ = true;            // until the first Recovered
-  std::optional<Steady> probe_at_;    // set while something needs a retry
-  std::optional<Steady> down_since_;  // set while the store is unreachable
+  std::string grace_id_;              // ID of the latest grace
+  Steady grace_until_{};              // end of that grace period
+  bool grace_due_ = false;            // renewals may have been missed since then
+  std::optional<Steady> retry_at_;    // set while something needs a retry
+  std::optional<Steady> down_since_;  // set while the store is unreachable, and only with retry_at_
   std::optional<Steady> poll_at_;
   bool stopping_ = false;
 
-  mutable std::mutex trouble_mutex_;
-  std::string trouble_;
+  mutable std::mutex outage_cause_mutex_;
+  std::string outage_cause_;
 };
 
 }  // namespace syzygy::engine

@@ -22,6 +22,11 @@ namespace syzygy::engine {
 
 class Slot;
 
+struct CacheEntry {
+  Slot* slot;
+  std::size_t bytes;  // as counted when it was added
+};
+
 // The lane's interface to its slots.
 class LaneSide {
  public:
@@ -36,7 +41,7 @@ class LaneSide {
   virtual Instant now() const = 0;
   virtual Steady steady_now() const = 0;
   // Whether the store was available for long enough that the holder of the expired `lease` could have renewed it.
-  virtual bool saw_the_end_of(const Lease& lease) const = 0;
+  virtual bool was_renewable(const Lease& lease) const = 0;
   // Returns a new grace ID.
   virtual std::string new_grace() = 0;
   // Notifies the watchers of all targets.
@@ -58,11 +63,11 @@ class Slot {
   [[nodiscard]] const std::optional<store::Version>& version() const { return version_; }
   [[nodiscard]] std::optional<Instant> wake_at() const { return frozen_ ? std::nullopt : wake_at_; }
   // When to start probing the store, and how often, so that this daemon can expire a lease.
-  struct Look {
+  struct Probing {
     Instant from;
     Duration every{0};
   };
-  [[nodiscard]] std::optional<Look> look() const { return frozen_ ? std::nullopt : look_; }
+  [[nodiscard]] std::optional<Probing> probing() const { return frozen_ ? std::nullopt : probing_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] bool frozen() const { return frozen_; }
 
@@ -71,11 +76,12 @@ class Slot {
   // After unload(), also drops the previously known state.
   virtual void shrink() {}
   // Adopts the stored record, and notifies waiters if it changed. If it cannot be decoded, freezes the slot and returns
-  // the error. `hinted` means that another user of the store changed it.
-  virtual Result<void> take(std::optional<store::Loaded> loaded, bool hinted) = 0;
+  // the error, which fold() then reports to the queued commands.
+  enum class LoadCause : std::uint8_t { kNeeded, kChangedElsewhere };
+  virtual Result<void> take(std::optional<store::Loaded> loaded, LoadCause cause) = 0;
 
   // Extends the record's leases, if any, by one full term. `id` identifies this grace.
-  virtual void grace(const std::string& id) = 0;
+  virtual void extend_leases(const std::string& id) = 0;
   // Called when the slot's wake-up time is reached.
   virtual void tick() = 0;
 
@@ -111,17 +117,15 @@ class Slot {
 
   // The lane's bookkeeping.
   std::uint64_t number = 0;  // creation order
-  bool in_work = false;
-  bool in_renewing = false;
-  bool in_later = false;
+  bool is_scheduled = false;
+  bool is_renewing = false;
+  bool is_deferred = false;
   bool is_touched = false;
   std::uint64_t attempts = 0;  // commit attempts for the queued commands
   std::string grace_given;     // ID of the last grace applied to this slot
   std::optional<Instant> armed;
-  std::optional<Instant> looked_from;
-  std::list<Slot*>::iterator cached_at;
-  bool cached = false;
-  std::size_t counted_bytes = 0;
+  std::optional<Instant> probed_from;
+  std::optional<std::list<CacheEntry>::iterator> cached;
 
  protected:
   LaneSide& lane_;
@@ -130,7 +134,7 @@ class Slot {
   bool loaded_ = false;
   bool frozen_ = false;
   std::optional<Instant> wake_at_;
-  std::optional<Look> look_;
+  std::optional<Probing> probing_;
   std::size_t bytes_ = 0;  // encoded size of the record
 };
 

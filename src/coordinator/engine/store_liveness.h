@@ -25,7 +25,7 @@ struct Lease {
 // a second, an outage is indistinguishable from a slow response.
 constexpr Duration outage_survived(Duration ttl) { return std::max(ttl / 3, Duration{500}); }
 // How often to probe the store in order to notice a longer outage, with a margin for the response.
-constexpr Duration look_every(Duration ttl) { return outage_survived(ttl) * 3 / 4; }
+constexpr Duration probe_interval(Duration ttl) { return outage_survived(ttl) * 3 / 4; }
 // The lease may expire only if the store has been available since this time, which gave the holder time to retry.
 constexpr Instant watched_from(const Lease& lease) { return lease.until - lease.ttl / 2; }
 

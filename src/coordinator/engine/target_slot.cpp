@@ -110,7 +110,7 @@ void TargetSlot::compare(const round::Record& loaded) {
   gap_due_ = told_any_;
 }
 
-Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, bool hinted) {
+Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, LoadCause cause) {
   Result<void> outcome{};
   round::Record record;
   record.target = TargetName{name_};
@@ -149,7 +149,7 @@ Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, bool hinted) 
       publish(kNoEvents, true);
     }
   } else {
-    if (hinted && !told_any_) lane_.announce(Update{state_, kNoEvents, false});
+    if (cause == LoadCause::kChangedElsewhere && !told_any_) lane_.announce(Update{state_, kNoEvents, false});
     told_ = now;
     told_any_ = true;
     answer_waits();

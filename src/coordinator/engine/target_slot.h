@@ -62,7 +62,7 @@ class TargetSlot final : public FoldingSlot<TargetMachine> {
 
   void unload() override;
   void shrink() override { before_ = nullptr; }
-  Result<void> take(std::optional<store::Loaded> loaded, bool hinted) override;
+  Result<void> take(std::optional<store::Loaded> loaded, LoadCause cause) override;
   void serve_reads(const Error* error) override;
   void expire(WaitId id) override;
   void cancel(WaitId id) override;
