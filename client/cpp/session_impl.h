@@ -109,6 +109,7 @@ class Session::Impl {
                  const google::protobuf::Duration* renew_after);
   void set_contact(std::optional<Error> Impl::* which, const Error* lost);
   bool lease_is_over() const;  // REQUIRES: mutex_ held
+  void end_run();              // REQUIRES: mutex_ held
   // What this process saw of the target last. REQUIRES: mutex_ held.
   std::optional<v1::Memory> memory(bool with_round) const;
   void remember();  // view_ as it is now. REQUIRES: mutex_ held

@@ -1,4 +1,7 @@
 // session_run.cpp - the applier's calls, on the caller's thread.
+//
+// Each call reads the run's token under the lock, calls the daemon without it, merges the answer, and only then changes
+// the run's state: merge() needs the token to remember the run's round, and to recognise a grant of a former epoch.
 #include "client/cpp/session_impl.h"
 
 #include <algorithm>
@@ -40,6 +43,11 @@ Result<v1::BeginStepResponse> ask_to_begin(Client& client, const v1::BeginStepRe
 
 }  // namespace
 
+void Session::Impl::end_run() {
+  self_.running = Token{};
+  confirmed_ = false;
+}
+
 Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootTime until) {
   v1::ConfirmRequest request;
   {
@@ -70,7 +78,7 @@ Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootT
   const std::lock_guard lock(mutex_);
   if (answer && answer->verdict() == v1::VERDICT_PROCEED) {
     self_.fenced = claimed.fenced;
-    confirmed_ = true;
+    confirmed_ = true;  // after set_lease(), or must_stop() would judge an unfenced run by the waiter's lease
     return answer;
   }
   const bool stopped = !answer && answer.error().reason == reasons::kStopped;
@@ -106,8 +114,7 @@ Result<v1::BeginStepResponse> Session::Impl::begin_step(const StepStart& step, B
   const v1::Round* round = find_round(answer->target(), RoundId(request.round_id()));
   if (round != nullptr && stopped_between_steps(*round)) {
     const std::lock_guard lock(mutex_);
-    self_.running = Token{};
-    confirmed_ = false;
+    end_run();
     progress_.reset();
   }
   return answer;
@@ -146,8 +153,7 @@ Result<v1::ReportResponse> Session::Impl::report(const RunResult& result, BootTi
   if (answer) merge(answer->target(), nullptr, false);
   {
     const std::lock_guard lock(mutex_);
-    self_.running = Token{};
-    confirmed_ = false;
+    end_run();
   }
   if (answer) return answer;
   report_lost_ = may_heal(answer.error());
@@ -157,11 +163,7 @@ Result<v1::ReportResponse> Session::Impl::report(const RunResult& result, BootTi
 
 Result<v1::LeaveResponse> Session::Impl::leave(std::string reason, bool session_ended,
                                                std::optional<v1::Finding> finding) {
-  if (join_flight_) {
-    join_flight_->cancel();
-    while (!join_flight_->done()) waker_->wait(BootTime::max());
-    join_flight_.reset();
-  }
+  if (join_flight_) cancel_join();  // first, because a process may have only one request in flight
   v1::LeaveRequest request;
   bool ran = false;
   {
@@ -178,9 +180,8 @@ Result<v1::LeaveResponse> Session::Impl::leave(std::string reason, bool session_
   if (answer) merge(answer->target(), nullptr, false);
   {
     const std::lock_guard lock(mutex_);
-    self_.running = Token{};
-    confirmed_ = false;
-    member_ = false;
+    end_run();
+    member_ = false;  // under the same lock, so that no renewal is sent without the token
   }
   phase_ = Phase::kLeft;
   left_told_ = answer.has_value();
