@@ -103,7 +103,7 @@ struct UserOfId {
 // A release that ships `other` instead of `key`, and is live or has the vote of another party than `joiner`.
 std::optional<UserOfId> user_of(const Record& record, const PartyName& joiner, const StepKey& key,
                                 const StepKey& other) {
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   const std::uint64_t number = catalog.steps.at(other).number;
   const auto ships = [&](const StepSet& set) { return set.lists(number) && !catalog.contains(set, key); };
   for (const auto& [instance, presence] : record.gate.presences.all()) {
@@ -123,7 +123,7 @@ std::optional<UserOfId> user_of(const Record& record, const PartyName& joiner, c
 
 // Considers the other migrations under the ID of `step` that are not pre-deploy.
 std::optional<UserOfId> other_user_of_id(const Record& record, const PartyName& joiner, const Step& step) {
-  const Catalog& catalog = *record.catalog;
+  const ReleaseCatalog& catalog = *record.catalog;
   const StepKey key = key_of(step);
   for (auto other = catalog.steps.lower_bound({step.id, ""});
        other != catalog.steps.end() && same_id(other->first.id, step.id); ++other) {
@@ -385,16 +385,10 @@ Reply open(Draft& draft, const Join& join, PlanHash hash) {
                        record.target.value + " PARTY --end), or add a party to --expect in every pipeline",
                    {{"asked", describe(round.asked)}});
   }
-  record.generation = record.generation.next();
-  round.generation = record.generation;
   round.plan = *join.plan;
   round.hash = std::move(hash);
-  round.opened_at = draft.now;
-  record.rounds.push_back(std::move(round));
-  Event& event = draft.note(EventKind::kRoundOpened, &record.rounds.back());
-  event.data = opened_data(record.rounds.back());
-  event.text = "quorum " + describe(record.rounds.back().effective);
-  return move_in(draft, record.rounds.back(), join, 0);
+  std::string why = "quorum " + describe(round.effective);
+  return move_in(draft, draft.open(std::move(round), std::move(why)), join, 0);
 }
 
 // Records a party with nothing pending. It becomes a guest only if a round must be settled.
