@@ -1,7 +1,7 @@
 // The definitions that a database prints or stores, and the clauses that check --rows reads.
 #include <string>
 
-#include "rows/clauses.h"
+#include "migration/sql/clause_text.h"
 #include "schema/compare.h"
 #include "schema/postgres_text.h"
 #include "schema/sqlite_text.h"
@@ -30,18 +30,14 @@ SYZYGY_FUZZ_TARGET(definition) {
 SYZYGY_FUZZ_TARGET(row_clause) {
   const auto is_from_input = [&](const std::string& part) {
     require(part.size() <= input.size(), "a part is no longer than its clause", input);
-    rows::references_in(part);
+    migration::references_in(part);
   };
-  if (const auto constraint = rows::read_constraint(input)) {
-    if (const auto* check = std::get_if<rows::Check>(&*constraint)) is_from_input(check->condition);
-  }
-  if (const auto index = rows::read_unique_index(input)) {
-    require(!index->keys.empty(), "an index has a key", input);
-    for (const std::string& key : index->keys) is_from_input(key);
-    is_from_input(index->where);
-  }
-  is_from_input(rows::read_new_column(input).default_value);
-  is_from_input(rows::read_new_type(input).conversion);
+  for (const std::string& element : migration::first_list_in(input)) is_from_input(element);
+  const migration::IndexText index = migration::read_index_text(input);
+  for (const std::string& key : index.keys) is_from_input(key);
+  is_from_input(index.where);
+  is_from_input(migration::read_new_column(input).default_value);
+  is_from_input(migration::read_new_type(input).conversion);
 }
 
 }  // namespace

@@ -3,7 +3,8 @@ set(planning backfill_dependents_test.cpp conditions_test.cpp copy_rows_test.cpp
   hidden_characters_test.cpp json_test.cpp like_statements_test.cpp markers_test.cpp meaning_test.cpp newer_syntax_test.cpp placeholders_test.cpp
   plan_test.cpp source_test.cpp split_test.cpp sqlite_replay_test.cpp stage_test.cpp steps_file_test.cpp
   tool_formats_test.cpp tool_order_test.cpp verdict_test.cpp)
-set(rewriting agreement_test.cpp context_test.cpp fingerprint_test.cpp generated_sql_test.cpp recipes_test.cpp rewrite_test.cpp rules_test.cpp)
+set(rewriting agreement_test.cpp context_test.cpp fingerprint_test.cpp generated_sql_test.cpp recipes_test.cpp rewrite_test.cpp rules_test.cpp
+  schema_definitions_test.cpp)
 set_source_files_properties(${planning} PROPERTIES UNITY_GROUP planning)
 set_source_files_properties(${rewriting} PROPERTIES UNITY_GROUP rewriting)
 syzygy_test(migration_test LINK syzygy_migration_plan syzygy_migration_rules syzygy_migration_rewrite pg_query SQLite::SQLite3

@@ -225,8 +225,8 @@ TEST(Recipes, AreRefusedWithTheFeatureThatRulesThemOut) {
     EXPECT_GT(files_of(child + "DROP TABLE kid", change).size(), 1U) << change;
   }
   for (const auto& [before, feature] : std::vector<std::pair<std::string, std::string>>{
-           {table + "CREATE INDEX by_v ON t (id) INCLUDE (v)", "index by_v"},
-           {"CREATE TABLE t (v int UNIQUE)", "constraint t_v_key"},
+           {table + "ALTER TABLE t ADD EXCLUDE (v WITH =)", "constraint t_v_excl"},
+           {"CREATE TABLE t (v int UNIQUE DEFERRABLE)", "constraint t_v_key"},
            {"CREATE TABLE t (id int, v serial) PARTITION BY LIST (id)", "sequence"},
            {"CREATE TABLE t (id int, v int GENERATED ALWAYS AS (id) STORED)", "generated"},
            {"CREATE TABLE t (v int) PARTITION BY LIST (v)", "partition key"},
@@ -237,9 +237,8 @@ TEST(Recipes, AreRefusedWithTheFeatureThatRulesThemOut) {
        }) {
     EXPECT_THAT(files_of(before, kWiden), refusal(feature));
   }
-  // The guard runs before the deployment, the drop after it.
   EXPECT_THAT(files_of(table + "CREATE INDEX by_v ON t (v)", std::string("DROP INDEX by_v;") + kWiden),
-              refusal("index by_v"));
+              refusal("the index would be missing in between"));
 }
 
 TEST(Recipes, FireUpdateTriggersOnlyWithPermission) {
@@ -271,7 +270,9 @@ TEST(Recipes, RenamingAColumnOfAKeyIsAQuestion) {
   for (const char* table :
        {"CREATE TABLE t (v int UNIQUE)", "CREATE TABLE t (u int, v int); CREATE UNIQUE INDEX ON t (u, v)"}) {
     EXPECT_THAT(files_of(table, kRename), refusal("ON CONFLICT")) << table;
-    EXPECT_THAT(files_of(table, kRename, answering(Stage::kPostDeploy)), testing::SizeIs(4)) << table;
+    EXPECT_THAT(files_of(table, kRename, answering(Stage::kPostDeploy)),
+                testing::Contains(pre_deploy("CREATE INDEX CONCURRENTLY")))
+        << table;
   }
 }
 
@@ -585,11 +586,8 @@ TEST(UniqueIndexes, ChangePlacesUnlessAForeignKeyCouldUseEither) {
 
 TEST(Followers, OfAVarcharMustNotTreatItAsText) {
   const auto files_with = [](const std::string& dependent, const std::string& type) {
-    Migration earlier;
-    earlier.up.text = "CREATE TABLE t (id int, c varchar(9)); " + dependent;
-    SplitOptions options = answering(Stage::kPostDeploy);
-    options.earlier = {&earlier, 1};
-    return files_of(earlier.up.text, "ALTER TABLE t ALTER c TYPE " + type + " USING length(c)", options);
+    return files_of("CREATE TABLE t (id int, c varchar(9)); " + dependent,
+                    "ALTER TABLE t ALTER c TYPE " + type + " USING length(c)", answering(Stage::kPostDeploy));
   };
   for (const char* dependent : {"ALTER TABLE t ADD CHECK (c <> '')", "CREATE INDEX ON t (c, lower(c))"}) {
     EXPECT_THAT(files_with(dependent, "int"), refusal("treats the column as text")) << dependent;

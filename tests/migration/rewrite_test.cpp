@@ -524,8 +524,13 @@ TEST(Split, ALongerTypeDoesNotCheckItsRowsUnderTheLock) {
   const auto renamed = split_last({made, "ALTER TABLE t RENAME b TO c;\n", longer});
   ASSERT_TRUE(renamed) << renamed.error().message;
   EXPECT_THAT(renamed->parts.front().up, HasSubstr("CHECK (c > 0 OR a IN ('x', 'y')) NO INHERIT NOT VALID"));
-  const auto unknown = split_last({"CREATE TABLE t (a varchar(9));\n",
-                                   "DO $$ BEGIN EXECUTE 'ALTER TABLE t ADD CHECK (length(a) > 0)'; END $$;\n", longer});
+  const auto executed =
+      split_last({"CREATE TABLE t (a varchar(9));\n",
+                  "DO $$ BEGIN EXECUTE 'ALTER TABLE t ADD CHECK (length(a) > 0)'; END $$;\n", longer});
+  ASSERT_TRUE(executed) << executed.error().message;
+  EXPECT_THAT(executed->parts.front().up, HasSubstr("CHECK (length(a) > 0) NOT VALID"));
+  const auto unknown = split_last({"CREATE SCHEMA s CREATE TABLE t (a varchar(9) CHECK (a <> ''));\n",
+                                   "ALTER TABLE s.t ALTER a TYPE varchar(20);\n"});
   ASSERT_FALSE(unknown);
   EXPECT_THAT(unknown.error().message,
               HasSubstr("Recipe: in one migration drop it, change the type, and add it again"));

@@ -157,8 +157,7 @@ migration::Schema sqlite_before(const std::vector<migration::Migration>& migrati
 struct Before {
   migration::Schema directory;
   std::optional<migration::Schema> database;
-  std::vector<std::string> definitions;  // of its indexes and constraints
-  bool is_settled = true;                // as for run_split_guards()
+  bool is_settled = true;  // as for run_split_guards()
 };
 
 Result<Before> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
@@ -184,7 +183,8 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
       auto catalogue = read_catalogue(settings.database, settings.password_command);
       if (!catalogue) return std::unexpected(catalogue.error());
       before.database = std::move(catalogue->schema);
-      before.definitions = std::move(catalogue->definitions);
+      for (const std::string& definition : catalogue->definitions)
+        before.database->add_definition(migration::analyze_statement(dialect, definition).actions.front());
     }
   }
   const auto is_applied = [&](const migration::Migration& one) { return applied.contains(one.up.path); };
@@ -207,6 +207,7 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
     before.database->begin_migration();
     for (const migration::Analysis& analysis : analyses) before.database->apply(analysis);
   }
+  if (before.database) before.database->prefer_definitions_of(before.directory);
   return before;
 }
 
@@ -298,7 +299,6 @@ class Splits {
     if (const auto losses = migration::losses_of(*migration, *migrations, options); !losses.empty())
       return fail(context_, kExitPlan, fmt::format("{}", fmt::join(losses, "\n")));
     if (schema->database) options.catalogue = &*schema->database;
-    options.definitions = schema->definitions;
     options.earlier = {migrations->data(), migration};
     options.later = {migration + 1, migrations->data() + migrations->size()};
     auto draft = draft_of(**format, *migrations, *migration, schema->directory, options);

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "migration/rewrite/block_definitions.h"
 #include "migration/schema/names.h"
+#include "migration/sql/clause_text.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/split_output.h"
 
@@ -33,7 +33,7 @@ std::vector<std::string> PendingBridges::open_block(std::string_view block, cons
     if (is_about_triggers(action)) continue;
     if (installs && action.is<migration::op::AddColumn>()) {
       const std::size_t clause = migration::Clauses(migration::Dialect::kPostgres, text).begin_of(action);
-      const NewColumn added = read_new_column(std::string_view(text).substr(clause));
+      const migration::NewColumn added = migration::read_new_column(std::string_view(text).substr(clause));
       all_.push_back({bridge_kind(action.part), action.object, action.part, guarded.front(),
                       added.type + (added.collation.empty() ? "" : " COLLATE " + added.collation)});
     }
@@ -43,7 +43,7 @@ std::vector<std::string> PendingBridges::open_block(std::string_view block, cons
 }
 
 const PendingBridge* PendingBridges::named_in(const migration::ObjectName& table, std::string_view sql) const {
-  const std::set<std::string> names = references_in(sql).names;
+  const std::set<std::string> names = migration::references_in(sql).names;
   const auto found = std::ranges::find_if(all_, [&](const PendingBridge& bridge) {
     return names.contains(bridge.helper) && migration::same_object(bridge.table, table);
   });

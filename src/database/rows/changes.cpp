@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "migration/effects/effects.h"
+#include "migration/sql/clause_text.h"
 
 namespace syzygy::rows {
 
@@ -80,11 +81,11 @@ std::optional<std::vector<std::string>> Changes::index_columns(const migration::
 
 bool Changes::is_domain(const std::string& type) {
   const auto is_pending = [&](const std::string& name) { return domains_.contains(name); };
-  return std::ranges::any_of(references_in(type).names, is_pending) || tables_.is_domain(type);
+  return std::ranges::any_of(migration::references_in(type).names, is_pending) || tables_.is_domain(type);
 }
 
 std::string Changes::obstacle_in(const std::string& sql) {
-  const References references = references_in(sql);
+  const migration::ExpressionNames references = migration::references_in(sql);
   if (references.is_opaque) return "it has a subquery or an escaped name";
   for (const std::string& name : references.code) {
     if (const auto by = redefined_.find(name); by != redefined_.end())

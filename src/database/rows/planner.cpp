@@ -8,6 +8,7 @@
 
 #include "db/quote.h"
 #include "migration/rewrite/backfill.h"
+#include "migration/sql/clause_text.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
@@ -123,7 +124,7 @@ class RowPlanner {
   void follow_actions(std::string_view text, const migration::Analysis& analysis) {
     migration::Clauses clauses(kPostgres, text);
     in_block_ = analysis.is_block;
-    const bool is_merge = references_in(text).names.contains("merge");
+    const bool is_merge = migration::references_in(text).names.contains("merge");
     for (const Action* action : migration::in_order(analysis)) {
       clause_ = in_block_ ? std::string_view() : text.substr(clauses.begin_of(*action));
       changes_.follow(*action, in_block_ || is_merge, here());
@@ -249,9 +250,13 @@ class RowPlanner {
     }
     const std::string sql = expressions_of(*constraint);
     require(table, constraint_label(*constraint, name), sql, counting_for(*constraint, {table, name, action.only}));
-    for (const std::string& column : references_in(sql).names) {
+    for (const std::string& column : migration::references_in(sql).names) {
       if (table.columns.contains(column)) table.columns[column].constrained = true;
     }
+  }
+
+  [[nodiscard]] std::optional<Constraint> constraint_in_clause(const Action& action) const {
+    return in_block_ ? std::nullopt : constraint_of(action, clause_);
   }
 
   void require_not_null(const Action& action, Table& table, const std::string& name) {
@@ -280,13 +285,13 @@ class RowPlanner {
       if (index->kind == ConstraintKind::kNone || (action.only && table.partitioned)) return;
       // The second index of a bridge repeats one that the column has.
       if (migration::is_split_helper(action.object.name) && bridges_.named_in(action.on, clause_) != nullptr) return;
-      require(action, table, read_unique_index(clause_));
+      require(action, table, constraint_in_clause(action));
     }
   }
 
   void add_constraint(const Action& action, const op::AddConstraint& added, Table& table) {
     if (Table* parent = added.has_action ? tables_.find(action.other) : nullptr) parent->has_side_effects = true;
-    const std::optional<Constraint> constraint = read_constraint(clause_);
+    const std::optional<Constraint> constraint = constraint_in_clause(action);
     if (added.not_valid) {
       if (constraint) table.not_valid.insert_or_assign(action.part, *constraint);
       return;
@@ -303,7 +308,7 @@ class RowPlanner {
   }
 
   void add_column(const Action& action, const op::AddColumn& added, Table& table) {
-    const NewColumn definition = read_new_column(clause_);
+    const migration::NewColumn definition = migration::read_new_column(clause_);
     Column& column = table.columns[action.part];
     column.type = added.type;
     column.generated = added.generated;
@@ -318,17 +323,18 @@ class RowPlanner {
       column.changed_by = here();
     }
     // The server's own generators never return NULL.
-    column.not_null = added.serial || added.identity || added.default_kind == migration::DefaultKind::kStable ||
-                      added.default_kind == migration::DefaultKind::kVolatile ||
-                      (added.constant_default && !references_in(definition.default_value).names.contains("null"));
+    column.not_null =
+        added.serial || added.identity || added.default_kind == migration::DefaultKind::kStable ||
+        added.default_kind == migration::DefaultKind::kVolatile ||
+        (added.constant_default && !migration::references_in(definition.default_value).names.contains("null"));
     if (added.not_null || added.constraint == ConstraintKind::kPrimaryKey) require_not_null(action, table, action.part);
     column.not_null = added.not_null;
-    for (const Constraint& constraint : definition.constraints) require(action, table, constraint);
+    for (const Action& part : added.parts) require(action, table, constraint_of(part));
   }
 
   // The condition that a value does not convert. nullopt: no query can tell.
-  std::optional<std::string> misfit(const Action& action, const op::AlterColumnType& change, const NewType& written,
-                                    const std::string& from) {
+  std::optional<std::string> misfit(const Action& action, const op::AlterColumnType& change,
+                                    const migration::NewType& written, const std::string& from) {
     const std::string column = db::quoted_identifier(action.part);
     std::vector<std::string> literals = changes_.new_enum_values(change.type.substr(change.type.rfind('.') + 1));
     if (!literals.empty() && !change.converts) {
@@ -340,7 +346,7 @@ class RowPlanner {
   }
 
   void change_type(const Action& action, const op::AlterColumnType& change, Table& table) {
-    const NewType written = read_new_type(clause_);
+    const migration::NewType written = migration::read_new_type(clause_);
     Column& column = table.columns[action.part];
     const Subject subject{table, action.object.name};
     const std::string name = action.object.name + "." + action.part;

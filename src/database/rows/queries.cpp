@@ -60,7 +60,7 @@ struct TypeName {
 }  // namespace
 
 Counting count_where(const Subject& subject, const std::string& condition) {
-  const Counting from = from_item(subject, references_in(condition).names);
+  const Counting from = from_item(subject, migration::references_in(condition).names);
   return from ? fmt::format("SELECT count(*) FROM {} WHERE {}", *from, condition) : from;
 }
 
@@ -78,9 +78,9 @@ Counting count_failures(const Subject& subject, const std::string& check) {
 Counting count_duplicates(const Subject& subject, const Unique& unique) {
   const auto is_column = [&](const std::string& name) { return subject.table.columns.contains(name); };
   std::vector<std::string> keys;
-  std::set<std::string> names = references_in(unique.where).names;
+  std::set<std::string> names = migration::references_in(unique.where).names;
   for (const std::string& key : unique.keys) {
-    std::set<std::string> of_key = references_in(key).names;
+    std::set<std::string> of_key = migration::references_in(key).names;
     // GROUP BY takes a constant for a position.
     keys.push_back(std::ranges::any_of(of_key, is_column) ? key : "coalesce(" + key + ")");
     names.merge(of_key);
@@ -133,7 +133,7 @@ bool keeps_values(const std::string& from, const std::string& to) {
 }
 
 std::optional<std::string> does_not_fit(const std::string& column, const std::string& from, const std::string& to,
-                                        const NewType& change, bool only_casts) {
+                                        const migration::NewType& change, bool only_casts) {
   const TypeName after(to);
   const std::string value = change.conversion.empty() ? column : "(" + change.conversion + ")";
   // A cast truncates a string. An assignment only removes blanks.

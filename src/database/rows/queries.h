@@ -6,7 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "rows/clauses.h"
+#include "migration/sql/clause_text.h"
+#include "rows/constraints.h"
 #include "rows/tables.h"
 
 namespace syzygy::rows {
@@ -36,6 +37,6 @@ bool keeps_values(const std::string& from, const std::string& to);
 // The condition that the column's value, or else that of the conversion, cannot be stored in the new type. For most
 // types it is false or raises an error. nullopt if a cast would accept what ALTER TABLE refuses.
 std::optional<std::string> does_not_fit(const std::string& column, const std::string& from, const std::string& to,
-                                        const NewType& change, bool only_casts);
+                                        const migration::NewType& change, bool only_casts);
 
 }  // namespace syzygy::rows

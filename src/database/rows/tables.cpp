@@ -1,6 +1,8 @@
 #include "rows/tables.h"
 
 #include "db/quote.h"
+#include "migration/sql/analysis.h"
+#include "migration/sql/clause_text.h"
 
 namespace syzygy::rows {
 namespace {
@@ -50,6 +52,14 @@ where relname = $2 and (nspname = $1 or ($1 = '' and pg_catalog.pg_table_is_visi
 constexpr const char* kDomainNamed = "select from pg_catalog.pg_type where typname = $1 and typtype = 'd'";
 constexpr const char* kVolatileNamed = "select from pg_catalog.pg_proc where proname = $1 and provolatile = 'v'";
 
+// From the output of pg_get_constraintdef(). CREATE TABLE also keeps a constraint that is NOT ENFORCED.
+std::optional<Constraint> printed_constraint(const std::string& definition) {
+  const migration::Analysis table =
+      migration::analyze_statement(migration::Dialect::kPostgres, "CREATE TABLE t (" + definition + ")");
+  const auto parts = migration::parts_of(table.actions.front());
+  return parts.empty() ? std::nullopt : constraint_of(parts.front());
+}
+
 }  // namespace
 
 db::Rows Tables::query(const char* sql, const std::vector<std::string>& params) {
@@ -77,7 +87,7 @@ Tables::Slot Tables::load(const db::Row& relation) {
   for (const db::Row& row : query(kConstraintsOfTable, {relation[0]})) {
     if (row[1].empty()) {
       table->valid.insert(row[0]);
-    } else if (auto constraint = read_constraint(row[1])) {
+    } else if (auto constraint = printed_constraint(row[1])) {
       table->not_valid.emplace(row[0], std::move(*constraint));
     }
   }
@@ -125,7 +135,7 @@ std::optional<std::vector<std::string>> Tables::index_columns(const migration::O
 }
 
 bool Tables::is_domain(const std::string& type) {
-  for (const std::string& name : references_in(type).names) {
+  for (const std::string& name : migration::references_in(type).names) {
     if (!query(kDomainNamed, {name}).empty()) return true;
   }
   return false;

@@ -15,7 +15,7 @@
 
 #include "db/connection.h"
 #include "migration/sql/object_name.h"
-#include "rows/clauses.h"
+#include "rows/constraints.h"
 
 namespace syzygy::rows {
 

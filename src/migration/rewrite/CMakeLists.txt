@@ -2,10 +2,10 @@
 syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp bridge_pieces.cpp chunks.cpp column_pieces.cpp constraint_pieces.cpp conversion.cpp
   deparse.cpp fill_pieces.cpp layout.cpp own_transactions.cpp pieces.cpp preconditions.cpp rename_pieces.cpp schedule.cpp split.cpp sqlite_pieces.cpp
   staged_write.cpp type_pieces.cpp derived_pieces.cpp positional_use.cpp purpose.cpp split_verdict.cpp lineage.cpp
-  draft.cpp draft_checks.cpp draft_text.cpp column_substitution.cpp constraint_text.cpp dependents.cpp enum_replacement.cpp
+  draft.cpp draft_checks.cpp draft_text.cpp enum_replacement.cpp
   missing_steps.cpp steps_layout.cpp undo.cpp
   follower_pieces.cpp refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
   bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
-  answers.cpp attachments.cpp block_definitions.cpp origins.cpp used_columns.cpp)
+  answers.cpp attachments.cpp origins.cpp used_columns.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

@@ -7,7 +7,6 @@
 #include "base/escaping.h"
 #include "migration/rewrite/conversion.h"
 #include "migration/rewrite/deparse.h"
-#include "migration/rules/messages.h"
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
 

@@ -7,7 +7,6 @@
 #include "base/sha256.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rewrite/positional_use.h"
-#include "migration/rules/messages.h"
 
 namespace syzygy::migration {
 namespace {

@@ -6,24 +6,14 @@
 #include <utility>
 
 #include "migration/schema/replay.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
 
 const Action& subject_of(const Piece& piece) { return piece.analysis.actions.front(); }
 
-// Also looks into strings, which hold a function's body and its dynamic SQL.
-bool code_names_any(std::string_view code, std::span<const std::string> columns, int depth = 2) {
-  Lexer lexer(Dialect::kPostgres, code);
-  while (const auto token = lexer.next_visible()) {
-    const auto is_it = [&](const std::string& column) { return spells(Dialect::kPostgres, *token, column); };
-    if (std::ranges::any_of(columns, is_it)) return true;
-    const auto inner = depth > 0 ? string_value(*token) : std::nullopt;
-    if (inner && code_names_any(*inner, columns, depth - 1)) return true;
-  }
-  return false;
-}
+constexpr int kBodyDepth = 2;  // a function's body, and its dynamic SQL
 
 // The schema does not know which triggers call a function, so any that may exist already counts.
 bool redefines_trigger_function(const SplitDraft& draft, const Action& action) {
@@ -39,7 +29,7 @@ bool redefines_trigger_function(const SplitDraft& draft, const Action& action) {
 bool changes_bridged_table(const SplitDraft& draft, const Piece& piece, const Piece& bridge) {
   if (!piece.principal || piece.ends_bridge) return false;
   return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-    if (redefines_trigger_function(draft, action)) return code_names_any(piece.sql, bridge.bridged);
+    if (redefines_trigger_function(draft, action)) return has_any_name(piece.sql, bridge.bridged, kBodyDepth);
     const bool changes = belongs_to_table(action.object.kind) && !action.is<op::Adjust>();
     return changes && related(action.on, subject_of(bridge).object);
   });
@@ -54,7 +44,7 @@ std::optional<std::size_t> rename_needed_by(const SplitDraft& draft, const Piece
   for (std::size_t i = draft.pieces.size(); i-- > 0;) {
     const Action& rename = subject_of(draft.pieces[i]);
     if (!draft.pieces[i].ends_bridge || !rename.is<op::RenameColumn>()) continue;
-    if (code_names_any(piece.sql, {&new_name_of(rename), 1})) return i;
+    if (has_any_name(piece.sql, {&new_name_of(rename), 1}, kBodyDepth)) return i;
   }
   return std::nullopt;
 }
@@ -80,7 +70,7 @@ Result<void> check_later_functions(const SplitDraft& draft, const Piece& rename)
     for (std::size_t i = 0; i < analyses.size(); ++i) {
       const Action& action = analyses[i].actions.front();
       if (!is_trigger_function(action) || !draft.directory.exists(action.object)) continue;
-      if (!code_names_any((*statements)[i].text, {&name, 1})) continue;
+      if (!has_any_name((*statements)[i].text, {&name, 1}, kBodyDepth)) continue;
       return draft.refuse(rename.statement, "SPLIT_REFUSED",
                           at(later.up.path, (*statements)[i].place) + " would give " + describe(action.object) +
                               " the name " + name +

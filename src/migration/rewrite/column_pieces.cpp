@@ -8,7 +8,6 @@
 #include "base/name.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/messages.h"
 #include "migration/schema/types.h"
 #include "migration/sql/lexer.h"
 

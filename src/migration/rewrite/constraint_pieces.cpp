@@ -4,7 +4,6 @@
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/messages.h"
 #include "migration/sql/generated/pattern.h"
 
 namespace syzygy::migration {

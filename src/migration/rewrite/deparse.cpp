@@ -10,8 +10,7 @@
 #include <vector>
 
 #include "base/sha256.h"
-#include "migration/rules/messages.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/postgres_parser.h"
 
 namespace syzygy::migration {
@@ -176,15 +175,12 @@ std::size_t command_count(std::string_view statement) {
 }
 
 TableClause table_clause_of(std::string_view statement) {
-  Lexer lexer(Dialect::kPostgres, statement);
-  const auto next = [&] { return lexer.next_visible().value_or(Lexeme{}); };
-  TableClause clause;
-  if (!next().is("ALTER") || !next().is("TABLE")) return clause;
-  Lexeme token = next();
-  clause.if_exists = token.is("IF") && next().is("EXISTS");
-  if (clause.if_exists) token = next();
-  clause.only = token.is("ONLY");
-  return clause;
+  const auto has = [&](std::size_t at, std::string_view word) {
+    return has_keyword_at(Dialect::kPostgres, statement, at, {word});
+  };
+  if (!has(0, "ALTER") || !has(1, "TABLE")) return {};
+  const bool if_exists = has(2, "IF") && has(3, "EXISTS");
+  return {if_exists, has(if_exists ? 4 : 2, "ONLY")};
 }
 
 std::optional<std::string> only_command(std::string_view statement, std::size_t position) {
@@ -280,11 +276,9 @@ std::optional<ColumnType> type_of(std::string_view statement, std::size_t positi
 std::optional<std::string> using_of(std::string_view statement, const Action& action) {
   const std::size_t begin = offset_of(Dialect::kPostgres, statement, action);
   const std::string_view clause = statement.substr(begin, clause_end(Dialect::kPostgres, statement, begin) - begin);
-  Lexer lexer(Dialect::kPostgres, clause);
-  while (const auto token = lexer.next_visible()) {
-    if (token->is("USING")) return std::string(clause.substr(lexer.next_visible().value_or(*token).offset));
-  }
-  return std::nullopt;
+  const std::size_t keyword = find_keyword(Dialect::kPostgres, clause, "USING");
+  if (keyword == std::string_view::npos) return std::nullopt;
+  return std::string(from_first_token(Dialect::kPostgres, clause.substr(keyword + std::strlen("USING"))));
 }
 
 std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position,
@@ -350,22 +344,14 @@ std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t 
                       constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY) &&
                      constraint->n_options == 0 && constraint->n_keys > 0 && constraint->without_overlaps == 0;
   if (!plain) return std::nullopt;
-  const auto columns = [](std::size_t count, PgQuery__Node** nodes) {
-    std::string text;
-    for (std::size_t i = 0; i < count; ++i) {
-      if (nodes[i]->node_case != PG_QUERY__NODE__NODE_STRING) continue;
-      text += (text.empty() ? "" : ", ") + sql_name(nodes[i]->string->sval);
-    }
-    return text;
-  };
+  const Analysis analysis = analyze_statement(Dialect::kPostgres, statement);
+  const auto& key = analysis.actions[position].get<op::Constraint>();
   name_unless_named(*tree, *constraint, name);
   UniqueApart apart;
   apart.name = index_name.empty() ? constraint->conname : index_name;
-  apart.index = "CREATE UNIQUE INDEX CONCURRENTLY " + sql_name(apart.name) + " ON " + table + " (" +
-                columns(constraint->n_keys, constraint->keys) + ")";
-  if (constraint->n_including > 0) {
-    apart.index += " INCLUDE (" + columns(constraint->n_including, constraint->including) + ")";
-  }
+  apart.index =
+      "CREATE UNIQUE INDEX CONCURRENTLY " + sql_name(apart.name) + " ON " + table + " (" + sql_names(key.columns) + ")";
+  if (!key.included.empty()) apart.index += " INCLUDE (" + sql_names(key.included) + ")";
   if (constraint->nulls_not_distinct != 0) apart.index += " NULLS NOT DISTINCT";
   if (*constraint->indexspace != '\0') apart.index += " TABLESPACE " + sql_name(constraint->indexspace);
   constraint->n_keys = constraint->n_including = 0;
@@ -378,102 +364,21 @@ std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t 
   return apart;
 }
 
-namespace {
-
-std::string_view last_word(PgQuery__Node* const* names, std::size_t count) {
-  const PgQuery__Node* last = count == 0 ? nullptr : names[count - 1];
-  return last != nullptr && last->node_case == PG_QUERY__NODE__NODE_STRING ? last->string->sval : std::string_view();
-}
-
-// The word that PostgreSQL uses for an index expression in a generated name; empty where it uses "expr". `weak` means
-// that an enclosing node can override it.
-std::string_view word_for(const PgQuery__Node* node, bool& weak) {
-  weak = false;
-  if (node == nullptr) return {};
-  switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_COLUMN_REF:
-      return last_word(node->column_ref->fields, node->column_ref->n_fields);
-    case PG_QUERY__NODE__NODE_FUNC_CALL:
-      return last_word(node->func_call->funcname, node->func_call->n_funcname);
-    case PG_QUERY__NODE__NODE_COLLATE_CLAUSE:
-      return word_for(node->collate_clause->arg, weak);
-    case PG_QUERY__NODE__NODE_COALESCE_EXPR:
-      return "coalesce";
-    case PG_QUERY__NODE__NODE_MIN_MAX_EXPR:
-      return node->min_max_expr->op == PG_QUERY__MIN_MAX_OP__IS_LEAST ? "least" : "greatest";
-    case PG_QUERY__NODE__NODE_A_ARRAY_EXPR:
-      return "array";
-    case PG_QUERY__NODE__NODE_ROW_EXPR:
-      return "row";
-    case PG_QUERY__NODE__NODE_A_EXPR:
-      return node->a_expr->kind == PG_QUERY__A__EXPR__KIND__AEXPR_NULLIF ? "nullif" : std::string_view();
-    case PG_QUERY__NODE__NODE_TYPE_CAST: {
-      const std::string_view inner = word_for(node->type_cast->arg, weak);
-      if (!inner.empty() && !weak) return inner;
-      weak = true;
-      const PgQuery__TypeName* type = node->type_cast->type_name;
-      return type == nullptr ? inner : last_word(type->names, type->n_names);
-    }
-    case PG_QUERY__NODE__NODE_CASE_EXPR: {
-      const std::string_view inner = word_for(node->case_expr->defresult, weak);
-      if (!inner.empty() && !weak) return inner;
-      weak = true;
-      return "case";
-    }
-    default:
-      return {};
-  }
-}
-
-// The name that PostgreSQL would generate.
-std::string name_of_index(const PgQuery__IndexStmt& index, const std::function<bool(const std::string&)>& is_taken) {
-  std::vector<std::string> columns;
-  const auto add = [&](PgQuery__Node* const* params, std::size_t count) {
-    for (std::size_t i = 0; i < count; ++i) {
-      const PgQuery__IndexElem* element = params[i]->index_elem;
-      bool weak = false;
-      const std::string_view word = *element->name != '\0' ? element->name : word_for(element->expr, weak);
-      columns.emplace_back(word.empty() ? "expr" : word);
-    }
-  };
-  add(index.index_params, index.n_index_params);
-  add(index.index_including_params, index.n_index_including_params);
-  const std::string_view table = index.relation->relname;
-  std::string name = servers_index_name(table, columns, "idx");
-  for (int n = 1; is_taken && is_taken(name); ++n) name = servers_index_name(table, columns, "idx" + std::to_string(n));
-  return name;
-}
-
-}  // namespace
-
-std::string index_name_of(std::string_view statement, const std::function<bool(const std::string&)>& is_taken) {
-  const auto tree = Tree::read(statement);
-  const bool is_index = tree != nullptr && tree->statement()->node_case == PG_QUERY__NODE__NODE_INDEX_STMT;
-  return is_index ? name_of_index(*tree->statement()->index_stmt, is_taken) : "";
-}
-
 std::optional<Apart> concurrently(std::string_view statement, std::size_t position,
                                   const std::function<bool(const std::string&)>& is_taken) {
   auto tree = Tree::read(statement);
   if (tree == nullptr) return std::nullopt;
   PgQuery__Node* node = tree->statement();
   if (node->node_case == PG_QUERY__NODE__NODE_INDEX_STMT) {
-    const PgQuery__IndexStmt* index = node->index_stmt;
-    std::string named = *index->idxname != '\0' ? index->idxname : name_of_index(*index, is_taken);
+    const Action index = analyze_statement(Dialect::kPostgres, statement).actions.front();
+    const bool is_named = !index.object.name.empty();
+    std::string named = is_named ? index.object.name : servers_index_name(index, is_taken);
     // Edit the text instead of deparsing: a deparsed index expression does not always parse.
-    Lexer lexer(Dialect::kPostgres, statement);
     std::string text(statement);
-    while (const auto token = lexer.next_visible()) {
-      if (!token->is("INDEX")) continue;
-      text.insert(token->end(), " CONCURRENTLY" + (*index->idxname != '\0' ? "" : " " + sql_name(named)));
-      break;
-    }
-    const auto again = Tree::read(text);
-    const PgQuery__Node* written = again == nullptr ? nullptr : again->statement();
-    if (written == nullptr || written->node_case != PG_QUERY__NODE__NODE_INDEX_STMT ||
-        written->index_stmt->concurrent == 0 || written->index_stmt->idxname != named) {
-      return std::nullopt;
-    }
+    text.insert(find_keyword(Dialect::kPostgres, text, "INDEX") + std::strlen("INDEX"),
+                " CONCURRENTLY" + (is_named ? "" : " " + sql_name(named)));
+    const Action written = analyze_statement(Dialect::kPostgres, text).actions.front();
+    if (!written.concurrently || written.object.name != named) return std::nullopt;
     return Apart{std::move(text), std::move(named)};
   }
   if (node->node_case != PG_QUERY__NODE__NODE_DROP_STMT || position >= node->drop_stmt->n_objects) return std::nullopt;

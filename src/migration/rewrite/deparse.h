@@ -71,8 +71,6 @@ struct UniqueApart {
 // The index has the constraint's name unless `index_name` is given; ADD CONSTRAINT then renames it.
 std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t position, const std::string& table,
                                         const std::string& name, const std::string& index_name = {});
-// The name that PostgreSQL would give an unnamed index; empty if the statement is not a CREATE INDEX.
-std::string index_name_of(std::string_view statement, const std::function<bool(const std::string&)>& is_taken);
 // The CONCURRENTLY form of a CREATE INDEX (named if it had no name, otherwise unchanged), or of the n-th object of a
 // DROP INDEX.
 std::optional<Apart> concurrently(std::string_view statement, std::size_t position,

@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/lexer.h"
 

@@ -6,9 +6,8 @@
 
 #include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/messages.h"
 #include "migration/rules/type_family.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/clause_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -16,27 +15,9 @@ namespace {
 constexpr const char* kUpsertRace =
     "two sessions that insert the same new key at the same moment with ON CONFLICT can get a unique violation";
 
-bool divides(std::string_view expression) {
-  Lexer lexer(Dialect::kPostgres, expression);
-  while (const auto token = lexer.next_visible()) {
-    if (token->text == "/") return true;
-  }
-  return false;
-}
-
 // Whether the column is an operand of anything but IS [NOT] NULL.
 bool computes_with(const Dependent& one, const std::string& column) {
-  const std::string body = one.body.value_or("");
-  auto operands = one.is_index() ? -std::ranges::count(one.key, column) : 0;
-  bool in_include = false;
-  Lexer lexer(Dialect::kPostgres, body);
-  for (auto token = lexer.next_visible(); token;) {
-    const auto next = lexer.next_visible();
-    in_include = token->is("INCLUDE") || (in_include && token->text != ")");
-    if (!in_include && spells(Dialect::kPostgres, *token, column) && !(next && next->is("IS"))) ++operands;
-    token = next;
-  }
-  return operands > 0;
+  return count_operands(one.body.value_or(""), column) > (one.is_index() ? std::ranges::count(one.key, column) : 0);
 }
 
 // PostgreSQL stores an expression over a varchar with a cast to text, and the plain ALTER keeps that cast.
@@ -78,24 +59,13 @@ Action replacement_of(const Dependent& one) {
 
 }  // namespace
 
-const Dependents& Rewriter::initial_dependents() {
-  if (!initial_dependents_) initial_dependents_ = Dependents::before(options_, directory_);
-  return *initial_dependents_;
-}
-
-Dependents Rewriter::current_dependents() {
-  Dependents current = initial_dependents();
-  current.apply(statements_.first(static_cast<std::size_t>(analysis_ - migration_.data())), directory_, own_);
-  return current;
-}
-
 // --- Type changes
 
 // Empty if it can.
 std::string Rewriter::why_cannot_follow(const Dependent& one, const Action& action, const std::string& copy) const {
   if (is_partitioned(one.table) || is_partitioned(one.other)) return "it involves a partitioned table";
   if (one.is_unique() && one.deferrable) return "a DEFERRABLE key cannot be built in advance";
-  if (!one.with_column(action.object, action.part, copy).body) return "its definition cannot be repeated for a copy";
+  if (!one.body_with(action.part, copy)) return "its definition cannot be repeated for a copy";
   if (is_validated(initial_, one) != is_validated(schema_, one)) return "this migration validates it";
   const bool joins_enums = one.kind == ConstraintKind::kForeignKey && replaces_enum(action.get<op::AlterColumnType>());
   if (joins_enums) return "both of its columns would have to change at once";
@@ -122,15 +92,15 @@ Result<Rewriter::Followers> Rewriter::followers_of(const Action& action, const s
                                        " depends on the column, and " + why + ". " + kRemoveDependent);
   };
   Followers followers;
-  for (Dependent& one : current_dependents().on(action.object, action.part)) {
+  for (const Dependent& one : dependents_.at(&action)) {
     // The current statement may have dropped it.
     const bool was_known = initial_.constraint(one.table, one.name) != nullptr;
     if (one.is_constraint && was_known && schema_.constraint(one.table, one.name) == nullptr) continue;
-    if (one.kind != ConstraintKind::kNone && initial_dependents().find(one.table, one.name) == nullptr)
+    if (one.kind != ConstraintKind::kNone && !initial_.dependent(one.table, one.name))
       return refuse_for(one, "this migration adds or renames it");
-    followers.all.push_back(std::move(one));
+    followers.all.push_back(one);
   }
-  for (Dependent& one : initial_dependents().on(action.object, action.part)) {
+  for (Dependent& one : initial_.dependents_of(action.object, action.part)) {
     const auto is_it = [&](const Dependent& kept) { return kept.is_called(one.table, one.name); };
     if (std::ranges::any_of(followers.all, is_it)) continue;
     // It is dropped after the deployment: before a late swap, but after an early one.
@@ -147,7 +117,7 @@ Result<Rewriter::Followers> Rewriter::followers_of(const Action& action, const s
     followers.names.push_back(one.name);
     // Its validation follows the swap, which is too late to find a converted value that violates it.
     if (one.kind == ConstraintKind::kCheck && !is_lossless(action) && is_validated(schema_, one)) {
-      const std::string check = one.with_column(action.object, action.part, copy).body.value_or("");
+      const std::string check = one.body_with(action.part, copy).value_or("");
       followers.conditions.push_back(check.substr(0, check.rfind(')') + 1) + " IS NOT FALSE");
     }
   }
@@ -222,7 +192,8 @@ void Rewriter::add_follower_pieces(Pieces& pieces, const Action& action, const s
   for (const Dependent& one : followers.all) {
     swap.acts_as.value().actions.push_back(replacement_of(one));
     if (one.is_index()) {
-      Dependent index = one.with_column(action.object, action.part, copy);
+      Dependent index = one;
+      index.body = one.body_with(action.part, copy);
       index.name = converted_index_name(one, action);
       pieces.push_back(index_of_copy(index, one, verification, one.columns));
       swap.down += ";\n" + create_index_sql(index, table_of(action), false);
@@ -301,11 +272,11 @@ Piece Rewriter::statistics_of_copy(const Action& action, const std::string& copy
 std::string Rewriter::renamed_index_name(const Dependent& index) { return made_name({"syzygy", index.name, "copy"}); }
 
 // The column's indexes that new code gets on the new name.
-std::vector<Dependent> Rewriter::indexes_for_new_name(const Action& rename) {
-  std::vector<Dependent> indexes = current_dependents().on(rename.object, rename.part);
+std::vector<Dependent> Rewriter::indexes_for_new_name(const Action& rename) const {
+  std::vector<Dependent> indexes = schema_.dependents_of(rename.object, rename.part);
   std::erase_if(indexes, [&](const Dependent& one) {
     return !one.is_index() || is_partitioned(one.table) || one.deferrable ||
-           !one.with_column(rename.object, rename.part, new_name_of(rename)).body;
+           !one.body_with(rename.part, new_name_of(rename));
   });
   return indexes;
 }
@@ -320,10 +291,10 @@ void Rewriter::add_indexes_for_new_name(Pieces& pieces, const Action& rename, co
       return later.is<op::RenameColumn>() && std::ranges::count(one.columns, later.part) > 0;
     };
     if (any_later(rename.object, renames_another)) continue;
-    Dependent index = one.with_column(rename.object, rename.part, new_name_of(rename));
+    Dependent index = one;
+    index.body = one.body_with(rename.part, new_name_of(rename));
     index.name = renamed_index_name(one);
-    if (answer_ != Stage::kPreDeploy || initial_dependents().find(one.table, one.name) == nullptr)
-      index.kind = ConstraintKind::kNone;
+    if (answer_ != Stage::kPreDeploy || !initial_.dependent(one.table, one.name)) index.kind = ConstraintKind::kNone;
     std::vector<std::string> needs = one.columns;
     const bool needs_copies = std::erase_if(needs, [&](const std::string& column) {
                                 return copies_.contains(apart_key(one.table, column));

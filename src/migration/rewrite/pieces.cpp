@@ -5,8 +5,7 @@
 #include <utility>
 
 #include "migration/rewrite/deparse.h"
-#include "migration/rules/messages.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -83,7 +82,7 @@ std::string Rewriter::alter_column(const Action& action) const {
 }
 
 bool Rewriter::begins_with(std::string_view keyword) const {
-  return Lexer(options_.dialect, statement_).next_visible().value_or(Lexeme{}).is(keyword);
+  return has_keyword_at(options_.dialect, statement_, 0, {keyword});
 }
 
 Analysis Rewriter::analysis_of(const Action& action) const {
@@ -197,6 +196,10 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   const bool postgres = options_.dialect == Dialect::kPostgres;
   const bool rewrites = postgres && !options_.organize;
   table_clause_ = postgres ? table_clause_of(statement) : TableClause{};
+  dependents_.clear();
+  for (const Action& action : analysis.actions) {
+    if (action.is<op::AlterColumnType>()) dependents_[&action] = schema_.dependents_of(action.object, action.part);
+  }
   std::vector<std::size_t> order;
   for (const Action* action : in_execution_order(analysis)) {
     const auto i = static_cast<std::size_t>(action - analysis.actions.data());

@@ -19,7 +19,6 @@
 #include "migration/rewrite/backfill.h"
 #include "migration/rewrite/bridge.h"
 #include "migration/rewrite/deparse.h"
-#include "migration/rewrite/dependents.h"
 #include "migration/rewrite/preconditions.h"
 #include "migration/rewrite/purpose.h"
 #include "migration/rewrite/split.h"
@@ -190,7 +189,7 @@ class Rewriter {
   Treated change_type(const Action& action, const ClassifiedAction& classified);
   Treated change_type_without_rewrite(const Action& action, const ClassifiedAction& classified, TypeWork work);
   [[nodiscard]] Result<Stage> stage_of_swap(const Action& action) const;
-  std::optional<std::string> written_check(const Action& action, const std::string& constraint);
+  [[nodiscard]] std::optional<std::string> written_check(const Action& action, const std::string& constraint) const;
   [[nodiscard]] bool is_lossless(const Action& action) const;
   Result<void> check_column_users(const Action& action, const Preconditions& preconditions);
   Result<std::string> check_conversion(const Action& action, const Preconditions& preconditions);
@@ -201,8 +200,6 @@ class Rewriter {
   [[nodiscard]] std::vector<std::string> recreated_views() const;
   void note_swap(const Action& action, Stage stage);
   // follower_pieces.cpp
-  const Dependents& initial_dependents();
-  Dependents current_dependents();  // before the current statement
   [[nodiscard]] std::string why_cannot_follow(const Dependent& one, const Action& action,
                                               const std::string& copy) const;
   [[nodiscard]] bool is_constrained_later(const Dependent& dropped) const;
@@ -217,7 +214,7 @@ class Rewriter {
   [[nodiscard]] Piece statistics_of_copy(const Action& action, const std::string& copy, const std::string& subject,
                                          const Piece& after) const;
   static std::string renamed_index_name(const Dependent& index);
-  std::vector<Dependent> indexes_for_new_name(const Action& rename);
+  [[nodiscard]] std::vector<Dependent> indexes_for_new_name(const Action& rename) const;
   void add_indexes_for_new_name(Pieces& pieces, const Action& rename, const std::vector<Dependent>& indexes);
   [[nodiscard]] std::unexpected<Error> ask_about_renamed_key(const Action& rename, bool can_copy_key) const;
   // fill_pieces.cpp
@@ -305,8 +302,7 @@ class Rewriter {
   // Constraints that it has dropped, by apart_key(): true if old code needs the constraint.
   std::map<std::string, bool> dropped_constraints_;
   std::set<std::string> copies_;                    // the new names of renamed columns, by apart_key()
-  std::optional<Dependents> initial_dependents_;    // read on first use
-  std::optional<Attachments> initial_attachments_;  // likewise
+  std::optional<Attachments> initial_attachments_;  // read on first use
   std::size_t commands_ = 0;
   bool utc_ = false;  // it has set TimeZone to UTC
 
@@ -314,6 +310,7 @@ class Rewriter {
   std::string statement_;
   const Analysis* analysis_ = nullptr;
   TableClause table_clause_;
+  std::map<const Action*, std::vector<Dependent>> dependents_;  // of the columns whose type it changes, before it
   std::string place_;
   std::string file_;
   std::size_t line_ = 0;

@@ -16,13 +16,6 @@ namespace {
 
 using Tokens = std::span<const Lexeme>;
 
-std::vector<Lexeme> visible_tokens(std::string_view text) {
-  std::vector<Lexeme> tokens;
-  Lexer lexer(Dialect::kPostgres, text);
-  while (const auto token = lexer.next_visible()) tokens.push_back(*token);
-  return tokens;
-}
-
 // An empty token for a position outside the range, including one that has wrapped around.
 Lexeme token_at(Tokens tokens, std::size_t i) { return i < tokens.size() ? tokens[i] : Lexeme{}; }
 
@@ -77,7 +70,7 @@ std::string name_pattern(const std::string& name) {
 }  // namespace
 
 bool uses_by_position(std::string_view definition, const LayoutChange& change) {
-  const std::vector<Lexeme> head = visible_tokens(definition);
+  const std::vector<Lexeme> head = visible_tokens(Dialect::kPostgres, definition);
   std::string text;
   bool returns_record = has_keyword(head, "OUT");
   bool returns_rows = false;
@@ -88,7 +81,7 @@ bool uses_by_position(std::string_view definition, const LayoutChange& change) {
     returns_record = returns_record || token_at(head, type).is("TABLE") || token_at(head, type).is("RECORD");
     returns_rows = after_table(head, type, change.table) != 0;
   }
-  const std::vector<Lexeme> body = visible_tokens(text);
+  const std::vector<Lexeme> body = visible_tokens(Dialect::kPostgres, text);
   if (std::ranges::none_of(body, [&](const Lexeme& token) { return spells(Dialect::kPostgres, token, change.table); }))
     return false;
   // It builds rows of the table's type from a list of values.

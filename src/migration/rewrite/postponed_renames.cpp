@@ -5,20 +5,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "migration/rewrite/column_substitution.h"
-#include "migration/rules/messages.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/column_substitution.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
 
-bool mentions(std::string_view statement, const std::string& name) {
-  Lexer lexer(Dialect::kPostgres, statement);
-  while (const auto token = lexer.next_visible()) {
-    if (spells(Dialect::kPostgres, *token, name)) return true;
-  }
-  return false;
-}
+bool mentions(std::string_view statement, const std::string& name) { return has_any_name(statement, {&name, 1}); }
 
 // Whether it can run before the rename as it is.
 bool commutes_with(const SplitDraft& draft, const Restated& later, const Restated& rename) {
@@ -48,14 +41,10 @@ std::optional<std::string> command_with_old_name(const SplitDraft& draft, const 
   if (action.is<op::AddIdentity, op::SetExpression>()) return std::nullopt;
   std::string text = later.statement.text;
   if (action.is<op::CreateIndex>() && action.object.name.empty()) {
-    const std::string name = index_name_of(text, [&](const std::string& taken) {
+    const std::string name = servers_index_name(action, [&](const std::string& taken) {
       return draft.schema.exists({ObjectKind::kIndex, action.on.schema, taken});
     });
-    Lexer lexer(Dialect::kPostgres, later.statement.text);
-    auto token = lexer.next_visible();
-    while (token && !token->is("ON")) token = lexer.next_visible();
-    if (!token || name.empty()) return std::nullopt;
-    text.insert(token->offset, sql_name(name) + " ");
+    text.insert(find_keyword(Dialect::kPostgres, text, "ON"), sql_name(name) + " ");
   }
   return substitute_column(text, new_name_of(rename), rename.part);
 }

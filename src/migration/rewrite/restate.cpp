@@ -10,7 +10,7 @@
 #include "migration/rewrite/postponed_renames.h"
 #include "migration/schema/search_path.h"
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -63,15 +63,14 @@ std::set<const Action*> needless_key_changes(const SplitDraft& draft, const Rest
     return action.is<op::Write, op::Truncate, op::Opaque, op::Unknown, op::Rename, op::DropColumn>() || action.cascade;
   });
   if (rewrites.empty() || drops.empty() || !others.empty()) return {};
-  const Dependents before = Dependents::before(draft.options, draft.directory);
-  Dependents after = before;
-  for (const Restated& one : statements) after.apply({&one.statement, 1}, draft.directory, draft.migration.schema);
+  Schema after = draft.schema;
+  for (const Restated& one : statements) after.apply(one.analysis);
   std::set<const Action*> needless;
   for (const Action* drop : drops) {
-    const Dependent* was = before.find(drop->object, drop->part);
-    const Dependent* is = after.find(drop->object, drop->part);
+    const auto was = draft.schema.dependent(drop->object, drop->part);
+    const auto is = after.dependent(drop->object, drop->part);
     const KnownConstraint* known = draft.schema.constraint(drop->object, drop->part);
-    if (was == nullptr || is == nullptr || known == nullptr || !known->valid || !is_same_key(*was, *is)) continue;
+    if (!was || !is || known == nullptr || !known->valid || !is_same_key(*was, *is)) continue;
     if (std::ranges::none_of(rewrites, [&](const Action* change) { return was->uses(change->object, change->part); }))
       continue;
     const auto adds = actions_where(statements, [&](const Action& action) {
@@ -149,7 +148,7 @@ Restated restated_alone(const SplitDraft& draft, const Restated& original, const
 }
 
 bool has_down_statements(const Migration& migration) {
-  return migration.down && Lexer(Dialect::kPostgres, migration.down->text).next_visible();
+  return migration.down && !from_first_token(Dialect::kPostgres, migration.down->text).empty();
 }
 
 Result<void> restate(SplitDraft& draft) {

@@ -18,7 +18,7 @@
 #include "migration/rewrite/schedule.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/copy_rows.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/split_output.h"
 #include "migration/sql/sqlite_replay.h"
@@ -26,14 +26,6 @@
 
 namespace syzygy::migration {
 namespace {
-
-bool has_copy_rows(const Script& script) {
-  Lexer lexer(Dialect::kPostgres, script.text);
-  while (const auto token = lexer.next()) {
-    if (token->kind == LexemeKind::kCopyRows) return true;
-  }
-  return false;
-}
 
 // A stage that an earlier split chose answers no question.
 std::optional<Stage> authors_stage(const Migration& migration, const SplitOptions& options) {
@@ -439,7 +431,7 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
     result.why_not = "a tool step always runs as a whole; split the migration in the tool's own code";
     return result;
   }
-  if (has_copy_rows(migration.up) || (migration.down && has_copy_rows(*migration.down))) {
+  if (has_copy_rows(migration.up.text) || (migration.down && has_copy_rows(migration.down->text))) {
     SplitResult result;
     result.why_not = "a dump with COPY ... FROM stdin always runs as a whole";
     return result;

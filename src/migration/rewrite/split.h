@@ -46,13 +46,11 @@ struct SplitOptions {
   // For SQLite, the statements' net effects (SqliteReplay). If empty, the statements are taken literally.
   std::vector<Analysis> effects;
   const Schema* catalogue = nullptr;  // the database before the migration, if available
-  // The earlier migrations. Their text is needed to recreate an index or constraint.
+  // The earlier migrations. Their text shows the views, policies and routines that use a column.
   std::span<const Migration> earlier = {};
   std::span<const Migration> later = {};  // what they drop is not kept current
   bool record_stage = false;              // write `unclear` into a file that needs no change, if that is its stage
-  // With `catalogue`: statements that would create its indexes and constraints.
-  std::span<const std::string> definitions = {};
-  bool allow_published = false;  // a published table may get a helper column, which its subscribers then need
+  bool allow_published = false;           // a published table may get a helper column, which its subscribers then need
   std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See answers.h
 
   // The stage that the author has given for the statements that begin on that line.

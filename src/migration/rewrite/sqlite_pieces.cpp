@@ -3,7 +3,6 @@
 #include "base/name.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/sqlite_replay.h"
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "migration/rewrite/deparse.h"
-#include "migration/rules/messages.h"
 #include "migration/sql/split_output.h"
 
 namespace syzygy::migration {

@@ -7,7 +7,6 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/messages.h"
 #include "migration/rules/type_family.h"
 
 namespace syzygy::migration {
@@ -39,10 +38,10 @@ constexpr const char* kRecreateView =
 }  // namespace
 
 // The CHECK's text from an earlier migration, if it still matches the schema.
-std::optional<std::string> Rewriter::written_check(const Action& action, const std::string& constraint) {
+std::optional<std::string> Rewriter::written_check(const Action& action, const std::string& constraint) const {
   const KnownConstraint* known = directory_.constraint(action.object, constraint);
-  const Dependent* written = initial_dependents().find(action.object, constraint);
-  if (known == nullptr || written == nullptr || !written->body) return std::nullopt;
+  const auto written = directory_.dependent(action.object, constraint);
+  if (known == nullptr || !written || !written->body) return std::nullopt;
   const std::string text = "CHECK " + *written->body;
   const Action added = analyze_statement(options_.dialect, "ALTER TABLE t ADD " + text).actions.front();
   const auto* const check = added.as<op::Constraint>();

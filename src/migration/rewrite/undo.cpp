@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "migration/rules/messages.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/split_output.h"
 

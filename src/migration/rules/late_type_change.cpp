@@ -2,7 +2,7 @@
 #include "migration/rules/rules.h"
 #include "migration/rules/type_family.h"
 #include "migration/schema/names.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -19,11 +19,7 @@ bool keeps_values(const Subject& subject, std::string_view narrow, std::string_v
     return modifier(narrow, '(').empty() == modifier(wide, '(').empty() && modifier(narrow, ',') == modifier(wide, ',');
   if (name.starts_with("time") || name.starts_with("interval")) return narrow == wide;
   if (modifier(narrow, '(').empty()) return true;
-  Lexer lexer(subject.dialect, subject.statement().text);
-  while (const auto token = lexer.next_visible()) {
-    if (token->is("USING")) return false;
-  }
-  return true;
+  return find_keyword(subject.dialect, subject.statement().text, "USING") == std::string_view::npos;
 }
 
 void check_late_type_change(const Action& action, const Subject& subject, Report& report) {

@@ -4,7 +4,7 @@
 
 #include "migration/schema/names.h"
 #include "migration/sql/batched_statement.h"
-#include "migration/sql/builtins.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy::migration {
@@ -12,30 +12,6 @@ namespace syzygy::migration {
 std::string part_of(const Action& action, std::string_view word) {
   if (action.part.empty()) return describe(action.object);
   return std::string(word) + " " + action.part + " of " + describe(action.object);
-}
-
-std::string sql_name(std::string_view name) {
-  const auto plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; };
-  if (!name.empty() && std::ranges::all_of(name, plain) && (name.front() < '0' || name.front() > '9') &&
-      !is_reserved_word(name)) {
-    return std::string(name);
-  }
-  std::string quoted = "\"";
-  for (const char c : name) {
-    if (c == '"') quoted.push_back('"');
-    quoted.push_back(c);
-  }
-  return quoted + "\"";
-}
-
-std::string sql_name(const ObjectName& object) {
-  return (object.schema.empty() ? "" : sql_name(object.schema) + ".") + sql_name(object.name);
-}
-
-std::string sql_names(const std::vector<std::string>& names) {
-  std::string all;
-  for (const auto& name : names) all += (all.empty() ? "" : ", ") + (name.empty() ? "(...)" : sql_name(name));
-  return all;
 }
 
 std::string type_sql(std::string_view spelled) {
@@ -48,23 +24,8 @@ std::string type_sql(std::string_view spelled) {
   return (type.name == "char" ? "\"char\"" : sql_name(type)) + std::string(modifiers);
 }
 
-std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset) {
-  Lexer lexer(dialect, statement.substr(offset));
-  std::size_t depth = 0;
-  std::size_t end = 0;
-  while (const auto token = lexer.next_visible()) {
-    if (token->kind == LexemeKind::kOpen || token->text == "[") ++depth;
-    if ((token->kind == LexemeKind::kClose || token->text == "]") && depth-- == 0) break;
-    if (depth == 0 && offset > 0 && token->text == ",") break;
-    end = token->end();
-  }
-  return offset + end;
-}
-
 bool in_body(const Subject& subject) {
-  Lexer lexer(subject.dialect, subject.statement().text);
-  const auto word = lexer.next_visible();
-  return subject.in_body || !word || !(word->is("CREATE") || word->is("ALTER"));
+  return subject.in_body || !has_keyword_at(subject.dialect, subject.statement().text, 0, {"CREATE", "ALTER"});
 }
 
 std::string as_backfill(const Subject& subject) {

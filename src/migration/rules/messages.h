@@ -1,7 +1,6 @@
 // messages.h - text helpers and predicates that several rules share.
 #pragma once
 
-#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -12,11 +11,6 @@ namespace syzygy::migration {
 // "column email of table users"; "table users" where the action has no part.
 std::string part_of(const Action& action, std::string_view word = "column");
 
-// "public.users", as SQL would name it; quoted where it must be.
-std::string sql_name(const ObjectName& object);
-std::string sql_name(std::string_view name);
-// "a, b"
-std::string sql_names(const std::vector<std::string>& names);
 // A type as op::ColumnType spells it, as SQL for a column without a sequence.
 std::string type_sql(std::string_view spelled);
 
@@ -27,8 +21,6 @@ std::string concurrently_text(const Subject& subject);
 // "ALTER TABLE t ADD ... NOT VALID;" and the VALIDATE, with the action's own clause as it is written; `name` is what
 // the server calls the constraint.
 std::string not_valid_text(const Action& action, const Subject& subject, std::string_view name);
-// The end of the clause that begins at `offset`: the next comma at the same depth, or the end of the statement.
-std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset);
 
 // Whether the migration has the backfill directive, so that its statement runs in batches.
 inline bool is_backfill(const Subject& subject) { return subject.script.backfill.has_value(); }

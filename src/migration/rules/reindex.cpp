@@ -1,29 +1,12 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/lexer.h"
 
 namespace syzygy::migration {
 namespace {
 
-// REINDEX [(...)] SYSTEM. The server cannot rebuild catalog indexes concurrently.
-bool is_of_system(const Subject& subject) {
-  Lexer lexer(subject.dialect, subject.statement().text);
-  int depth = 0;
-  lexer.next_visible();
-  for (auto token = lexer.next_visible(); token; token = lexer.next_visible()) {
-    if (token->kind == LexemeKind::kOpen) ++depth;
-    if (token->kind == LexemeKind::kClose) {
-      --depth;
-    } else if (depth == 0) {
-      return token->is("SYSTEM");
-    }
-  }
-  return false;
-}
-
 void check_reindex(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::Reindex>() || action.concurrently) return;
-  if (is_of_system(subject)) {
+  if (action.get<op::Reindex>().of_system) {
     return report.add("rebuilds the indexes of the system's catalogue while blocking reads and writes",
                       "Run it manually during a maintenance window: PostgreSQL cannot build these CONCURRENTLY.");
   }

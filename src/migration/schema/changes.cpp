@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "migration/schema/schema.h"
+#include "migration/sql/column_substitution.h"
 #include "migration/sql/conditions.h"
 #include "migration/sql/visit.h"
 
@@ -195,7 +196,7 @@ void Schema::disinherit(const Action& action) {
   }
 }
 
-// Uses the name that the server would generate. Names of expression indexes are not guessed.
+// Uses the name that the server would generate.
 void Schema::create_unnamed_index(const Action& action) {
   const auto& index = action.get<op::CreateIndex>();
   Action named = action;
@@ -203,6 +204,11 @@ void Schema::create_unnamed_index(const Action& action) {
   if (!exists(named.object) && std::ranges::find(index.columns, "") == index.columns.end()) return create(named);
   unnamed_indexes_ = true;
   touch(action.on).count_index({.columns = index.columns, .computed_from = index.computed_from}, 1);
+  named.object.name = servers_index_name(action, [&](const std::string& name) {
+    const ObjectName taken{ObjectKind::kIndex, action.object.schema, name};
+    return exists(taken) || indexes_.contains(key_of(taken));
+  });
+  create_index(named, true);
 }
 
 // Gives the object the definition of a CREATE.
@@ -269,10 +275,10 @@ void Schema::create_domain(const Action& action, Known& known) {
   }
 }
 
-void Schema::create_index(const Action& action) {
+void Schema::create_index(const Action& action, bool guessed) {
   const auto& created = action.get<op::CreateIndex>();
   const bool unique = created.kind == ConstraintKind::kUnique;
-  if (unique && exists(action.on)) objects_.at(key_of(action.on)).keyed = true;
+  if (unique && !guessed && exists(action.on)) objects_.at(key_of(action.on)).keyed = true;
   enter({.name = action.object,
          .table = action.on,
          .columns = created.columns,
@@ -281,7 +287,10 @@ void Schema::create_index(const Action& action) {
          .computed_from = created.computed_from,
          .check = created.check,
          .included = created.included,
-         .method = created.method});
+         .method = created.method,
+         .order = ++definitions_,
+         .body = without_table_name(created.body, action.on.name),
+         .guessed = guessed});
 }
 
 void Schema::enter(KnownIndex index) {
@@ -318,6 +327,7 @@ std::vector<KnownIndex> Schema::take_indexes(KnownTable& table) {
 
 void Schema::lose(std::vector<KnownIndex> indexes) {
   for (KnownIndex& index : indexes) {
+    if (index.guessed) continue;
     const std::string key = key_of(index.name);
     objects_[key].gone = true;
     former_indexes_.insert_or_assign(key, std::move(index));
@@ -363,7 +373,8 @@ void Schema::drop(const ObjectName& object) {
     KnownTable& table = touch(index->second.table);
     table.count_index(index->second, -1);
     const auto made = objects_.find(key);
-    if (index->second.unique && (made == objects_.end() || made->second.migration != migration_)) {
+    if (index->second.unique && !index->second.guessed &&
+        (made == objects_.end() || made->second.migration != migration_)) {
       table.note_dropped({.name = object.name,
                           .kind = ConstraintKind::kUnique,
                           .columns = index->second.columns,
@@ -373,6 +384,7 @@ void Schema::drop(const ObjectName& object) {
     }
     indexes_.erase(index);
   }
+  drop_referrers(object, std::nullopt);
   if (auto table = tables_.extract(key)) {
     detach(table.mapped());
     lose(take_indexes(table.mapped()));
@@ -422,6 +434,7 @@ void Schema::rename(const Action& action) {
       index.mapped().name = renamed;
       enter(std::move(index.mapped()));
     }
+    rename_in_definitions(action.object, renamed);
   }
   if (renamed.kind == ObjectKind::kType || renamed.kind == ObjectKind::kDomain) {
     retype(action.object, renamed);
@@ -447,25 +460,38 @@ void Schema::retype(const ObjectName& was, const ObjectName& is) {
   }
 }
 
+void Schema::rename_constraint(KnownTable& table, const Action& action) {
+  const std::string& new_name = new_name_of(action);
+  if (const KnownColumn* required = column_required_by(action))
+    table.columns.at(required->name).not_null_name = new_name;
+  if (const KnownConstraint* known = look_up(table.constraints, action.part)) {
+    KnownConstraint renamed = *known;
+    table.remove_constraint(action.part);
+    renamed.name = new_name;
+    enlist(table, table.add(std::move(renamed)));
+  }
+  rename_definition(table, action.part, new_name);
+}
+
 void Schema::rename_part(const Action& action) {
   const std::string& new_name = new_name_of(action);
   if (const auto known = objects_.find(key_of(action.object)); known != objects_.end()) {  // of an enum, of a view
     std::ranges::replace(known->second.parts, action.part, new_name);
     if (known->second.selected.erase(action.part) > 0) known->second.selected.insert(new_name);
   }
+  const auto rename_in = [&](ConstraintKind kind, std::optional<std::string>& body) {
+    body = substitute_in_body(kind, body, action.part, new_name);
+  };
+  if (action.is<op::RenameColumn>()) {
+    change_referrers(action.object, action.part, [&](KnownConstraint& one) {
+      std::ranges::replace(one.definition.target_columns, action.part, new_name);
+      rename_in(one.kind, one.definition.body);
+    });
+  }
   const auto found = tables_.find(key_of(action.object));
   if (found == tables_.end()) return;
   KnownTable& table = found->second;
-  if (action.is<op::RenameConstraint>()) {
-    if (const KnownColumn* required = column_required_by(action))
-      table.columns.at(required->name).not_null_name = new_name;
-    const auto constraint = table.constraints.find(action.part);
-    if (constraint == table.constraints.end()) return;
-    KnownConstraint renamed = constraint->second;
-    table.remove_constraint(action.part);
-    renamed.name = new_name;
-    return table.add(std::move(renamed));
-  }
+  if (action.is<op::RenameConstraint>()) return rename_constraint(table, action);
   if (auto column = table.columns.extract(action.part)) {
     column.key() = column.mapped().name = new_name;
     note_type(found->first, column.mapped());
@@ -478,6 +504,7 @@ void Schema::rename_part(const Action& action) {
   for (KnownIndex& index : indexes) {
     for (auto* columns : named_by(index)) std::ranges::replace(*columns, action.part, new_name);
     index.check = with_column_renamed(std::move(index.check), action.part, new_name);
+    rename_in(ConstraintKind::kNone, index.body);
     enter(std::move(index));
   }
   auto theirs = table.on_column.extract(action.part);
@@ -487,6 +514,7 @@ void Schema::rename_part(const Action& action) {
     std::ranges::replace(constraint.columns, action.part, new_name);
     if (constraint.only_not_null == action.part) constraint.only_not_null = new_name;
     constraint.check = with_column_renamed(std::move(constraint.check), action.part, new_name);
+    rename_in(constraint.kind, constraint.definition.body);
   }
   theirs.key() = new_name;
   table.on_column.insert(std::move(theirs));
@@ -582,6 +610,7 @@ void Schema::alter_table(const Action& action) {
   if (action.is<op::DropColumn>()) {
     lose(take_indexes(touch(action.object), action.part));
     touch(action.object).remove_column(action.part);
+    drop_referrers(action.object, action.part);
   } else if (action.is<op::ValidateConstraint>()) {
     if (KnownConstraint* known = look_up(touch(action.object).constraints, action.part)) known->valid = true;
   } else if (const auto* const security = action.as<op::RowSecurity>()) {
@@ -667,7 +696,8 @@ void Schema::add_constraint(const Action& action, const op::AddConstraint& const
       if (KnownColumn* known = look_up(table.columns, key)) known->not_null = true;
     }
   }
-  table.add(std::move(added));
+  std::string name = added.name;
+  define(table, table.add(std::move(added)), action, std::move(name));
 }
 
 const KnownColumn* Schema::column_required_by(const Action& action) const {
@@ -690,6 +720,7 @@ void Schema::drop_constraint(const Action& action) {
     alter_column(drop);
   }
   KnownTable& table = touch(action.object);
+  if (const KnownConstraint* defined = table.defined(action.part)) table.constraints.at(defined->name).definition = {};
   const KnownConstraint* known = look_up(table.constraints, action.part);
   if (known == nullptr || known->since != migration_) {
     table.note_dropped(known != nullptr ? *known : KnownConstraint{.name = action.part}, migration_);

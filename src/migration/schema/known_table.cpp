@@ -22,7 +22,7 @@ void KnownTable::add(KnownColumn added) {
   columns.insert_or_assign(std::move(key), std::move(added));
 }
 
-void KnownTable::add(KnownConstraint constraint) {
+KnownConstraint& KnownTable::add(KnownConstraint constraint) {
   // Add a suffix, as the server does when a generated name is taken.
   if (const std::string made = constraint.name; constraints.contains(made)) {
     for (int i = 1; constraints.contains(constraint.name) && i < 100; ++i) constraint.name = made + std::to_string(i);
@@ -31,10 +31,17 @@ void KnownTable::add(KnownConstraint constraint) {
   for (const std::string& column : constraint.columns) on_column[column].insert(constraint.name);
   if (is_unique(constraint.kind)) count_index(index_of(constraint), 1);
   std::string key = constraint.name;
-  constraints.emplace(std::move(key), std::move(constraint));
+  return constraints.emplace(std::move(key), std::move(constraint)).first->second;
+}
+
+const KnownConstraint* KnownTable::defined(std::string_view wanted) const {
+  const std::string* listed = look_up(listed_as, wanted);
+  const KnownConstraint* found = look_up(constraints, listed != nullptr ? *listed : wanted);
+  return found != nullptr && found->definition.name == wanted ? found : nullptr;
 }
 
 void KnownTable::count_index(const KnownIndex& index, int by) {
+  if (index.guessed) return;
   const bool computed = !index.computed_from.empty();
   for (const std::string& column : index.columns) {
     Indexes& its = indexed[column];

@@ -32,6 +32,18 @@ struct KnownColumn {
 };
 
 struct KnownConstraint {
+  // What it takes to create the constraint again. Released clients infer stages without following a rename of a key's
+  // index or of a referenced table, or the drop of such a table, so only these fields follow them.
+  struct Definition {
+    std::size_t order = 0;  // of creation, among all definitions; 0: it has none
+    std::string name = {};
+    std::string schema = {};               // of its table, as the statement spelled it
+    std::optional<std::string> body = {};  // as in op::Constraint
+    // What it uses besides `columns`: a foreign key's referenced columns, or a key's INCLUDE columns.
+    ObjectName target = {};
+    std::vector<std::string> target_columns = {};
+  };
+
   std::string name = {};                        // as written, or as the server generates it
   ConstraintKind kind = ConstraintKind::kNone;  // kNone: dropped, and never seen before
   std::vector<std::string> columns = {};
@@ -44,6 +56,7 @@ struct KnownConstraint {
   std::string check = {};      // its condition, for implies()
   std::size_t since = 0;       // the migration that added it
   std::string on_delete = {};  // as in op::AddConstraint
+  Definition definition = {};
 };
 
 struct KnownIndex {
@@ -56,6 +69,36 @@ struct KnownIndex {
   std::string check = {};                  // its WHERE
   std::vector<std::string> included = {};  // INCLUDE
   std::string method = {};                 // as in op::CreateIndex
+  std::size_t order = 0;  // as in KnownConstraint::Definition, which replaces these two in an index of a key
+  std::optional<std::string> body = {};
+  // It is unnamed, and has an expression or a numbered name. Released clients infer stages without it, so only the
+  // queries for a Dependent see it.
+  bool guessed = false;
+};
+
+// An index or constraint, with enough of its text to create it again. The database may differ, so generated SQL must
+// compare what it creates with what it replaces.
+struct Dependent {
+  ObjectName table;
+  std::string name;
+  ConstraintKind kind = ConstraintKind::kNone;  // kNone: an index that is not unique
+  bool is_constraint = false;
+  bool deferrable = false;
+  std::vector<std::string> key = {};      // "" for an expression
+  std::vector<std::string> columns = {};  // all that it uses of `table`
+  std::optional<std::string> body = {};   // as in op::Constraint
+  ObjectName other = {};                  // that a foreign key refers to
+  std::vector<std::string> referenced = {};
+
+  [[nodiscard]] bool is_unique() const {
+    return kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey;
+  }
+  [[nodiscard]] bool is_index() const { return kind == ConstraintKind::kNone || is_unique(); }
+  [[nodiscard]] bool uses(const ObjectName& of, const std::string& column) const;
+  [[nodiscard]] bool is_called(const ObjectName& of, std::string_view wanted) const;
+  [[nodiscard]] std::string description() const;  // "index users_email"
+  // Its body after RENAME COLUMN.
+  [[nodiscard]] std::optional<std::string> body_with(const std::string& from, const std::string& to) const;
 };
 
 struct KnownTable {
@@ -81,7 +124,9 @@ struct KnownTable {
 
   [[nodiscard]] const KnownColumn* column(std::string_view name) const;
   void add(KnownColumn column);
-  void add(KnownConstraint constraint);
+  KnownConstraint& add(KnownConstraint constraint);
+  // The constraint whose definition has that name; nullptr if there is none.
+  [[nodiscard]] const KnownConstraint* defined(std::string_view name) const;
 
   void remove_constraint(std::string_view name);
   void remove_column(std::string_view name);
@@ -90,6 +135,7 @@ struct KnownTable {
 
   // Maintained by the functions above and by Schema.
   std::map<std::string, std::set<std::string>, std::less<>> on_column = {};  // -> the constraints that name it
+  std::map<std::string, std::string, std::less<>> listed_as = {};  // a definition's name -> another in `constraints`
   struct Indexes {
     int all = 0;
     int unique = 0;    // on this column alone

@@ -85,4 +85,12 @@ std::string servers_name(const Action& unnamed) {
   }
 }
 
+std::string servers_index_name(const Action& unnamed, const std::function<bool(const std::string&)>& is_taken) {
+  const std::vector<std::string>& parts = unnamed.get<op::CreateIndex>().name_parts;
+  std::string name = servers_index_name(unnamed.on.name, parts, "idx");
+  for (int n = 1; is_taken && is_taken(name); ++n)
+    name = servers_index_name(unnamed.on.name, parts, "idx" + std::to_string(n));
+  return name;
+}
+
 }  // namespace syzygy::migration

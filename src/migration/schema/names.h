@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,5 +31,7 @@ std::string servers_name(const std::vector<std::string_view>& words);
 std::string servers_index_name(std::string_view table, std::vector<std::string> columns, std::string_view suffix);
 // The generated name of a constraint, or of an index without expressions.
 std::string servers_name(const Action& unnamed);
+// The generated name of any index. It is numbered while it is taken; `is_taken` may be empty.
+std::string servers_index_name(const Action& unnamed, const std::function<bool(const std::string&)>& is_taken);
 
 }  // namespace syzygy::migration

@@ -46,7 +46,7 @@ const KnownConstraint* Schema::constraint(const ObjectName& name, std::string_vi
 
 const KnownIndex* Schema::index(const ObjectName& name) const {
   const auto found = indexes_.find(key_of(name));
-  return found != indexes_.end() ? &found->second : nullptr;
+  return found != indexes_.end() && !found->second.guessed ? &found->second : nullptr;
 }
 
 const KnownIndex* Schema::index_taken_by(const Action& action) const {
@@ -110,7 +110,7 @@ bool Schema::has_index_like(const KnownTable& table, const op::CreateIndex& crea
   if (its == nullptr || std::ranges::find(created.columns, "") != created.columns.end()) return false;
   return std::ranges::any_of(its->keys, [&](const std::string& key) {
     const auto found = indexes_.find(key);
-    if (found == indexes_.end()) return false;
+    if (found == indexes_.end() || found->second.guessed) return false;
     const KnownIndex& one = found->second;
     return same_object(one.table, table.name) && one.columns == created.columns && one.check == created.check &&
            one.method == created.method && one.included.size() == created.included.size() &&

@@ -54,6 +54,11 @@ class Schema {
   void add(KnownTable table);
   void add(KnownIndex index);
   void add_domain(const ObjectName& domain, std::string type, bool constrained);
+  // Completes one of those indexes or constraints from the statement that would create it.
+  void add_definition(const Action& action);
+  // Takes the migrations' text and order for the indexes and constraints that both schemas have, since the catalog's
+  // text has casts for the present types. Linear in the size of the schema.
+  void prefer_definitions_of(const Schema& directory);
   // Declares which objects may exist without a migration creating them. By default, none do.
   void assume_anything() {
     others_ = Others::kAnything;
@@ -69,6 +74,10 @@ class Schema {
   [[nodiscard]] const KnownColumn* column(const ObjectName& table, std::string_view column) const;
   [[nodiscard]] const KnownConstraint* constraint(const ObjectName& table, std::string_view name) const;
   [[nodiscard]] const KnownIndex* index(const ObjectName& name) const;
+  // The indexes and constraints that use the column, with the foreign keys that refer to it, in the order of their
+  // creation. Like dependent(), it omits EXCLUDE constraints.
+  [[nodiscard]] std::vector<Dependent> dependents_of(const ObjectName& table, const std::string& column) const;
+  [[nodiscard]] std::optional<Dependent> dependent(const ObjectName& table, const std::string& name) const;
   // The index of ADD CONSTRAINT ... USING INDEX; nullptr for other actions, or if it is not known.
   [[nodiscard]] const KnownIndex* index_taken_by(const Action& action) const;
   // An index of that name that was dropped with its table or column.
@@ -193,7 +202,7 @@ class Schema {
   void create_unnamed_index(const Action& action);
   void create_domain(const Action& action, Known& known);
   void create_table(const Action& action);
-  void create_index(const Action& action);
+  void create_index(const Action& action, bool guessed = false);
   void enter(KnownIndex index);
   // Removes and returns the indexes that use the column. enter() restores them.
   std::vector<KnownIndex> take_indexes(KnownTable& table, const std::string& column);
@@ -202,6 +211,7 @@ class Schema {
   void drop(const ObjectName& object);
   void rename(const Action& action);
   void rename_part(const Action& action);
+  void rename_constraint(KnownTable& table, const Action& action);
   void alter(const Action& action);
   void alter_table(const Action& action);
   void alter_column(const Action& action);
@@ -222,11 +232,25 @@ class Schema {
   bool detach(KnownTable& partition);  // returns whether it was the default partition
   void retype(const ObjectName& was, const ObjectName& is);
   void note_type(const std::string& key, const KnownColumn& column);
+  // definitions.cpp
+  void define(KnownTable& table, KnownConstraint& constraint, const Action& action, std::string name);
+  void enlist(KnownTable& table, const KnownConstraint& constraint);  // call after a name in its definition changes
+  // Changes the definitions that have this target, and that column of it if one is given.
+  void change_referrers(const ObjectName& target, const std::optional<std::string>& column,
+                        const std::function<void(KnownConstraint&)>& change);
+  void drop_referrers(const ObjectName& target, const std::optional<std::string>& column);
+  void rename_definition(KnownTable& table, const std::string& from, const std::string& to);
+  void rename_in_definitions(const ObjectName& from, const ObjectName& to);
 
   std::unordered_map<std::string, Known> objects_;      // by key_of(); routines also by signature
   std::unordered_map<std::string, KnownTable> tables_;  // and domains, for their constraints
   std::unordered_map<std::string, KnownIndex> indexes_;
   std::unordered_map<std::string, KnownIndex> former_indexes_;
+  // These two lead to definitions, and may have outdated entries. All names but those of columns are by key_of().
+  std::unordered_map<std::string, std::string> key_tables_;  // a key's index -> its table
+  // A definition's target -> its column, or "" if none is known -> the tables that have such a definition.
+  std::unordered_map<std::string, std::map<std::string, std::set<std::string>, std::less<>>> referrers_;
+  std::size_t definitions_ = 0;  // the highest order
   // Columns of user-defined types: type name -> table key and column.
   std::unordered_map<std::string, std::vector<std::pair<std::string, std::string>>> typed_;
   std::set<std::string, std::less<>> domains_;  // those with constraints

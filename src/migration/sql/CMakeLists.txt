@@ -2,10 +2,10 @@
 syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
   builtins.cpp clauses.cpp detail.cpp dialect.cpp hidden_characters.cpp json.cpp lexer.cpp analysis.cpp newer_syntax.cpp postgres_analysis.cpp postgres_parser.cpp
   conditions.cpp deduplication.cpp sqlite_analysis.cpp sqlite_replay.cpp statements.cpp
-  copy_rows.cpp
+  clause_text.cpp column_substitution.cpp copy_rows.cpp keywords.cpp
   batched_statement.cpp references.cpp
   generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
   postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
-  postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
+  postgres/definition_text.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
   split_output.cpp own_conditions.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite::SQLite3)

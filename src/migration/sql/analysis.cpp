@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "migration/sql/clauses.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/script_analysis.h"
 
@@ -43,10 +43,9 @@ std::size_t offset_of(Dialect dialect, std::string_view statement, const Action&
 }
 
 bool is_setting(Dialect dialect, std::string_view statement, const Analysis& analysis) {
-  Lexer lexer(dialect, statement);
-  const auto word = lexer.next_visible();
-  return word && (word->is("SET") || word->is("RESET") ||
-                  (word->is("SELECT") && analysis.actions.back().is<op::Session>()));  // set_config()
+  return has_keyword_at(dialect, statement, 0, {"SET", "RESET"}) ||
+         (has_keyword_at(dialect, statement, 0, {"SELECT"}) &&
+          analysis.actions.back().is<op::Session>());  // set_config()
 }
 
 }  // namespace syzygy::migration

@@ -55,6 +55,8 @@ std::optional<std::vector<std::string>> columns_named_by(std::string_view statem
 // The byte of the statement at which the action's own clause begins: the n-th command of an ALTER TABLE, the n-th
 // object of a DROP; 0 where it is the whole statement.
 std::size_t offset_of(Dialect dialect, std::string_view statement, const Action& action);
+// The end of the clause that begins at `offset`: the next comma at the same depth, or the end of the statement.
+std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset);
 
 // Whether the statement is SET, RESET or SELECT set_config(), which affect later statements.
 bool is_setting(Dialect dialect, std::string_view statement, const Analysis& analysis);

@@ -84,4 +84,17 @@ void Clauses::look(const Lexeme& token) {
   if (token.text == "," && depth_ == depth_of_clauses) begins_next_ = true;
 }
 
+std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset) {
+  Lexer lexer(dialect, statement.substr(offset));
+  std::size_t depth = 0;
+  std::size_t end = 0;
+  while (const auto token = lexer.next_visible()) {
+    if (token->kind == LexemeKind::kOpen || token->text == "[") ++depth;
+    if ((token->kind == LexemeKind::kClose || token->text == "]") && depth-- == 0) break;
+    if (depth == 0 && offset > 0 && token->text == ",") break;
+    end = token->end();
+  }
+  return offset + end;
+}
+
 }  // namespace syzygy::migration

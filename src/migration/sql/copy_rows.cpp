@@ -93,4 +93,12 @@ std::optional<std::string> copy_as_insert(std::string_view copy, std::string_vie
   }
 }
 
+bool has_copy_rows(std::string_view script) {
+  Lexer lexer(Dialect::kPostgres, script);
+  while (const auto token = lexer.next()) {
+    if (token->kind == LexemeKind::kCopyRows) return true;
+  }
+  return false;
+}
+
 }  // namespace syzygy::migration

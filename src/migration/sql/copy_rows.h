@@ -17,4 +17,6 @@ inline constexpr std::size_t kCopyRowsBytesMax = 16u << 20;
 // keeps its line number. nullopt: the statement has another form than pg_dump's.
 std::optional<std::string> copy_as_insert(std::string_view copy, std::string_view rows);
 
+bool has_copy_rows(std::string_view script);
+
 }  // namespace syzygy::migration

@@ -190,6 +190,13 @@ std::optional<Lexeme> Lexer::next_visible() {
   return token;
 }
 
+std::vector<Lexeme> visible_tokens(Dialect dialect, std::string_view text) {
+  std::vector<Lexeme> tokens;
+  Lexer lexer(dialect, text);
+  while (const auto token = lexer.next_visible()) tokens.push_back(*token);
+  return tokens;
+}
+
 std::string name_of(Dialect dialect, const Lexeme& token) {
   std::string name;
   if (token.kind == LexemeKind::kQuotedName && token.text.size() >= 2 && token.text.front() != 'U' &&

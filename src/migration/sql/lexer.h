@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "migration/sql/dialect.h"
 
@@ -69,6 +70,8 @@ class Lexer {
   std::size_t position_ = 0;
   std::size_t rows_end_ = 0;  // of the last COPY rows that were found; npos: no line `\.` is left
 };
+
+std::vector<Lexeme> visible_tokens(Dialect dialect, std::string_view text);
 
 // The name as the database stores it: a quoted one without its quotes and doublings, a bare one folded to lower case
 // (PostgreSQL folds, SQLite compares without case).

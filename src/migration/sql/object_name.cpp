@@ -1,6 +1,9 @@
 #include "migration/sql/object_name.h"
 
+#include <algorithm>
+
 #include "base/escaping.h"
+#include "migration/sql/builtins.h"
 
 namespace syzygy::migration {
 
@@ -62,6 +65,30 @@ std::string describe(const ObjectName& object) {
     text += object.name;
   }
   return shown(text);
+}
+
+std::string sql_name(std::string_view name) {
+  const auto plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; };
+  if (!name.empty() && std::ranges::all_of(name, plain) && (name.front() < '0' || name.front() > '9') &&
+      !is_reserved_word(name)) {
+    return std::string(name);
+  }
+  std::string quoted = "\"";
+  for (const char c : name) {
+    if (c == '"') quoted.push_back('"');
+    quoted.push_back(c);
+  }
+  return quoted + "\"";
+}
+
+std::string sql_name(const ObjectName& object) {
+  return (object.schema.empty() ? "" : sql_name(object.schema) + ".") + sql_name(object.name);
+}
+
+std::string sql_names(const std::vector<std::string>& names) {
+  std::string all;
+  for (const auto& name : names) all += (all.empty() ? "" : ", ") + (name.empty() ? "(...)" : sql_name(name));
+  return all;
 }
 
 }  // namespace syzygy::migration

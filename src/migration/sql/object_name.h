@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace syzygy::migration {
 
@@ -44,5 +45,11 @@ bool belongs_to_table(ObjectKind kind);
 // "table public.users"; "index users_email"
 std::string describe(const ObjectName& object);
 std::string_view to_string(ObjectKind kind);
+
+// "public.users", as SQL would name it; quoted where it must be.
+std::string sql_name(const ObjectName& object);
+std::string sql_name(std::string_view name);
+// "a, b"
+std::string sql_names(const std::vector<std::string>& names);
 
 }  // namespace syzygy::migration

@@ -36,6 +36,10 @@ struct Constraint {
   std::string check;                            // a CHECK's condition, or an index's WHERE, as implies() reads it
   bool null_passes = false;            // a CHECK passes if all `columns` are NULL; a foreign or unique key if any is
   std::vector<std::string> spared_by;  // a unique index also passes if one of these is NULL: (lower(c)), WHERE c
+  // PostgreSQL's text for it: what follows the table in the CREATE INDEX of an index or key, the word CHECK, or a
+  // foreign key's referenced columns. Keys and foreign keys that mean the same have the same text. Nullopt for other
+  // kinds, and for a key with USING INDEX or storage parameters.
+  std::optional<std::string> body;
 
   bool operator==(const Constraint&) const = default;
 };
@@ -160,7 +164,8 @@ struct CreateMaterializedView : View, AsQuery {
 };
 
 struct CreateIndex : Create, Constraint {
-  std::string method;  // with its operator classes
+  std::string method;                   // with its operator classes
+  std::vector<std::string> name_parts;  // if it is unnamed: the server's word for each column and expression
 
   bool operator==(const CreateIndex&) const = default;
 };
@@ -283,10 +288,12 @@ struct AddConstraint : Constraint {
   bool not_valid = false;
   bool deferrable = false;
   bool deferred = false;  // INITIALLY DEFERRED
+  bool temporal = false;  // WITHOUT OVERLAPS, PERIOD
   std::string using_index;
-  std::string only_not_null;  // the column c, if the whole constraint is CHECK (c IS NOT NULL)
-  bool has_action = false;    // a foreign key that changes the referencing rows on a DELETE or UPDATE
-  std::string on_delete;      // CASCADE, SET NULL or SET DEFAULT; empty if it only rejects
+  std::string only_not_null;            // the column c, if the whole constraint is CHECK (c IS NOT NULL)
+  bool has_action = false;              // a foreign key that changes the referencing rows on a DELETE or UPDATE
+  std::string on_delete;                // CASCADE, SET NULL or SET DEFAULT; empty if it only rejects
+  std::vector<std::string> referenced;  // by a foreign key, if it lists them
 
   bool operator==(const AddConstraint&) const = default;
 };
@@ -461,7 +468,12 @@ struct ReadInBody : Select {
 
 // --- Maintenance
 
-struct Reindex : NoFields {};
+struct Reindex {
+  bool of_system = false;
+
+  bool operator==(const Reindex&) const = default;
+};
+
 struct Maintenance : NoFields {};
 struct VacuumFull : Maintenance {};
 struct Cluster : Maintenance {};

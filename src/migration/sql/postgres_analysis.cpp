@@ -39,11 +39,13 @@ Analysis read_as_statements(const Validation& validation, int depth) {
   return analysis;
 }
 
-Analysis read_tree(const JsonValue& tree, std::string_view statement, int depth) {
+Analysis read_tree(const JsonValue& tree, const SourceText& source, int depth) {
+  const std::string_view statement = source.statement;
   if (const auto validation = tree.contains("DoStmt") ? read_validation(statement) : std::nullopt) {
     return read_as_statements(*validation, depth);
   }
   Reading reading;
+  reading.source = source;
   read_statement(tree, reading);
   look_into_body(tree, statement, reading, depth);
   add_names(tree, reading);
@@ -98,7 +100,7 @@ void read_statement(const JsonValue& statement, Reading& analysis) {
 
 Analysis read_nested(std::string_view statement, int depth) {
   const auto tree = parse_postgres(statement);
-  if (tree) return read_tree(tree->root(), statement, depth);
+  if (tree) return read_tree(tree->root(), {statement}, depth);
   // Transaction control must be seen even where the rest of the statement is not understood: a COMMIT would end the
   // transaction that guards the step.
   const Lexeme first = Lexer(Dialect::kPostgres, statement).next_visible().value_or(Lexeme{});
@@ -133,7 +135,8 @@ std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
     if (begins.size() > 1) {
       if (const auto parsed = parse_postgres_script(text); parsed && postgres::are_all(parsed->root(), begins)) {
         for (const JsonValue& one : parsed->root()) {
-          analyses.push_back(postgres::read_tree(*one.find("stmt"), statements[analyses.size()].text, 0));
+          const std::size_t i = analyses.size();
+          analyses.push_back(postgres::read_tree(*one.find("stmt"), {statements[i].text, begins[i - first]}, 0));
         }
       }
     }

@@ -63,9 +63,7 @@ bool is_split_helper(std::string_view name) {
 
 CatalogLookups lookups_of(std::string_view statement) {
   const std::string body = string_value(split_block_body(statement).value_or(Lexeme{})).value_or("");
-  std::vector<Lexeme> tokens;
-  Lexer lexer(Dialect::kPostgres, body);
-  while (const auto token = lexer.next_visible()) tokens.push_back(*token);
+  const std::vector<Lexeme> tokens = visible_tokens(Dialect::kPostgres, body);
   CatalogLookups lookups;
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     auto value = string_value(tokens[i]);
@@ -80,6 +78,19 @@ CatalogLookups lookups_of(std::string_view statement) {
     }
   }
   return lookups;
+}
+
+std::vector<std::string> definitions_in_block(std::string_view statement) {
+  const std::string body = string_value(split_block_body(statement).value_or(Lexeme{})).value_or("");
+  std::vector<std::string> found;
+  std::optional<std::size_t> begin;
+  for (const Lexeme& token : visible_tokens(Dialect::kPostgres, body)) {
+    if (!begin && (token.is("CREATE") || token.is("ALTER") || token.is("DROP"))) begin = token.offset;
+    if (!begin || token.kind != LexemeKind::kSemicolon) continue;
+    found.push_back(body.substr(*begin, token.offset - *begin));
+    begin.reset();
+  }
+  return found;
 }
 
 }  // namespace syzygy::migration

@@ -41,5 +41,7 @@ struct CatalogLookups {
 };
 // REQUIRES: is_split_block(statement).
 CatalogLookups lookups_of(std::string_view statement);
+// Its CREATE, ALTER and DROP statements, without the control structures around them, and without dynamic SQL.
+std::vector<std::string> definitions_in_block(std::string_view statement);
 
 }  // namespace syzygy::migration

@@ -16,10 +16,7 @@ namespace syzygy::migration {
 
 class TokenList {
  public:
-  TokenList(Dialect dialect, std::string_view text) : dialect_(dialect) {
-    Lexer lexer(dialect, text);
-    while (const auto token = lexer.next_visible()) tokens_.push_back(*token);
-  }
+  TokenList(Dialect dialect, std::string_view text) : dialect_(dialect), tokens_(visible_tokens(dialect, text)) {}
 
   [[nodiscard]] std::size_t size() const { return tokens_.size(); }
   // An empty symbol if `i` is out of range, which includes 0 - 1.

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "migration/sql/batched_statement.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -14,10 +14,8 @@ bool ends_or_begins(const Action& action) { return action.is<op::Begin, op::Comm
 // A setting for the session, which means the same inside a transaction.
 bool is_plain_set(const Statement& statement, const Analysis& analysis) {
   if (!analysis.actions.front().is<op::Session>()) return false;
-  Lexer lexer(Dialect::kPostgres, statement.text);
-  const Lexeme first = lexer.next_visible().value_or(Lexeme{});
-  const Lexeme second = lexer.next_visible().value_or(Lexeme{});
-  return first.is("SET") && !second.is("LOCAL") && !second.is("TRANSACTION") && !second.is("CONSTRAINTS");
+  return has_keyword_at(Dialect::kPostgres, statement.text, 0, {"SET"}) &&
+         !has_keyword_at(Dialect::kPostgres, statement.text, 1, {"LOCAL", "TRANSACTION", "CONSTRAINTS"});
 }
 
 // Follows the transaction control of a file, as the server does.
@@ -67,8 +65,7 @@ bool runs_own_transactions(Dialect dialect, std::span<const Analysis> analyses) 
 }
 
 bool may_control_transaction(Dialect dialect, const Statement& statement) {
-  const Lexeme first = Lexer(dialect, statement.text).next_visible().value_or(Lexeme{});
-  return first.is("BEGIN") || first.is("START") || first.is("COMMIT") || first.is("END");
+  return has_keyword_at(dialect, statement.text, 0, {"BEGIN", "START", "COMMIT", "END"});
 }
 
 Statement implied(std::string text, const Statement& beside) {

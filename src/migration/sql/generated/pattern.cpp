@@ -13,10 +13,8 @@ using TokenSpan = std::span<const Lexeme>;
 
 constexpr std::size_t kComparisonsPerToken = 64;
 
-std::vector<Lexeme> visible_tokens(std::string_view text) {
-  std::vector<Lexeme> tokens;
-  Lexer lexer(Dialect::kPostgres, text);
-  while (const auto token = lexer.next_visible()) tokens.push_back(*token);
+std::vector<Lexeme> tokens_to_match(std::string_view text) {
+  std::vector<Lexeme> tokens = visible_tokens(Dialect::kPostgres, text);
   if (!tokens.empty() && tokens.back().kind == LexemeKind::kSemicolon) tokens.pop_back();
   return tokens;
 }
@@ -87,9 +85,9 @@ class PatternMatcher {
 }  // namespace
 
 std::optional<Captures> match_sql(std::string_view text, std::string_view pattern) {
-  const std::vector<Lexeme> tokens = visible_tokens(text);
+  const std::vector<Lexeme> tokens = tokens_to_match(text);
   PatternMatcher matcher(tokens.size());
-  if (!matcher.match(tokens, visible_tokens(pattern))) return std::nullopt;
+  if (!matcher.match(tokens, tokens_to_match(pattern))) return std::nullopt;
   return matcher.captures(text);
 }
 
@@ -105,7 +103,7 @@ std::optional<Captures> match_do_block(std::string_view statement, std::string_v
 }
 
 std::optional<std::string> literal_value(std::string_view capture) {
-  const std::vector<Lexeme> tokens = visible_tokens(capture);
+  const std::vector<Lexeme> tokens = tokens_to_match(capture);
   return tokens.size() == 1 ? string_value(tokens.front()) : std::nullopt;
 }
 

@@ -76,8 +76,8 @@ Operation table_command(std::string_view type, const JsonValue& command) {
   return changed_property(type, child(command, "def"));
 }
 
-Action add_constraint_command(const ObjectName& table, const JsonValue& constraint) {
-  Action action = added_constraint(table, constraint);
+Action add_constraint_command(const ObjectName& table, const JsonValue& constraint, const SourceText& source) {
+  Action action = added_constraint(table, constraint, source);
   const auto& added = action.get<op::AddConstraint>();
   if (view(constraint, "contype") == "CONSTR_NOTNULL" && !added.not_valid) {
     Action set(op::SetNotNull{action.part}, table);
@@ -102,11 +102,11 @@ Action enforce_command(const ObjectName& table, const JsonValue& change) {
   return action;
 }
 
-Action alter_command(const ObjectName& object, const JsonValue& command) {
+Action alter_command(const ObjectName& object, const JsonValue& command, const SourceText& source) {
   const std::string_view type = view(command, "subtype");
   const auto& definition = child(command, "def");
-  if (type == "AT_AddColumn") return added_column(object, child(definition, "ColumnDef"), Unenforced::kOmit);
-  if (type == "AT_AddConstraint") return add_constraint_command(object, child(definition, "Constraint"));
+  if (type == "AT_AddColumn") return added_column(object, child(definition, "ColumnDef"), Unenforced::kOmit, source);
+  if (type == "AT_AddConstraint") return add_constraint_command(object, child(definition, "Constraint"), source);
   if (const auto& change = child(definition, "ATAlterConstraint");
       flag(change, "is_enforced") && flag(change, "alterEnforceability")) {
     return enforce_command(object, change);
@@ -130,7 +130,7 @@ void read_alter_table(const JsonValue& node, Reading& analysis) {
   analysis.actions.reserve(list(node, "cmds").size());
   for (const auto& item : list(node, "cmds")) {
     const auto& command = child(item, "AlterTableCmd");
-    Action& action = analysis.actions.emplace_back(alter_command(object, command));
+    Action& action = analysis.actions.emplace_back(alter_command(object, command, analysis.source));
     action.if_exists = flag(command, "missing_ok");
     action.only = is_only(child(node, "relation"));
     action.position = analysis.actions.size() - 1;

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include <set>
+#include "migration/sql/keywords.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres_parser.h"
@@ -124,13 +125,9 @@ class Body {
   void expression(const std::string& query, std::size_t line) {
     const auto assigns = query.find(":=");
     const std::string value = assigns == std::string::npos ? query : query.substr(assigns + 2);
-    const auto is_query = [&] {
-      Lexer lexer(Dialect::kPostgres, value);
-      const Lexeme first = lexer.next_visible().value_or(Lexeme{});
-      return first.is("SELECT") || first.is("WITH") || first.is("VALUES") || first.is("INSERT") || first.is("UPDATE") ||
-             first.is("DELETE");
-    };
-    Analysis found = read_nested(is_query() ? value : "SELECT " + value, depth_ + 1);
+    const bool is_query =
+        has_keyword_at(Dialect::kPostgres, value, 0, {"SELECT", "WITH", "VALUES", "INSERT", "UPDATE", "DELETE"});
+    Analysis found = read_nested(is_query ? value : "SELECT " + value, depth_ + 1);
     // "x = expression" parses as a comparison with the same calls. Text that is not an expression has no effect.
     if (!found.actions.front().is<op::Unknown>()) take(std::move(found), value, line);
   }

@@ -102,6 +102,7 @@ bool passes_without(const JsonValue& expression, const std::string& column) {
 
 void read_foreign_key(const JsonValue& constraint, op::AddConstraint& key) {
   key.null_passes = view(constraint, "fk_matchtype") != "f";  // MATCH FULL requires all or none
+  key.referenced = strings(list(constraint, "pk_attrs"));
   const std::string_view deleted = view(constraint, "fk_del_action");
   if (deleted == "c") key.on_delete = "CASCADE";
   if (deleted == "n" || deleted == "d") key.on_delete = deleted == "n" ? "SET NULL" : "SET DEFAULT";
@@ -122,16 +123,23 @@ void read_not_null(op::AddConstraint& constraint) {
   read_check(child(child(query->root(), "SelectStmt"), "whereClause"), constraint);
 }
 
+struct Attributes {
+  bool unenforced = false;
+  bool deferrable = false;
+  bool deferred = false;
+};
+
 // In a column's definition, attributes are items of their own that follow their constraint.
-bool is_followed_by_not_enforced(const JsonValue& item, const JsonValue& items) {
-  bool follows = false;
-  for (const JsonValue& next : items) {
-    const std::string_view type = view(child(next, "Constraint"), "contype");
-    if (follows && type == "CONSTR_ATTR_NOT_ENFORCED") return true;
-    if (follows && !type.starts_with("CONSTR_ATTR_")) break;
-    follows = follows || &next == &item;
+Attributes attributes_after(const JsonValue& item, const JsonValue& items) {
+  Attributes found;
+  for (auto next = ++JsonValue::Iterator(&item); next != items.end(); ++next) {
+    const std::string_view type = view(child(*next, "Constraint"), "contype");
+    if (!type.starts_with("CONSTR_ATTR_")) break;
+    if (type == "CONSTR_ATTR_NOT_ENFORCED") found.unenforced = true;
+    if (type == "CONSTR_ATTR_DEFERRABLE") found.deferrable = true;
+    if (type == "CONSTR_ATTR_DEFERRED") found.deferred = true;
   }
-  return false;
+  return found;
 }
 
 void read_default(const JsonValue& expression, op::AddColumn& column) {
@@ -143,12 +151,16 @@ void read_default(const JsonValue& expression, op::AddColumn& column) {
 }
 
 // A constraint in the definition of the column that `action` adds.
-void read_column_constraint(const JsonValue& constraint, Action& action) {
+void read_column_constraint(const JsonValue& constraint, const Attributes& attributes, const SourceText& source,
+                            Action& action) {
   op::AddColumn& column = *action.as<op::AddColumn>();
-  Action& part = column.parts.emplace_back(added_constraint(action.object, constraint));
+  Action& part = column.parts.emplace_back(added_constraint(action.object, constraint, source));
   op::AddConstraint& added = *part.as<op::AddConstraint>();
   const bool is_check = added.kind == ConstraintKind::kCheck;
   if (!is_check || added.columns.empty()) added.columns = {action.part};
+  added.deferred = attributes.deferred;
+  added.deferrable = attributes.deferrable || attributes.deferred;
+  if (!is_check) added.body = constraint_body(constraint, added, source);
   if (is_check && (!added.null_passes || added.columns != std::vector{action.part})) {
     added.null_passes = passes_without(child(constraint, "raw_expr"), action.part);
   }
@@ -265,7 +277,7 @@ bool is_unenforced(const JsonValue& constraint) {
   return (kind == ConstraintKind::kCheck || kind == ConstraintKind::kForeignKey) && !flag(constraint, "is_enforced");
 }
 
-Action added_column(const ObjectName& table, const JsonValue& column, Unenforced unenforced) {
+Action added_column(const ObjectName& table, const JsonValue& column, Unenforced unenforced, const SourceText& source) {
   Action action(op::AddColumn{}, table);
   op::AddColumn& added = *action.as<op::AddColumn>();
   action.part = text(column, "colname");
@@ -286,13 +298,14 @@ Action added_column(const ObjectName& table, const JsonValue& column, Unenforced
     }
     if (type == "CONSTR_DEFAULT") read_default(child(constraint, "raw_expr"), added);
     if (constraint_of_type(type) == ConstraintKind::kNone) continue;
-    if (unenforced == Unenforced::kKeep || !is_followed_by_not_enforced(item, list(column, "constraints")))
-      read_column_constraint(constraint, action);
+    const Attributes attributes = attributes_after(item, list(column, "constraints"));
+    if (unenforced == Unenforced::kKeep || !attributes.unenforced)
+      read_column_constraint(constraint, attributes, source, action);
   }
   return action;
 }
 
-Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
+Action added_constraint(const ObjectName& object, const JsonValue& constraint, const SourceText& source) {
   Action action(op::AddConstraint{}, object);
   op::AddConstraint& added = *action.as<op::AddConstraint>();
   action.part = text(constraint, "conname");
@@ -300,6 +313,7 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
   added.not_valid = flag(constraint, "skip_validation");
   added.deferrable = flag(constraint, "deferrable");
   added.deferred = flag(constraint, "initdeferred");
+  added.temporal = flag(constraint, "without_overlaps") || flag(constraint, "fk_with_period");
   added.using_index = text(constraint, "indexname");
   added.columns = strings(list(constraint, added.kind == ConstraintKind::kForeignKey ? "fk_attrs" : "keys"));
   added.included = strings(list(constraint, "including"));
@@ -314,6 +328,7 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
     const JsonValue& items = list(child(pair, "List"), "items");
     added.columns.push_back(items.empty() ? std::string() : text(child(items.front(), "IndexElem"), "name"));
   }
+  added.body = constraint_body(constraint, added, source);
   return action;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "migration/sql/analysis.h"
+#include "migration/sql/postgres/definition_text.h"
 #include "migration/sql/postgres/tree.h"
 
 namespace syzygy::migration::postgres {
@@ -17,8 +18,8 @@ enum class Unenforced : std::uint8_t { kKeep, kOmit };
 // Whether a constraint of a table is NOT ENFORCED.
 bool is_unenforced(const JsonValue& constraint);
 
-Action added_column(const ObjectName& table, const JsonValue& column, Unenforced unenforced);
-Action added_constraint(const ObjectName& object, const JsonValue& constraint);
+Action added_column(const ObjectName& table, const JsonValue& column, Unenforced unenforced, const SourceText& source);
+Action added_constraint(const ObjectName& object, const JsonValue& constraint, const SourceText& source);
 std::string collation_of(const JsonValue& column);
 // For a USING that only casts the column to its new type, possibly through text: the intermediate types, in order
 // (op::AlterColumnType::casts). Nullopt if it does more.

@@ -26,7 +26,7 @@ void read_alter_domain(const JsonValue& node, Reading& analysis) {
   const ObjectName domain = qualified(list(node, "typeName"), ObjectKind::kDomain);
   const auto& constraint = child(child(node, "def"), "Constraint");
   if (view(node, "subtype") == "C" && view(constraint, "contype") != "CONSTR_NOTNULL") {
-    analysis.actions.push_back(added_constraint(domain, constraint));
+    analysis.actions.push_back(added_constraint(domain, constraint, {}));
   } else {
     add(analysis, domain_command(node), domain).part =
         constraint.empty() ? text(node, "name") : text(constraint, "conname");
@@ -132,6 +132,7 @@ void read_create_schema(const JsonValue& node, Reading& analysis) {
   const std::string schema =
       node.contains("schemaname") ? text(node, "schemaname") : text(child(node, "authrole"), "rolename");
   add(analysis, op::CreateOther{}, {ObjectKind::kSchema, "", schema}).if_exists = flag(node, "if_not_exists");
+  analysis.source = {};
   for (const auto& element : list(node, "schemaElts")) {
     const std::size_t first = analysis.actions.size();
     read_statement(element, analysis);
@@ -223,7 +224,7 @@ void read_create_domain(const JsonValue& node, Reading& analysis) {
     const auto& constraint = child(item, "Constraint");
     const std::string type = text(constraint, "contype");
     if (type == "CONSTR_DEFAULT") domain.default_kind = default_kind(child(constraint, "raw_expr"));
-    if (type == "CONSTR_CHECK") domain.parts.push_back(added_constraint(name, constraint));
+    if (type == "CONSTR_CHECK") domain.parts.push_back(added_constraint(name, constraint, {}));
     if (type == "CONSTR_NOTNULL") domain.parts.emplace_back(op::SetNotNull{}, name);
   }
   add(analysis, std::move(domain), name);

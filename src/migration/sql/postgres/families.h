@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "migration/sql/analysis.h"
+#include "migration/sql/postgres/definition_text.h"
 #include "migration/sql/postgres/tree.h"
 
 namespace syzygy::migration::postgres {
@@ -14,6 +15,7 @@ namespace syzygy::migration::postgres {
 // An analysis while its actions are collected.
 struct Reading : StatementTraits {
   std::vector<Action> actions;
+  SourceText source;
 
   // A statement in which no reader has found an action is op::AlterOther.
   Analysis finish() &&;

@@ -21,7 +21,7 @@ void read_cluster(const JsonValue& node, Reading& analysis) {
 void read_reindex(const JsonValue& node, Reading& analysis) {
   const std::string kind = text(node, "kind");
   Action& action =
-      add(analysis, op::Reindex{},
+      add(analysis, op::Reindex{kind == "REINDEX_OBJECT_SYSTEM"},
           relation(child(node, "relation"), kind == "REINDEX_OBJECT_INDEX" ? ObjectKind::kIndex : ObjectKind::kTable));
   action.concurrently = has_option(list(node, "params"), "concurrently");
   if (action.concurrently) refused_in_transaction(analysis, "REINDEX CONCURRENTLY");

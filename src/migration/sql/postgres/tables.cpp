@@ -27,20 +27,20 @@ void add_columns(const JsonValue& expression, std::vector<std::string>& to) {
 }
 
 // A column's constraints follow it, as elements of their own.
-std::vector<Action> elements_of(const ObjectName& table, const JsonValue& elements) {
+std::vector<Action> elements_of(const ObjectName& table, const JsonValue& elements, const SourceText& source) {
   std::vector<Action> parts;
   parts.reserve(2 * elements.size());  // a column seldom has more than one constraint
   std::size_t position = 0;
   const auto append = [&](Action part) { parts.emplace_back(std::move(part)).position = position; };
   for (const auto& element : elements) {
     if (const auto& column = child(element, "ColumnDef"); !column.empty()) {
-      Action added = added_column(table, column, Unenforced::kKeep);
+      Action added = added_column(table, column, Unenforced::kKeep, source);
       std::vector<Action> constraints = std::exchange(added.as<op::AddColumn>()->parts, {});
       append(std::move(added));
       for (Action& constraint : constraints) append(std::move(constraint));
     }
     if (const auto& constraint = child(element, "Constraint"); !constraint.empty()) {
-      append(added_constraint(table, constraint));
+      append(added_constraint(table, constraint, source));
     }
     ++position;
   }
@@ -64,7 +64,7 @@ void read_create_table(const JsonValue& node, Reading& analysis) {
       action.operation = op::CreatePartition{{}, flag(child(node, "partbound"), "is_default")};
   }
   op::CreateTable& table = *action.as<op::CreateTable>();
-  table.parts = elements_of(action.object, list(node, "tableElts"));
+  table.parts = elements_of(action.object, list(node, "tableElts"), analysis.source);
   table.ends_at_commit = view(node, "oncommit") == "ONCOMMIT_DROP";
   table.partitioned = node.contains("partspec");
   for (const auto& key : list(child(node, "partspec"), "partParams")) {
@@ -99,6 +99,8 @@ void read_create_table_as(const JsonValue& node, Reading& analysis) {
 void read_index(const JsonValue& node, Reading& analysis) {
   op::CreateIndex index;
   index.method = text(node, "accessMethod");
+  index.body = index_body(analysis.source);
+  if (!node.contains("idxname")) index.name_parts = index_name_parts(node);
   if (flag(node, "unique")) {
     index.kind = ConstraintKind::kUnique;
     index.null_passes = !flag(node, "nulls_not_distinct");

@@ -1,13 +1,12 @@
-#include "rows/clauses.h"
+#include "migration/sql/clause_text.h"
 
 #include <algorithm>
 #include <cstddef>
 #include <initializer_list>
 
-#include "db/quote.h"
 #include "migration/sql/tokens.h"
 
-namespace syzygy::rows {
+namespace syzygy::migration {
 namespace {
 
 using Keywords = std::initializer_list<std::string_view>;
@@ -15,12 +14,11 @@ using Keywords = std::initializer_list<std::string_view>;
 // A cursor over one clause. It never moves past the clause's end.
 class ClauseReader {
  public:
-  explicit ClauseReader(std::string_view text) : tokens_(migration::Dialect::kPostgres, text), end_(tokens_.size()) {
+  explicit ClauseReader(std::string_view text) : tokens_(Dialect::kPostgres, text), end_(tokens_.size()) {
     end_ = find_comma(0, end_);
   }
 
   [[nodiscard]] bool done() const { return at_ >= end_; }
-  [[nodiscard]] bool sees(std::string_view symbol) const { return !done() && tokens_[at_].text == symbol; }
   // Skips a token, or everything in the parentheses that it opens.
   void skip() { at_ = std::min(after(at_), end_); }
 
@@ -42,17 +40,10 @@ class ClauseReader {
     return text_of(begin, at_);
   }
 
-  migration::ObjectName name() {
-    if (done() || !tokens_.is_name(at_)) return {};
-    migration::ObjectName found = tokens_.qualified_name(at_);
-    skip();
-    return found;
-  }
-
-  // The elements of the parenthesized list that is next; none if there is no list.
+  // The elements of the next parenthesized list; none if there is no list.
   std::vector<std::string> list() {
     std::vector<std::string> elements;
-    if (!sees("(")) return elements;
+    while (!done() && tokens_[at_].text != "(") skip();
     const std::size_t open = at_;
     skip();
     for (std::size_t begin = open + 1; begin + 1 < at_;) {
@@ -87,49 +78,13 @@ class ClauseReader {
     return text;
   }
 
-  migration::TokenList tokens_;
+  TokenList tokens_;
   std::size_t at_ = 0;
   std::size_t end_;
 };
 
-// An element that is more than a name, as with PERIOD, becomes a name that no column has.
-std::vector<std::string> column_names(std::vector<std::string> elements) {
-  for (std::string& element : elements) {
-    const migration::TokenList tokens(migration::Dialect::kPostgres, element);
-    if (tokens.size() == 1) element = tokens.name(0);
-  }
-  return elements;
-}
-
-bool read_nulls_distinct(ClauseReader& reader) {
-  if (reader.take({"NULLS", "NOT", "DISTINCT"})) return false;
-  reader.take({"NULLS", "DISTINCT"});
-  return true;
-}
-
-// The constraint that begins at the cursor. `column` is that of a column constraint, or empty.
-std::optional<Constraint> constraint_at(ClauseReader& reader, const std::string& column) {
-  if (reader.take({"CHECK"})) {
-    const std::vector<std::string> condition = reader.list();
-    if (condition.size() != 1) return std::nullopt;
-    return Check{condition[0], !reader.take({"NO", "INHERIT"}) && !reader.take({"NOT", "VALID", "NO", "INHERIT"})};
-  }
-  if (reader.take({"UNIQUE"}) || reader.take({"PRIMARY", "KEY"})) {
-    const bool nulls_distinct = read_nulls_distinct(reader);
-    return Unique{column.empty() ? reader.list() : std::vector{db::quoted_identifier(column)}, "", nulls_distinct};
-  }
-  const std::vector<std::string> columns =
-      reader.take({"FOREIGN", "KEY"}) ? column_names(reader.list()) : std::vector{column};
-  if (!reader.take({"REFERENCES"})) return std::nullopt;
-  ForeignKey key{columns, reader.name()};
-  key.parent_columns = column_names(reader.list());
-  key.match_full = reader.take({"MATCH", "FULL"});
-  return key;
-}
-
-// Without its operator class and order, which do not change which values are equal.
 std::string index_key(const std::string& element) {
-  const migration::TokenList tokens(migration::Dialect::kPostgres, element);
+  const TokenList tokens(Dialect::kPostgres, element);
   std::size_t last = 0;
   if (tokens.is_name(0)) tokens.qualified_name(last);
   if (tokens.is_name(0) && tokens[last + 1].text == "(") ++last;
@@ -140,25 +95,15 @@ std::string index_key(const std::string& element) {
 
 }  // namespace
 
-std::optional<Constraint> read_constraint(std::string_view clause) {
-  ClauseReader reader(clause);
-  reader.take({"ADD"});
-  if (reader.take({"CONSTRAINT"})) reader.skip();
-  if (reader.take({"NOT", "NULL"})) return NotNull{reader.name().name};
-  return constraint_at(reader, "");
-}
+std::vector<std::string> first_list_in(std::string_view clause) { return ClauseReader(clause).list(); }
 
-std::optional<Unique> read_unique_index(std::string_view statement) {
-  ClauseReader reader(statement);
-  while (!reader.done() && !reader.sees("(")) reader.skip();
-  Unique unique{reader.list()};
-  if (unique.keys.empty()) return std::nullopt;
-  for (std::string& key : unique.keys) key = index_key(key);
-  if (reader.take({"INCLUDE"})) reader.skip();
-  unique.nulls_distinct = read_nulls_distinct(reader);
+IndexText read_index_text(std::string_view body) {
+  ClauseReader reader(body);
+  IndexText index{reader.list()};
+  for (std::string& key : index.keys) key = index_key(key);
   while (!reader.done() && !reader.take({"WHERE"})) reader.skip();
-  unique.where = reader.text_before({});
-  return unique;
+  index.where = reader.text_before({});
+  return index;
 }
 
 NewColumn read_new_column(std::string_view clause) {
@@ -168,7 +113,7 @@ NewColumn read_new_column(std::string_view clause) {
   reader.take({"ADD"});
   reader.take({"COLUMN"});
   reader.take({"IF", "NOT", "EXISTS"});
-  const std::string name = reader.name().name;
+  reader.skip();
   NewColumn column{reader.text_before(options)};
   while (!reader.done()) {
     if (reader.take({"SET", "DEFAULT"}) || reader.take({"BY", "DEFAULT"})) continue;
@@ -176,8 +121,6 @@ NewColumn read_new_column(std::string_view clause) {
       column.default_value = reader.text_before(options);
     } else if (reader.take({"COLLATE"})) {
       column.collation = reader.text_before(options);
-    } else if (auto constraint = constraint_at(reader, name)) {
-      column.constraints.push_back(std::move(*constraint));
     } else {
       reader.skip();
     }
@@ -198,16 +141,16 @@ NewType read_new_type(std::string_view clause) {
   return change;
 }
 
-References references_in(std::string_view sql) {
-  const migration::TokenList tokens(migration::Dialect::kPostgres, sql);
-  References found;
+ExpressionNames references_in(std::string_view sql) {
+  const TokenList tokens(Dialect::kPostgres, sql);
+  ExpressionNames found;
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     if (!tokens.is_name(i)) continue;
     found.names.insert(tokens.name(i));
     const std::string_view before = tokens[i - 1].text;
     // x.f may stand for f(x).
     if (before == "." || before == ":" || tokens[i - 1].is("AS") || tokens[i + 1].text == "(" ||
-        tokens[i + 1].kind == migration::LexemeKind::kString) {
+        tokens[i + 1].kind == LexemeKind::kString) {
       found.code.insert(tokens.name(i));
     }
     const bool is_escaped = tokens[i].text.starts_with("U&") || tokens[i].text.starts_with("u&");
@@ -216,4 +159,19 @@ References references_in(std::string_view sql) {
   return found;
 }
 
-}  // namespace syzygy::rows
+bool divides(std::string_view expression) {
+  return std::ranges::count(visible_tokens(Dialect::kPostgres, expression), std::string_view("/"), &Lexeme::text) > 0;
+}
+
+std::ptrdiff_t count_operands(std::string_view body, std::string_view column) {
+  const TokenList tokens(Dialect::kPostgres, body);
+  std::ptrdiff_t count = 0;
+  bool in_include = false;
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    in_include = tokens[i].is("INCLUDE") || (in_include && tokens[i].text != ")");
+    if (!in_include && spells(Dialect::kPostgres, tokens[i], column) && !tokens[i + 1].is("IS")) ++count;
+  }
+  return count;
+}
+
+}  // namespace syzygy::migration

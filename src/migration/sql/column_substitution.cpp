@@ -1,8 +1,9 @@
-#include "migration/rewrite/column_substitution.h"
+#include "migration/sql/column_substitution.h"
 
 #include <algorithm>
+#include <utility>
 
-#include "migration/rules/messages.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/conditions.h"
 #include "migration/sql/lexer.h"
 
@@ -65,6 +66,32 @@ std::optional<std::string> substitute_column(std::string_view statement, const s
   const bool confirmed =
       definition != nullptr ? is_renamed_copy(*definition, result.get<op::Constraint>(), from, to) : result.part == to;
   return confirmed ? std::optional(std::move(text)) : std::nullopt;
+}
+
+std::optional<std::string> substitute_in_body(ConstraintKind kind, const std::optional<std::string>& body,
+                                              const std::string& from, const std::string& to) {
+  if (!body || kind == ConstraintKind::kForeignKey) return body;
+  const std::string head = kind == ConstraintKind::kCheck ? "ALTER TABLE t ADD CHECK " : "CREATE INDEX ON t ";
+  auto statement = substitute_column(head + *body, from, to);
+  if (statement) statement->erase(0, head.size());
+  return statement;
+}
+
+std::optional<std::string> without_table_name(const std::optional<std::string>& body, const std::string& table) {
+  if (!body || !body->contains('.')) return body;
+  std::string text;
+  std::size_t copied = 0;
+  Lexer lexer(Dialect::kPostgres, *body);
+  Lexeme before;
+  Lexeme name;
+  while (const auto token = lexer.next_visible()) {
+    if (token->text == "." && before.text != "." && before.text != ":" && spells(Dialect::kPostgres, name, table)) {
+      text.append(*body, copied, name.offset - copied);
+      copied = token->end();
+    }
+    before = std::exchange(name, *token);
+  }
+  return text.append(*body, copied);
 }
 
 }  // namespace syzygy::migration

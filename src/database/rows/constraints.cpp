@@ -1,0 +1,33 @@
+#include "rows/constraints.h"
+
+#include <utility>
+
+#include "db/quote.h"
+#include "migration/sql/clause_text.h"
+
+namespace syzygy::rows {
+
+std::optional<Constraint> constraint_of(const migration::Action& action, std::string_view clause) {
+  using enum migration::ConstraintKind;
+  const auto& its = action.get<migration::op::Constraint>();
+  const auto* const added = action.as<migration::op::AddConstraint>();
+  const std::string body = its.body.value_or("");
+  if (added == nullptr) {
+    migration::IndexText index = migration::read_index_text(body);
+    if (index.keys.empty()) return std::nullopt;
+    return Unique{std::move(index.keys), std::move(index.where), its.null_passes};
+  }
+  if (added->temporal || its.kind == kExclude) return std::nullopt;
+  if (its.kind == kForeignKey) return ForeignKey{its.columns, action.other, added->referenced, !its.null_passes};
+  if (its.kind == kCheck) {
+    const std::vector<std::string> condition = migration::first_list_in(body);
+    if (condition.empty()) return NotNull{added->only_not_null};  // NOT NULL ... NOT VALID
+    return Check{condition.front(), !body.ends_with("NO INHERIT")};
+  }
+  Unique key{migration::first_list_in(clause), "", its.kind == kPrimaryKey || its.null_passes};
+  if (!key.keys.empty()) return key;
+  for (const std::string& column : its.columns) key.keys.push_back(db::quoted_identifier(column));
+  return key;
+}
+
+}  // namespace syzygy::rows
