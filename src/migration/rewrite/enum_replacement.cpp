@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/join.h"
-#include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/lexer.h"
 
