@@ -27,7 +27,12 @@ class Examples(ExampleTest):
             self.assertEqual([row[1] for row in database.execute("PRAGMA table_info(users)")], ["id", "email"])
 
     def test_undoing_or_correcting_a_merged_migration(self):
-        here = self.follow(code_blocks(sections(page("docs/history.md"))["Undo or correct a merged migration"]))
+        merged = """\
+git init -qb main && syzygy init
+echo "CREATE TABLE users (id int, fax text, pager text);" > migrations/0001_users.sql && git add . && git commit -qm "Add users"
+echo "ALTER TABLE users DROP COLUMN fax;" > migrations/0002_fax.sql && git add . && git commit -qm "Drop fax"
+"""
+        here = self.follow([Block("sh", merged), *code_blocks(sections(page("docs/history.md"))["Undo or correct a merged migration"])])
         self.assertRegex((here / "migrations/0002_fax.sql").read_text(), "^-- corrects sha256:.* because wrong column\nALTER")
 
 

@@ -1,8 +1,11 @@
 """Runs the examples of the manual's topic pages in a small project, and compares their output with the page."""
 
+import os
+import sys
 import unittest
 
-from .support.manual import Block, ExampleTest, code_blocks, page, sections
+from .capture.projects import Alembic
+from .support.manual import ROOT, Block, ExampleTest, as_command, code_blocks, page, sections
 from .support.pooler import Pooler
 from .support.processes import wait_until
 from .support.redis import Redis
@@ -28,11 +31,37 @@ syzygyd --store memory: 2> ../daemon.log &
 """
 WITH_STEPS = "echo 'steps_files = true' >> syzygy.toml\n"
 STOP_DAEMON = "kill %1\n"
+DROP_EMAIL = "echo 'ALTER TABLE users DROP COLUMN email;' > migrations/0002_email.sql\n"
+ORM_TABLE = 'CREATE TABLE "User" ("id" SERIAL PRIMARY KEY, "name" TEXT NOT NULL, "fax" TEXT);'
+ORM_ROW = """INSERT INTO "User" VALUES (1, 'Ada', '555');"""
+ORM_DROP = 'ALTER TABLE "User" DROP COLUMN "fax";'
+
+# Stands in for `docker run`: the command gets only the variables that are passed, and the mounted directory.
+DOCKER = """\
+docker() {
+  [ "$1" = build ] && return
+  local variables=() mount directory
+  shift
+  while [[ $1 == -* ]]; do
+    case $1 in
+      --rm) shift; continue ;;
+      -u) ;;
+      -v) mount=$2 ;;
+      -w) directory=$2 ;;
+      -e) [[ $2 == *=* ]] && variables+=("$2") || variables+=("$2=${!2}") ;;
+      *) return 125 ;;
+    esac
+    shift 2
+  done
+  [ "${mount#*:}" = "$directory" ] && echo "$*" >> ../containers && env -i -C "${mount%:*}" PATH="$PATH" "${variables[@]}" "${@:2}"
+}
+"""
 
 
 def examples(name, *titles):
-    """The `sh` and `text` blocks of these sections of a page. The introduction has the title ""."""
-    found = [block for title in titles for block in code_blocks(sections(page(name))[title]) if block.language in ("sh", "text")]
+    """The commands, migration files and outputs in these sections of a page. The introduction has the title ""."""
+    blocks = [block for title in titles for block in code_blocks(sections(page(name))[title])]
+    found = [as_command(block) for block in blocks if block.language in ("sh", "text") or block.content.startswith("-- ")]
     assert found, f"{name} has no example in {titles}"
     return found
 
@@ -72,7 +101,93 @@ class Pages(ExampleTest):
         self.locally(examples("README.md", ""), WITH_STEPS)
 
     def test_steps_files(self):
-        self.locally(examples("docs/steps.md", "The daily routine with Prisma or Drizzle", "Abandon a half-finished change"), WITH_STEPS)
+        self.locally(examples("docs/steps.md", "", "Abandon a half-finished change"), WITH_STEPS)
+
+    def rename_and_withdraw(self, project, drop, edit):
+        """Follows the page for Prisma and Drizzle, and releases each change. `edit` adapts its blocks to the tool."""
+        set_up, rename, withdraw = (
+            edit(examples("docs/prisma-drizzle.md", title)) for title in ("Set up", "Rename a column", "Withdraw a merged drop")
+        )
+        commit = "git add . && git commit -qm change\n"
+        release = "syzygy migrate --local --pre-deploy && syzygy migrate --local --post-deploy\n"
+        blocks = [sh("git init -qb main\n", project), *set_up, sh(commit), *rename, sh(commit, release)]
+        blocks += [sh(drop, commit, "syzygy migrate --local --pre-deploy\n"), *withdraw, sh(release)]
+        self.follow(blocks, DATABASE_URL=self.url)
+        self.assertEqual(self.query(self.database, 'SELECT "fullName", fax FROM "User"'), [("Ada", "555")])
+
+    def test_prisma(self):
+        project = f"""\
+mkdir -p prisma/migrations/20260101090000_init && cd prisma/migrations
+echo 'provider = "postgresql"' > migration_lock.toml
+echo '{ORM_TABLE}' > 20260101090000_init/migration.sql
+psql "$DATABASE_URL" -f 20260101090000_init/migration.sql -f - <<END
+{ORM_ROW}
+CREATE TABLE _prisma_migrations (id varchar(36) PRIMARY KEY, checksum varchar(64) NOT NULL, finished_at timestamptz,
+  migration_name varchar(255) NOT NULL, logs text, rolled_back_at timestamptz, started_at timestamptz NOT NULL DEFAULT now(),
+  applied_steps_count integer NOT NULL DEFAULT 0);
+INSERT INTO _prisma_migrations VALUES ('1', '$(sha256sum */migration.sql | head -c 64)', now(), '20260101090000_init');
+END
+cd ../..
+"""
+        drop = as_command(Block("sql", f"-- prisma/migrations/20260309090000_fax/migration.sql\n{ORM_DROP}\n"))
+        self.rename_and_withdraw(project, drop.content, lambda blocks: blocks)
+
+    def test_drizzle(self):
+        project = f"""\
+generate() {{
+  echo "$2" > drizzle/$1.sql
+  entries="${{entries:+$entries,}}"'{{"idx": '$((10#${{1%%_*}}))', "when": 1'${{1%%_*}}', "tag": "'$1'"}}'
+  echo '{{"dialect": "postgresql", "entries": ['"$entries"']}}' > drizzle/meta/_journal.json
+}}
+mkdir -p drizzle/meta && generate 0000_init '{ORM_TABLE}'
+psql "$DATABASE_URL" -f drizzle/0000_init.sql -f - <<END
+{ORM_ROW}
+CREATE SCHEMA drizzle;
+CREATE TABLE drizzle.__drizzle_migrations (id serial PRIMARY KEY, hash text NOT NULL, created_at bigint);
+INSERT INTO drizzle.__drizzle_migrations (hash, created_at) VALUES ('$(sha256sum drizzle/0000_init.sql | head -c 64)', 10000);
+END
+"""
+
+        def for_drizzle(blocks):
+            commands = [sh(block.content.replace("20260309090000", "0002")) for block in blocks if block.language == "sh"]
+            if "RENAME" not in "".join(block.content for block in commands):
+                return commands
+            return [sh("""generate 0001_name 'ALTER TABLE "User" RENAME COLUMN "name" TO "fullName";'\n"""), commands[-1]]
+
+        self.rename_and_withdraw(project, f"generate 0002_fax '{ORM_DROP}'\n", for_drizzle)
+
+    def test_the_container_function(self):
+        function, use = code_blocks(sections(page("docs/install.md"))["macOS and Windows"])
+        index = "echo 'CREATE INDEX users_email ON users (email);' > 'migrations/0002_an index.sql'\n"
+        self.locally([sh(function.content), use, sh("wc -l < ../containers\n"), Block("text", "3\n")], DOCKER + WITH_STEPS + index)
+        self.assertEqual(self.query(self.database, "SELECT to_regclass('users_email') IS NOT NULL"), [(True,)])
+
+    def test_the_loop_over_tenants_tries_all_and_fails_if_one_does(self):
+        tenants = """\
+echo 'CREATE TABLE notes (id int);' > migrations/0002_notes.sql
+psql "$DATABASE_URL" -c 'CREATE SCHEMA acme; CREATE SCHEMA birch; CREATE TABLE acme.notes (id int)'
+"""
+        (loop,) = examples("docs/databases.md", "One schema per tenant")
+        self.in_a_region([sh(f'({loop.content}) || echo "exit code $?"\n'), Block("text", "exit code 1\n")], tenants)
+        self.assertEqual(self.query(self.database, "SELECT count(*) FROM birch.notes"), [(0,)])
+
+    def test_the_opening_examples(self):
+        for name in ("databases", "lint", "split", "stages"):
+            with self.subTest(name):
+                self.url = self.create(name)
+                self.locally(examples(f"docs/{name}.md", ""), WITH_STEPS)
+
+    def test_a_vote(self):
+        self.in_a_region(examples("docs/regions.md", ""), DROP_EMAIL)
+
+    def test_capture(self):
+        here, _ = self.empty_directory()
+        project = Alembic(here)
+        project.create()
+        project.write(1, "accounts")
+        variables = project.environment()
+        start = sh(f"PATH=$PATH:{variables.pop('PATH')}\ncd {here} && syzygy init\n")
+        self.follow([start, *examples("docs/capture.md", "")], SYZYGY_SCRATCH=self.server.url, **variables)
 
     def test_a_lock_wait(self):
         report = """\
@@ -115,9 +230,6 @@ until psql "$SUBSCRIBER_URL" -c 'TABLE users' | grep -q new; do sleep 0.1; done
     def test_json_output(self):
         self.in_a_region(examples("docs/commands.md", "JSON output"))
 
-    def test_stages(self):
-        self.locally(examples("docs/concepts.md", "Two stages"))
-
     def test_adopting_a_history(self):
         goose = """\
 mkdir migrations && printf -- '-- +goose Up\\nCREATE TABLE users (id int);\\n' > migrations/00001_users.sql
@@ -135,8 +247,7 @@ syzygy init
         self.locally(examples("docs/schema.md", "Check existing rows"))
 
     def test_status(self):
-        vote = "echo 'ALTER TABLE users DROP COLUMN email;' > migrations/0002_email.sql\nsyzygy migrate --post-deploy\n"
-        self.in_a_region(examples("docs/troubleshooting.md", ""), vote)
+        self.in_a_region(examples("docs/troubleshooting.md", ""), DROP_EMAIL + "syzygy migrate --post-deploy\n")
 
     def test_verify(self):
         self.locally(examples("docs/verify.md", ""))
@@ -146,6 +257,37 @@ syzygy init
 psql "$DATABASE_URL" -c 'CREATE EXTENSION pg_stat_statements' -c 'SELECT pg_stat_statements_reset()' -c 'SELECT name FROM users WHERE id = 7'
 """
         self.locally(examples("docs/workload.md", "Export the workload"), traffic)
+
+
+class WithoutPostgres(ExampleTest):
+    def test_detecting_a_format(self):
+        goose = sh("mkdir migrations && printf -- '-- +goose Up\\nSELECT 1;\\n' > migrations/00001_first.sql\n")
+        self.follow([goose, *examples("docs/migrations.md", "")])
+
+    def test_wrapping_a_tool(self):
+        start = sh("syzygyd --store memory: 2> ../daemon.log &\n")
+        once = [sh("grep -cx migrating ../output-1\n", STOP_DAEMON), Block("text", "1\n")]
+        self.follow([start, *examples("docs/exec.md", ""), *once])
+
+    def test_django(self):
+        blocks = code_blocks(sections(page("client/python/README.md"))["Install and run"])
+        (settings,) = [block.content for block in blocks if block.language == "python"]
+        settings = settings.replace("...]", '"shop"]').replace("127.0.0.1:7410", "$SYZYGY_HTTP")
+        settings = settings.replace('"eu-west"', '__import__("os").environ["REGION"]')
+        project = f"""\
+syzygyd --store memory: 2> ../daemon.log &
+export REGION=eu
+python -m django startproject project . && python manage.py startapp shop
+echo 'urlpatterns = []' > project/urls.py
+echo 'class Order(models.Model): pass' >> shop/models.py
+cat >> project/settings.py <<END
+{settings}END
+python manage.py makemigrations shop
+"""
+        pipeline, output = examples("client/python/README.md", "Install and run")
+        regions = sh(f"for REGION in eu us ap; do ({pipeline.content}) >> log & done\nwait %2 && wait %3 && wait %4\ncat log\n", STOP_DAEMON)
+        python = f"PATH={os.path.dirname(sys.executable)}:$PATH\n"
+        self.follow([sh(python, project), regions, output], PYTHONPATH=str(ROOT / "client/python"), PYTHONDONTWRITEBYTECODE="1")
 
 
 class Operating(ExampleTest):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import psycopg
 
-from .support.manual import ExampleTest, code_blocks, page, sections
+from .support.manual import ExampleTest, as_command, code_blocks, page, sections
 from .support.postgres import Postgres
 from .support.processes import BOUND
 
@@ -33,9 +33,7 @@ def outcome(connection, statement):
 
 def script_of(section):
     """The section's commands, after writing its SQL to the file that the first line names."""
-    (migration,) = [block.content for block in code_blocks(section) if block.language == "sql"]
-    name, text = migration.removeprefix("-- ").split("\n", 1)
-    return f"cat > {name} <<'END'\n{text}END\n" + "".join(block.content for block in code_blocks(section) if block.language == "sh")
+    return "".join(as_command(block).content for block in code_blocks(section))
 
 
 class Recipes(ExampleTest):

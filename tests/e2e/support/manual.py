@@ -41,6 +41,14 @@ def code_blocks(text: str) -> list[Block]:
     return [Block(*found) for found in re.findall(r"^```(\w*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)]
 
 
+def as_command(block: Block) -> Block:
+    """An `sql` block becomes the command that writes it to the file that its first line names."""
+    if block.language != "sql":
+        return block
+    name, text = block.content.removeprefix("-- ").split("\n", 1)
+    return Block("sh", f"mkdir -p {Path(name).parent} && cat > {name} <<'END'\n{text}END\n")
+
+
 def stable_lines(output: str) -> list[str]:
     """The lines of a command's output, without what differs between runs: times, durations and process IDs."""
     return re.sub(r"(\d{4}-\d\d-\d\d )?\d\d:[\d:]+ UTC| *\d[\d.]* m?s\b|(?<=session )\d+", "*", output).splitlines()
