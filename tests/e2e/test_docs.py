@@ -17,12 +17,12 @@ from tests.e2e.support.reference import reference_page
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 REFERENCE = os.path.join(ROOT, "docs", "reference.md")
 
-# Flags of others that the pages name: ./dev, the simulation, cmake, ctest, git, docker, Django, node-pg-migrate, pg_dump.
+# Flags of others that the pages name: ./dev, the simulation, cmake, ctest, git, docker, Django, node-pg-migrate, Prisma, pg_dump.
 OTHERS = set(
     """--hostname --port --username --keep --preset --test-dir --output-on-failure --quorum-timeout --help --rounds --long --list --values --from-literal --cert --key
     --wait --deploy --jobs --seed --with --story --shrink --install --component --prefix --strip-components --update --no-check-order
     --data-only --table --schema-only --no-owner --exclude-schema --exclude-table
-    --tag --only --installed --from-file --set --weeks --server --rm --privileged --build-context""".split()
+    --tag --only --installed --from-file --set --weeks --server --rm --privileged --build-context --no-edit --create-only""".split()
 )
 
 

@@ -30,6 +30,7 @@ export SYZYGY_REGION=eu SYZYGY_RELEASE=v2
 syzygyd --store memory: 2> ../daemon.log &
 """
 WITH_STEPS = "echo 'steps_files = true' >> syzygy.toml\n"
+START_DAEMON = "syzygyd --store memory: 2> ../daemon.log &\n"
 STOP_DAEMON = "kill %1\n"
 DROP_EMAIL = "echo 'ALTER TABLE users DROP COLUMN email;' > migrations/0002_email.sql\n"
 ORM_TABLE = 'CREATE TABLE "User" ("id" SERIAL PRIMARY KEY, "name" TEXT NOT NULL, "fax" TEXT);'
@@ -103,6 +104,23 @@ class Pages(ExampleTest):
     def test_steps_files(self):
         self.locally(examples("docs/steps.md", "", "Abandon a half-finished change"), WITH_STEPS)
 
+    def test_withdrawing_the_drop_of_a_required_column(self):
+        begun = """\
+git init -qb main && syzygy init
+echo "CREATE TABLE users (id int, fax text NOT NULL);" > migrations/0001_users.sql && git add . && git commit -qm "Add users"
+syzygy migrate --pre-deploy
+echo "ALTER TABLE users DROP COLUMN fax;" > migrations/0002_fax.sql && syzygy split --since main
+git add . && git commit -qm "Drop fax"
+syzygy migrate --pre-deploy
+psql "$DATABASE_URL" -c 'INSERT INTO users VALUES (1)'
+"""
+        withdraw, *_ = examples("docs/history.md", "Undo or correct a merged migration")
+        refused = [sh('syzygy migrate --pre-deploy || echo "exit code $?"\n'), Block("text", "exit code 65\n")]
+        blocks = [sh(START_DAEMON, begun), withdraw, *refused]
+        blocks += [*examples("docs/history.md", "Deploy the withdrawal"), sh("syzygy migrate --pre-deploy\n", STOP_DAEMON)]
+        self.follow(blocks, DATABASE_URL=self.url, SYZYGY_TARGET="shop", SYZYGY_REGIONS="eu", SYZYGY_REGION="eu")
+        self.assertEqual(self.query(self.database, "SELECT attnotnull FROM pg_attribute WHERE attname = 'fax'"), [(True,)])
+
     def rename_and_withdraw(self, project, drop, edit):
         """Follows the page for Prisma and Drizzle, and releases each change. `edit` adapts its blocks to the tool."""
         set_up, rename, withdraw = (
@@ -149,10 +167,10 @@ END
 """
 
         def for_drizzle(blocks):
+            """Drizzle writes the rename itself, and has other numbers and paths."""
             commands = [sh(block.content.replace("20260309090000", "0002")) for block in blocks if block.language == "sh"]
-            if "RENAME" not in "".join(block.content for block in commands):
-                return commands
-            return [sh("""generate 0001_name 'ALTER TABLE "User" RENAME COLUMN "name" TO "fullName";'\n"""), commands[-1]]
+            rename = sh("""generate 0001_name 'ALTER TABLE "User" RENAME COLUMN "name" TO "fullName";'\n""")
+            return [rename, commands[-1]] if "--bridge-renames" in commands[-1].content else commands
 
         self.rename_and_withdraw(project, f"generate 0002_fax '{ORM_DROP}'\n", for_drizzle)
 
@@ -265,7 +283,7 @@ class WithoutPostgres(ExampleTest):
         self.follow([goose, *examples("docs/migrations.md", "")])
 
     def test_wrapping_a_tool(self):
-        start = sh("syzygyd --store memory: 2> ../daemon.log &\n")
+        start = sh(START_DAEMON)
         once = [sh("grep -cx migrating ../output-1\n", STOP_DAEMON), Block("text", "1\n")]
         self.follow([start, *examples("docs/exec.md", ""), *once])
 
@@ -285,7 +303,8 @@ cat >> project/settings.py <<END
 python manage.py makemigrations shop
 """
         pipeline, output = examples("client/python/README.md", "Install and run")
-        regions = sh(f"for REGION in eu us ap; do ({pipeline.content}) >> log & done\nwait %2 && wait %3 && wait %4\ncat log\n", STOP_DAEMON)
+        start = f"for REGION in eu us ap; do ({pipeline.content}) >> log & regions+=($!); done\n"
+        regions = sh(start, 'for one in "${regions[@]}"; do wait $one; done\ncat log\n', STOP_DAEMON)
         python = f"PATH={os.path.dirname(sys.executable)}:$PATH\n"
         self.follow([sh(python, project), regions, output], PYTHONPATH=str(ROOT / "client/python"), PYTHONDONTWRITEBYTECODE="1")
 
