@@ -13,7 +13,7 @@ include(cmake/compiler.cmake)
 include(cmake/libraries.cmake)
 include(cmake/pg_query.cmake)
 
-# One target per folder, in the order of dependency (see CONTRIBUTING.md for the arrows).
+# One target per folder, in the order of dependency (tests/architecture/arrows_test.py has the arrows).
 foreach(folder IN ITEMS
     src/shared/base src/shared/address proto
     src/coordinator/access src/coordinator/round src/coordinator/store src/coordinator/engine src/coordinator/api src/coordinator/notify

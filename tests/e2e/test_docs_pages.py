@@ -284,7 +284,8 @@ class WithoutPostgres(ExampleTest):
 
     def test_wrapping_a_tool(self):
         start = sh(START_DAEMON)
-        once = [sh("grep -cx migrating ../output-1\n", STOP_DAEMON), Block("text", "1\n")]
+        others = "for job in $(jobs -p | tail -n +2); do wait $job; done\n"  # job 1 is the daemon
+        once = [sh(others, "grep -cx migrating ../output-1\n", STOP_DAEMON), Block("text", "1\n")]
         self.follow([start, *examples("docs/exec.md", ""), *once])
 
     def test_django(self):
