@@ -75,12 +75,8 @@ Result<db::Rows> Workbench::query(const std::string& sql, const std::vector<Para
         ErrorCode::kFailedPrecondition, "SCRATCH_FAILED",
         "a statement failed in the temporary database: " + db::read_verbose(PQerrorMessage(connection_.get())).message);
   }
-  db::Rows rows(static_cast<std::size_t>(PQntuples(result.get())));
-  for (int number = 0; db::Row & row : rows) {
-    for (int column = 0; column < PQnfields(result.get()); ++column)
-      row.emplace_back(PQgetvalue(result.get(), number, column));
-    ++number;
-  }
+  db::Rows rows;
+  db::append_rows(result.get(), rows);
   return rows;
 }
 

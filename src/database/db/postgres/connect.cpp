@@ -283,4 +283,14 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
   return error;
 }
 
+void append_rows(const PGresult* result, Rows& rows) {
+  for (int i = 0; i < PQntuples(result); ++i) {
+    Row& row = rows.emplace_back();
+    row.reserve(static_cast<std::size_t>(PQnfields(result)));
+    for (int j = 0; j < PQnfields(result); ++j) {
+      row.emplace_back(PQgetvalue(result, i, j), static_cast<std::size_t>(PQgetlength(result, i, j)));
+    }
+  }
+}
+
 }  // namespace syzygy::db

@@ -14,8 +14,10 @@
 #include "address/postgres.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "db/connection.h"
 
 struct pg_conn;
+struct pg_result;
 
 namespace syzygy::db {
 
@@ -58,5 +60,8 @@ NotConnected read_verbose(std::string_view verbose);
 
 // Joins a multi-line libpq message, for logs and status lines.
 std::string one_line(std::string_view message);
+
+// NULL reads as "".
+void append_rows(const pg_result* result, Rows& rows);
 
 }  // namespace syzygy::db

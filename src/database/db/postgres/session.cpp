@@ -56,16 +56,6 @@ std::string server_message(const PGresult* result) {
   return message;
 }
 
-void append_rows(const PGresult* result, Rows& rows) {
-  for (int i = 0; i < PQntuples(result); ++i) {
-    Row& row = rows.emplace_back();
-    row.reserve(static_cast<std::size_t>(PQnfields(result)));
-    for (int j = 0; j < PQnfields(result); ++j) {
-      row.emplace_back(PQgetvalue(result, i, j), static_cast<std::size_t>(PQgetlength(result, i, j)));
-    }
-  }
-}
-
 SqlError::Kind kind_of(std::string_view state) {
   if (state == "55P03" || state == "40P01" || state == "40001") return SqlError::Kind::kLockTimeout;
   if (state == "42501") return SqlError::Kind::kPermissionDenied;
