@@ -21,7 +21,7 @@ foreach(folder IN ITEMS
     src/migration
     src/database/db src/database/history src/database/applier src/database/workload src/database/scratch
     src/database/verify src/database/schema src/database/rows src/database/capture
-    daemon client/cpp client/cli client/python tests)
+    daemon client/cpp src/workflow client/cli client/python tests)
   if(folder MATCHES "^(tests|client/python)$" AND NOT BUILD_TESTING)
     continue()
   endif()

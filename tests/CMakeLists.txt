@@ -74,7 +74,7 @@ endfunction()
 # What a build is made for is what it compiles. Benchmarks, and the planted bugs that must be caught, say the same in every build: once is
 # enough, with the first compiler and no sanitizer. The fuzz targets' kept inputs are read under sanitizers by libFuzzer, before it looks for
 # new ones. ThreadSanitizer learns nothing where there is one thread.
-set(folders architecture support base access address planted round store engine api notify transport daemon migration migration/servers applier workload capture client cli e2e package sim fuzz bench)
+set(folders architecture support base access address planted round store engine api notify transport daemon migration migration/servers applier workload capture client workflow cli e2e package sim fuzz bench)
 set(SYZYGY_ONCE ON)
 if(SYZYGY_SANITIZE OR CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(SYZYGY_ONCE OFF)

@@ -15,7 +15,7 @@
 #include "base/standard_streams.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/config/command_line.h"
-#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/progress_reporter.h"
 #include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/signal_token.h"
@@ -123,7 +123,7 @@ int run(int argc, char** argv) {
     listen_to_signals();
     ProgressReporter reporter(::isatty(STDERR_FILENO) == 1, columns());
     const SignalToken quit(stop);
-    const Context context{invocation.settings, reporter, stop, quit.token()};
+    const Context context{{invocation.settings, reporter, stop, quit.token()}, invocation.settings};
     const int code = std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments);
     return shown() ? code : not_shown(code, changes_nothing);
   } catch (const std::bad_alloc&) {

@@ -1,9 +1,11 @@
 """No #include goes against the arrows, and src/coordinator/round stays pure: no clock, random number, thread, Asio, input or output.
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
-base <- migration <- db <- history <- applier <- client/cli;  db <- {workload, scratch} <- verify <- client/cli
-{applier, scratch} <- schema <- capture <- client/cli;  db <- rows <- client/cli
-access <- {api, client/cli};  round <- client/cli.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
+base <- migration <- db <- history <- applier <- workflow <- client/cli;  db <- {workload, scratch} <- verify <- workflow
+{applier, scratch} <- schema <- capture <- workflow;  db <- rows <- workflow;  {round, client/cpp} <- workflow
+access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
+
+src/workflow never prints, and only main.cpp and the commands themselves include client/cli/commands.
 
 arrows_test.py REPOSITORY
 """
@@ -14,6 +16,9 @@ import sys
 import unittest
 
 ROOT = pathlib.Path(sys.argv.pop(1) if len(sys.argv) > 1 else pathlib.Path(__file__).parents[2])
+
+# What works on the application's database, and what that is built on.
+DATABASE = {"applier", "workload", "verify", "capture", "scratch", "schema", "rows", "history", "db", "migration", "address", "base"}
 
 # What the files of a folder may include: folders of the tree, by the first part of the path in the #include. `syzygy` is
 # what is generated from proto/.
@@ -39,25 +44,8 @@ MAY_INCLUDE = {
     "src/coordinator/transport": {"transport", "api", "access", "engine", "round", "base", "syzygy", "grpc"},
     "daemon": {"daemon", "transport", "notify", "api", "access", "engine", "round", "store", "address", "base", "syzygy"},
     "client/cpp": {"client/cpp", "base", "syzygy"},
-    "client/cli": {
-        "client/cli",
-        "client/cpp",
-        "round",
-        "access",
-        "applier",
-        "workload",
-        "verify",
-        "capture",
-        "scratch",
-        "schema",
-        "rows",
-        "history",
-        "db",
-        "migration",
-        "address",
-        "base",
-        "syzygy",
-    },
+    "src/workflow": {"workflow", "client/cpp", "round", "syzygy", *DATABASE},
+    "client/cli": {"client/cli", "workflow", "client/cpp", "access", "syzygy", *DATABASE},
 }
 
 # What has no place in the heart. The standard headers are those that come with a clock, a thread, or a way out.
@@ -69,6 +57,9 @@ IMPURE_HEADERS = re.compile(
 IMPURE_WORDS = re.compile(
     r"\b(system_clock|steady_clock|high_resolution_clock|clock_gettime|gettimeofday|random_device|mt19937|srand|"
     r"rand|getenv|printf|fprintf|std::cout|std::cerr|std::clog|this_thread|sleep_for|usleep)\b"
+)
+PRINTING = re.compile(
+    r"\b(f?printf|f?puts|fwrite|putchar|perror|print(?:ln)?(?=\()|cout|cerr|clog|stdout|stderr|STDOUT_FILENO|STDERR_FILENO)\b"
 )
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|(<[^>]+>))', re.MULTILINE)
 COMMENT = re.compile(r"//[^\n]*|/\*.*?\*/", re.DOTALL)
@@ -99,6 +90,10 @@ def against_the_arrows(path: str, text: str) -> list[str]:
             wrong.append(f'{path}: "{quoted}" is against the arrows: {folder} may include {sorted(MAY_INCLUDE[folder])}')
         if folder == "src/coordinator/round" and angled and IMPURE_HEADERS.fullmatch(angled):
             wrong.append(f"{path}: {angled} has no place in the pure core")
+        if quoted.startswith("client/cli/commands/") and not path.startswith(("client/cli/commands/", "client/cli/main.cpp")):
+            wrong.append(f'{path}: "{quoted}" is for commands only: move what both need out of that folder')
+    if folder == "src/workflow":
+        wrong += [f"{path}: {word} prints: use the Reporter, or return the text" for word in PRINTING.findall(COMMENT.sub("", text))]
     if folder == "src/coordinator/round":
         for word in IMPURE_WORDS.findall(COMMENT.sub("", text)):
             wrong.append(f"{path}: {word} has no place in the pure core")
@@ -130,6 +125,7 @@ PROGRAMS = {
         "src/database/capture",
         "src/database/schema",
         "src/database/rows",
+        "src/workflow",
         "client",
     ),
     "syzygyd": (
@@ -234,6 +230,11 @@ class Arrows(unittest.TestCase):
             ("src/database/workload/workload.cpp", '#include "verify/verify.h"'),
             ("client/cpp/session.cpp", '#include "migration/plan/plan.h"'),
             ("client/cli/main.cpp", '#include "engine/engine.h"'),
+            ("client/cli/run/supervisor.cpp", '#include "client/cli/commands/commands.h"'),
+            ("src/database/applier/applier.cpp", '#include "workflow/context.h"'),
+            ("src/workflow/run/driver.cpp", '#include "client/cli/config/settings.h"'),
+            ("src/workflow/run/driver.cpp", 'fmt::print("{}", line);'),
+            ("src/workflow/run/driver.cpp", "std::cerr << line;"),
             ("daemon/main.cpp", '#include "client/cpp/client.h"'),
             ("src/coordinator/round/step.cpp", "#include <random>"),
             ("src/coordinator/round/step.cpp", "#include <thread>"),

@@ -46,7 +46,7 @@ def uses_in_python(text: str) -> list[Use]:
 
 
 def all_uses() -> list[Use]:
-    cpp = [file for folder in ("src/database", "client/cli") for file in (ROOT / folder).rglob("*.cpp")]
+    cpp = [file for folder in ("src/database", "src/workflow", "client/cli") for file in (ROOT / folder).rglob("*.cpp")]
     python = (ROOT / "client/python/syzygy_client").rglob("*.py")
     return [use for file in cpp for use in uses_in_cpp(file.read_text())] + [
         use for file in python for use in uses_in_python(file.read_text())

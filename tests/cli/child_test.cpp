@@ -1,4 +1,4 @@
-#include "client/cli/run/child.h"
+#include "workflow/run/child.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <fstream>
 
-namespace syzygy::cli {
+namespace syzygy::workflow {
 namespace {
 
 constexpr Duration kBound{10'000};
@@ -68,4 +68,4 @@ TEST(Child, StoppedItTakesItsWholeGroupWithIt) {
 }
 
 }  // namespace
-}  // namespace syzygy::cli
+}  // namespace syzygy::workflow

@@ -8,9 +8,9 @@
 #include <map>
 
 #include "client/cli/config/command_line.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/region_terms.h"
-#include "client/cli/run/convert.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/region_terms.h"
 
 namespace syzygy::cli {
 namespace {
@@ -117,7 +117,7 @@ TEST(GatheringLine, DoesNotCountPastTheQuorum) {
   round.set_state(v1::ROUND_STATE_GATHERING);
   round.set_present(2);
   round.mutable_quorum()->set_parties(1);
-  EXPECT_EQ(round_line({}, round), "2 here, 1 needed");
+  EXPECT_EQ(workflow::round_line({}, round), "2 here, 1 needed");
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
-#include "client/cli/output/exit_codes.h"
+#include "workflow/exit_codes.h"
 
 #include <gtest/gtest.h>
 
-namespace syzygy::cli {
+namespace syzygy::workflow {
 namespace {
 
 Error error(ErrorCode code, std::string reason = "") { return Error{code, std::move(reason), "", {}, std::nullopt}; }
@@ -53,4 +53,4 @@ TEST(ExitCode, OfADeadlineSaysWhatWasWaitedFor) {
 }
 
 }  // namespace
-}  // namespace syzygy::cli
+}  // namespace syzygy::workflow

@@ -2,12 +2,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/commands/commands.h"
-#include "client/cli/commands/vote.h"
-#include "client/cli/output/daemon_text.h"
+#include "client/cli/context.h"
 #include "client/cli/output/gate_report.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/suggested_command.h"
+#include "workflow/text/daemon_text.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -75,23 +74,23 @@ TEST(GateNotes, AnOverrideShowsWhatItCoversAndWhenItEnds) {
 
 TEST(EmptyVote, SaysWhetherItWasRecorded) {
   v1::Target view;
-  EXPECT_EQ(empty_vote_note(view, "eu", "v1").warning, "") << "an older daemon, without an earlier vote";
+  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1").warning, "") << "an older daemon, without an earlier vote";
   v1::Round& round = *view.add_rounds();
   round.set_state(v1::ROUND_STATE_GATHERING);
   v1::Member& member = *round.add_members();
   member.set_party("eu");
   member.set_absent(true);
-  EXPECT_THAT(empty_vote_note(view, "eu", "v1").warning, testing::HasSubstr("Upgrade syzygyd"));
+  EXPECT_THAT(workflow::empty_vote_note(view, "eu", "v1").warning, testing::HasSubstr("Upgrade syzygyd"));
   add_voter(view, "eu", "v1");
-  EXPECT_EQ(empty_vote_note(view, "eu", "v1").summary, "; voted for release v1");
-  EXPECT_THAT(empty_vote_note(view, "eu", "v2").summary, testing::HasSubstr("replaced"));
+  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1").summary, "; voted for release v1");
+  EXPECT_THAT(workflow::empty_vote_note(view, "eu", "v2").summary, testing::HasSubstr("replaced"));
 }
 
 TEST(PrefixSummary, CountsTheEarlierSteps) {
   v1::Round round;
   round.mutable_outcome()->set_applier_party("us");
   round.mutable_plan()->add_steps()->set_id("0003");
-  EXPECT_EQ(summary_text(round, "eu", "", 2), "3 applied");
+  EXPECT_EQ(workflow::summary_text(round, "eu", "", 2), "3 applied");
 }
 
 TEST(SuggestedCommand, IsBuiltFromItsArguments) {
@@ -123,9 +122,9 @@ TEST(SuggestedCommand, ApplyingADeferredStepUsesTheWaitingRoundsQuorum) {
   round.mutable_quorum()->set_parties(3);
   round.mutable_plan()->add_steps()->set_id("0003");
   EXPECT_EQ(
-      complete_daemon_text(settings_to_apply(mine, view, "0003"), "run syzygy migrate --post-deploy --to 0003; then"),
+      complete_daemon_text(config_to_apply(mine, view, "0003"), "run syzygy migrate --post-deploy --to 0003; then"),
       "run syzygy migrate --post-deploy --to 0003 --target orders --party eu --quorum 3 --release v43; then");
-  EXPECT_EQ(settings_to_apply(mine, view, "0002").quorum.value_or(0), 1U);
+  EXPECT_EQ(config_to_apply(mine, view, "0002").quorum.value_or(0), 1U);
 }
 
 TEST(OldDaemon, OnlyAnEmptyRequestMeansThatItIsTooOld) {

@@ -11,15 +11,20 @@
 #include <filesystem>
 #include <fstream>
 
-#include "client/cli/commands/awaited.h"
-#include "client/cli/commands/sidecar.h"
-#include "client/cli/commands/vote.h"
+#include "client/cli/run/sidecar_machine.h"
+#include "workflow/release/awaited.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
+using workflow::awaited_of;
+using workflow::Outstanding;
+using workflow::round_applying;
+using workflow::steps_in;
+using workflow::votes_text;
 
 migration::Migration migration(const std::string& id, const std::string& sql) {
   migration::Migration one;

@@ -1,12 +1,12 @@
-#include "client/cli/output/messages.h"
+#include "workflow/text/messages.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/output/daemon_text.h"
-#include "client/cli/output/suggested_command.h"
+#include "workflow/text/daemon_text.h"
+#include "workflow/text/suggested_command.h"
 
-namespace syzygy::cli {
+namespace syzygy::workflow {
 namespace {
 
 using testing::HasSubstr;
@@ -101,7 +101,7 @@ TEST(Words, DurationsReadWell) {
 }
 
 TEST(Retyped, WorksAsItIsPrinted) {
-  Settings settings;
+  Config settings;
   settings.target = "orders, production ü";
   settings.database = "sqlite:///it's here.db";
   settings.application = "billing";
@@ -115,7 +115,7 @@ TEST(Retyped, WorksAsItIsPrinted) {
 }
 
 TEST(Suggestion, HasTheFlagsThatItsCommandNeeds) {
-  Settings settings;
+  Config settings;
   settings.target = "orders";
   settings.database = "sqlite:///o.db";
   settings.dir = "m";
@@ -131,7 +131,7 @@ TEST(Suggestion, HasTheFlagsThatItsCommandNeeds) {
 }
 
 TEST(Words, ACommandThatIsAdvisedIsWhole) {
-  Settings settings;
+  Config settings;
   settings.target = "orders";
   settings.database = "sqlite:///o.db";
   settings.dir = "m";
@@ -152,4 +152,4 @@ TEST(Words, ACommandThatIsAdvisedIsWhole) {
 }
 
 }  // namespace
-}  // namespace syzygy::cli
+}  // namespace syzygy::workflow

@@ -1,4 +1,4 @@
-// client.h - one process of a party: what client/cpp and the applier of client/cli do, as stories (task.h).
+// client.h - one process of a party: what client/cpp and the applier of src/workflow do, as stories (task.h).
 //
 // What decides is theirs: next_move(), hints_at_change(), Backoff, and migration::compare() for a claim. What is
 // written anew is the shell around them, for there the real one has threads and sockets.

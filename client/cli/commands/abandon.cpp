@@ -1,20 +1,19 @@
 // syzygy abandon: takes back the applied steps of a half-finished migration, under the fence and without a daemon.
-#include <utility>
 
 #include "applier/compare.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/run/direct.h"
+#include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
 #include "history/undo_record.h"
 #include "migration/plan/abandon_plan.h"
 #include "migration/source/step_identity.h"
+#include "workflow/run/direct.h"
 
 namespace syzygy::cli {
 namespace {
 
 Result<migration::MigrationPlan> plan_abandonment(const Settings& settings, const AbandonArgs& args,
-                                                  Migrations& migrations, const history::Snapshot& snapshot) {
+                                                  workflow::Migrations& migrations, const history::Snapshot& snapshot) {
   const migration::PlanRequest request = plan_request(settings);
   migration::Abandonment abandonment{.id = migration::migration_id(StepId{args.migration}),
                                      .undos = {},
@@ -48,7 +47,7 @@ Result<bool> is_coordinated(const Context& context) {
 int run_command(const Context& given, const AbandonArgs& args) {
   if (const int code = require_project(given)) return code;
   const auto coordinated = is_coordinated(given);
-  if (!coordinated) return fail(given, plan_exit_code(coordinated.error()), coordinated.error());
+  if (!coordinated) return fail_to_plan(given, coordinated.error());
   Settings settings = given.settings;
   settings.local = !*coordinated;
   if (settings.local) {
@@ -56,13 +55,12 @@ int run_command(const Context& given, const AbandonArgs& args) {
   } else if (const int code = require(given, settings.reason, "--reason", "the conversion fails on old rows")) {
     return code;
   }
-  const Context context{settings, given.reporter, given.stop, given.quit};
-  auto opened = Migrations::open(context);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  const Context context = given.with(settings);
+  auto opened = workflow::Migrations::open(context);
+  if (!opened) return fail_to_plan(context, opened.error());
   end_on_signal(false);
-  return run_direct(context, *opened, MigrateArgs{}, [&](const history::Snapshot& snapshot) {
-    return plan_abandonment(settings, args, *opened, snapshot);
-  });
+  const auto plan = [&](const history::Snapshot& read) { return plan_abandonment(settings, args, *opened, read); };
+  return finish_direct(context, run_direct(context, *opened, {}, plan));
 }
 
 }  // namespace syzygy::cli

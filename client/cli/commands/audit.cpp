@@ -4,17 +4,15 @@
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
-#include <cstdio>
 #include <map>
 
 #include "access/audit_entry.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/messages.h"
 #include "client/cli/output/result.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -83,8 +81,8 @@ void print_audit_entries(const Settings& s, const AuditArgs& args, const std::ve
     }
     if (entry.answers() != 0) continue;
     const auto answer = answers.find(entry.sequence());
-    fmt::print("{:>6}  {}  {:<11} {}  {}{}{}{}\n", entry.sequence(), time_text(entry.at()), legible(entry.what()),
-               legible(entry.target()), audit_entry_author(entry),
+    fmt::print("{:>6}  {}  {:<11} {}  {}{}{}{}\n", entry.sequence(), workflow::time_text(entry.at()),
+               legible(entry.what()), legible(entry.target()), audit_entry_author(entry),
                entry.detail().empty() ? "" : "; " + legible(entry.detail()),
                entry.reason().empty() ? "" : "; reason: " + legible(entry.reason()),
                audit_entry_end(entry, answer == answers.end() ? nullptr : answer->second));
@@ -95,8 +93,7 @@ void print_audit_entries(const Settings& s, const AuditArgs& args, const std::ve
 
 int run_command(const Context& context, const AuditArgs& args) {
   const Settings& s = context.settings;
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   access::ChainCheck chain;
   std::string wrong;
@@ -104,8 +101,7 @@ int run_command(const Context& context, const AuditArgs& args) {
   v1::ListDeedsRequest request;
   request.set_page_size(kAuditPageSize);
   for (;;) {
-    const auto page =
-        client->list_deeds(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    const auto page = client->list_deeds(request, context.call_bound());
     if (!page) return fail(context, page.error());
     for (const v1::Deed& entry : page->entries()) {
       if (std::string found = chain.next(audit_entry_from(entry)); wrong.empty()) wrong = std::move(found);

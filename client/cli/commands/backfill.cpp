@@ -10,15 +10,14 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/backfill_report.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/output/progress.h"
+#include "client/cli/output/json.h"
 #include "client/cli/output/result.h"
-#include "client/cli/output/suggested_command.h"
-#include "client/cli/run/activity_reporter.h"
-#include "client/cli/run/driver.h"
-#include "client/cli/run/migrations.h"
 #include "db/pacing.h"
+#include "workflow/daemon/activity_reporter.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/text/backfill_report.h"
+#include "workflow/text/progress.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -45,13 +44,14 @@ class BackfillCommand {
       // On a terminal the bar shows the progress, so only a change of state is printed.
       const bool bar = s_.output != "json" && ::isatty(STDERR_FILENO) == 1;
       std::string now;
-      for (const auto& one : *backfills) now += bar ? std::string(to_string(one.state())) : backfill_line(one);
+      for (const auto& one : *backfills)
+        now += bar ? std::string(to_string(one.state())) : workflow::backfill_line(one);
       context_.reporter.show("");
       if (ends || now != last) print(*backfills);
       if (ends) return kExitOk;
       last = std::move(now);
       if (std::fflush(stdout) != 0) return kExitOk;  // main() reports that
-      context_.reporter.show(progress_bar(*next));
+      context_.reporter.show(workflow::progress_bar(*next));
       if (!db::pause(kBackfillRefresh, context_.quit)) return interrupted();
     }
   }
@@ -88,7 +88,7 @@ class BackfillCommand {
     auto backfills = target_.backfills();
     if (!backfills) return backfills;
     std::vector<activity::Backfill> all;
-    for (const auto& backfill : *backfills) all.push_back(to_activity(backfill));
+    for (const auto& backfill : *backfills) all.push_back(workflow::to_activity(backfill));
     activity_.all_backfills(std::move(all));
     if (args_.step.empty()) return backfills;
     std::erase_if(*backfills, [&](const auto& one) { return !same_id(one.step.id, StepId{args_.step}); });
@@ -105,7 +105,7 @@ class BackfillCommand {
     const auto file = std::ranges::find_if(
         work_.directory, [&](const history::KnownStep& step) { return same_id(step.id, backfill.step.id); });
     const migration::CommandFlags flags = command_flags(s_);
-    if (file == work_.directory.end()) return removed_backfill_advice(backfill, flags);
+    if (file == work_.directory.end()) return workflow::removed_backfill_advice(backfill, flags);
     // A paused one is awaited, and judged again when a round has brought the edit or an operator has resumed it.
     const bool paused = backfill.control == history::BackfillControl::kPause;
     if (paused || file->content.empty() || migration::same_file(file->content, backfill.step.content)) return "";
@@ -119,10 +119,10 @@ class BackfillCommand {
     std::string text;
     for (const auto& backfill : backfills) {
       rows.push_back(backfill_json(backfill));
-      text += (text.empty() ? "" : "\n") + backfill_line(backfill);
+      text += (text.empty() ? "" : "\n") + workflow::backfill_line(backfill);
       const bool live = backfill.has_worker();
       for (std::string detail :
-           {live ? "Worker: " + shown(backfill.worker) : "", backfill_cause(backfill, command_flags(s_)),
+           {live ? "Worker: " + shown(backfill.worker) : "", workflow::backfill_cause(backfill, command_flags(s_)),
             live && !backfill.throttle.warning.empty() ? "Warning: " + shown(backfill.throttle.warning) : ""}) {
         if (const std::size_t line = detail.find('\n'); line != std::string::npos) detail.insert(line + 1, "  ");
         if (!detail.empty()) text += "\n  " + detail;
@@ -142,20 +142,20 @@ class BackfillCommand {
       const bool paused = first.control == history::BackfillControl::kPause;
       context_.reporter.set_status(
           "waiting for backfill " + first.step.id.value + ". " +
-          (paused ? backfill_cause(first, command_flags(s_)) : "Its worker is " + first.worker));
+          (paused ? workflow::backfill_cause(first, command_flags(s_)) : "Its worker is " + first.worker));
       context_.reporter.tick();
       unreachable_.reset();
       return rest(deadline);
     }
     context_.reporter.set_status("");
-    context_.reporter.info("working on backfill " + backfill_line(*free));
+    context_.reporter.info("working on backfill " + workflow::backfill_line(*free));
     work_.id = free->step.id;
     work_.time_max = deadline.left();
     worked_on_.insert(work_.id);
     const auto on_progress = [&](const applier::Progress& progress) {
-      print_progress(context_.reporter, work_.id.value, progress);
+      workflow::report_progress(context_.reporter, work_.id.value, progress);
       if (progress.backfill == nullptr) return;
-      activity_.backfill(to_activity(*progress.backfill));
+      activity_.backfill(workflow::to_activity(*progress.backfill));
       if (progress.backfill->done > free->done) unreachable_.reset();
     };
     const auto ended = target_.work_on_backfill(work_, on_progress, context_.quit);
@@ -189,12 +189,13 @@ class BackfillCommand {
     for (const auto& one : backfills) {
       if (one.state() != history::BackfillState::kCancelled || !worked_on_.contains(one.step.id)) continue;
       return fail(context_, kExitSevered,
-                  "backfill " + backfill_line(one) + "\n" + backfill_cause(one, command_flags(s_)));
+                  "backfill " + workflow::backfill_line(one) + "\n" + workflow::backfill_cause(one, command_flags(s_)));
     }
     for (const auto& one : backfills) {
       if (const std::string why = why_withheld(one); !why.empty()) {
         return refused(failure(ErrorCode::kFailedPrecondition, "BACKFILL_NOT_IN_DIRECTORY",
-                               "skipped backfill " + backfill_line(one) + "\n" + why, {{"id", one.step.id.value}})
+                               "skipped backfill " + workflow::backfill_line(one) + "\n" + why,
+                               {{"id", one.step.id.value}})
                            .error());
       }
     }
@@ -204,7 +205,7 @@ class BackfillCommand {
     return kExitOk;
   }
 
-  [[nodiscard]] int refused(const Error& error) const { return fail(context_, plan_exit_code(error), error); }
+  [[nodiscard]] int refused(const Error& error) const { return fail_to_plan(context_, error); }
 
   [[nodiscard]] int interrupted() const {
     context_.reporter.show("");
@@ -218,7 +219,7 @@ class BackfillCommand {
   const Settings& s_;
   const BackfillArgs& args_;
   applier::Target& target_;
-  ActivityReporter activity_;
+  workflow::ActivityReporter activity_;
   applier::BackfillWork work_;
   std::set<StepId> worked_on_;
   std::set<StepId> failed_;
@@ -228,12 +229,13 @@ class BackfillCommand {
 
 int run_backfills(const Context& context, const BackfillArgs& args) {
   if (context.settings.dir.empty()) {
-    auto target = applier::open_target(context.settings.database, target_options(context, Reach::kWithRetries));
+    auto target =
+        applier::open_target(context.settings.database, target_options(context, workflow::Reach::kWithRetries));
     if (!target) return fail(context, kExitDatabase, target.error());
     return BackfillCommand(context, args, **target).run({});
   }
-  auto opened = Migrations::open(context, Reach::kWithRetries);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  auto opened = workflow::Migrations::open(context, workflow::Reach::kWithRetries);
+  if (!opened) return fail_to_plan(context, opened.error());
   return BackfillCommand(context, args, opened->target()).run(opened->known());
 }
 

@@ -5,11 +5,10 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/output/suggested_command.h"
-#include "client/cli/run/compatibility.h"
-#include "client/cli/run/migrations.h"
-#include "client/cli/run/release_reader.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/release/compatibility.h"
+#include "workflow/release/release_reader.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -31,25 +30,21 @@ class DeployCheck {
     auto directory = migration::read_directory(s_.dir, source_options(s_, &notes));
     for (const std::string& note : notes) context_.reporter.info(note);
     if (!directory) return cannot_plan(directory.error());
-    ReleaseReader reader(context_, std::move(*directory));
+    workflow::ReleaseReader reader(context_, std::move(*directory));
     return s_.database.empty() ? with_daemon(reader) : with_database(reader);
   }
 
  private:
   int connect() {
     if (const int missing = require(context_, s_.target, "--target", "orders-prod")) return missing;
-    int code = 0;
-    client_ = open_client(context_, code);
+    const auto [client, code] = open_client(context_);
+    client_ = client;
     return code;
   }
 
-  [[nodiscard]] Bound call_bound() const { return {plus(BootClock::now(), s_.connect_timeout), &context_.stop}; }
-
-  int with_daemon(ReleaseReader& reader) {
+  int with_daemon(workflow::ReleaseReader& reader) {
     if (const int code = connect()) return code;
-    v1::GetTargetRequest get;
-    get.set_target(s_.target);
-    const auto seen = client_->get_target(get, call_bound());
+    const auto seen = workflow::get_target(*client_, s_.target, context_.call_bound());
     if (!seen) return refused(seen.error());
     const auto found = reader.compare_with(seen->target());
     if (!found) return cannot_plan(found.error());
@@ -59,11 +54,12 @@ class DeployCheck {
     return ask(std::move(request));
   }
 
-  [[nodiscard]] int with_database(ReleaseReader& reader) const {
+  [[nodiscard]] int with_database(workflow::ReleaseReader& reader) const {
     const auto found = reader.read_database();
     if (!found) return cannot_plan(found.error());
     if (!found->manifest || !found->applied) return cannot_list();
-    const v1::Compatibility answer = compatibility_with_history(context_, *found->manifest, *found->applied, release_);
+    const v1::Compatibility answer = compatibility_with_history(context_, *found->manifest, *found->applied, release_,
+                                                                [&] { return open_client(context_).client; });
     if (found->plan_error && answer.kind() == v1::Compatibility::KIND_COMPATIBLE)
       return cannot_plan(*found->plan_error);
     return print(answer, compatibility_text(s_, answer));
@@ -71,7 +67,7 @@ class DeployCheck {
 
   [[nodiscard]] int ask(v1::CheckReleaseRequest request) const {
     request.set_target(s_.target);
-    const auto response = client_->check_release(request, call_bound());
+    const auto response = client_->check_release(request, context_.call_bound());
     if (!response) return refused(response.error());
     return print(response->compatibility(), compatibility_text(s_, response->compatibility()));
   }
@@ -88,7 +84,7 @@ class DeployCheck {
   }
 
   [[nodiscard]] int cannot_plan(const Error& error) const {
-    return fail(context_, plan_exit_code(error), error.message);
+    return fail(context_, workflow::plan_exit_code(error), error.message);
   }
 
   [[nodiscard]] int cannot_list() const {
@@ -106,7 +102,7 @@ class DeployCheck {
   }
 
   [[nodiscard]] int print(const v1::Compatibility& answer, const std::string& message) const {
-    const int code = exit_code(answer);
+    const int code = workflow::exit_code(answer);
     if (s_.output == "json") {
       const std::string kind = v1::Compatibility::Kind_Name(answer.kind());
       const boost::json::object result{{"target", s_.target}, {"release", release_},   {"safe", code == kExitOk},

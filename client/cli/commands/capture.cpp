@@ -10,14 +10,13 @@
 #include "base/step_order.h"
 #include "capture/source_binding.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/lint/git.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
-#include "client/cli/run/replay_setup.h"
 #include "migration/source/detect.h"
 #include "migration/source/text.h"
+#include "workflow/check/git.h"
+#include "workflow/check/replay_setup.h"
+#include "workflow/pending/migrations.h"
 
 namespace syzygy::cli {
 namespace {
@@ -34,9 +33,9 @@ Result<capture::CaptureOptions> capture_options(const Context& context, const Ca
         fmt::format("capture writes plain files, but {} is read as {}; give it a directory of its own with --dir",
                     shown(s.dir), (*format)->name));
   }
-  ProjectFiles project;
+  workflow::ProjectFiles project;
   if (!s.setup_file.empty()) {
-    auto setup = read_sql_file("--setup-file", s.setup_file);
+    auto setup = workflow::read_sql_file("--setup-file", s.setup_file);
     if (!setup) return std::unexpected(setup.error());
     project.setup = std::move(*setup);
   }
@@ -84,14 +83,14 @@ void warn_of_unbound(const Context& context, const std::vector<capture::Captured
       shown(first->tool_id), others == 0 ? "" : fmt::format(" (and {} more)", others)));
 }
 
-Result<BranchFiles> captured_branch(const Settings& settings, const CaptureArgs& args) {
-  const auto base = args.base.empty() ? default_base(settings.dir) : args.base;
-  return base ? branch_files(settings.dir, *base) : std::unexpected(base.error());
+Result<workflow::BranchFiles> captured_branch(const Settings& settings, const CaptureArgs& args) {
+  const auto base = args.base.empty() ? workflow::default_base(settings.dir) : args.base;
+  return base ? workflow::branch_files(settings.dir, *base) : std::unexpected(base.error());
 }
 
 // Without git, the advice covers both merged and unmerged files.
 std::vector<capture::Mismatch> source_mismatches(const std::vector<capture::ChangedSource>& changes,
-                                                 const Result<BranchFiles>& branch) {
+                                                 const Result<workflow::BranchFiles>& branch) {
   std::vector<capture::Mismatch> mismatches;
   for (const capture::ChangedSource& change : changes) {
     const capture::Merged merged = !branch                               ? capture::Merged::kUnknown
@@ -168,7 +167,7 @@ int run_command(const Context& context, const CaptureArgs& args) {
                 "TypeORM, syzygy init writes them in a project that has no syzygy.toml yet");
   }
   if (const int code = require_directory(context)) return code;
-  if (!s.dialect.empty() && dialect_of(s) != migration::Dialect::kPostgres) {
+  if (s.dialect == migration::Dialect::kSqlite) {
     return fail(context, kExitUsage, "capture supports only PostgreSQL; run this tool with syzygy exec");
   }
   const auto options = capture_options(context, args);

@@ -6,24 +6,13 @@
 #include <utility>
 
 #include "base/escaping.h"
-#include "base/name.h"
 #include "base/shell.h"
 #include "capture/source_binding.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/lint/catalogue.h"
 #include "client/cli/lint/findings.h"
-#include "client/cli/lint/git.h"
 #include "client/cli/output/check_report.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/output/migration_summary.h"
-#include "client/cli/run/captured_checks.h"
-#include "client/cli/run/merged_checks.h"
-#include "client/cli/run/migrations.h"
+#include "client/cli/output/row_report.h"
 #include "client/cli/run/process_exit.h"
-#include "client/cli/run/replay_setup.h"
-#include "client/cli/run/row_checks.h"
-#include "client/cli/run/schema_file.h"
-#include "client/cli/run/steps_checks.h"
 #include "migration/rules/steps_lint.h"
 #include "migration/rules/verdict.h"
 #include "migration/source/amendment.h"
@@ -31,6 +20,15 @@
 #include "migration/source/formats.h"
 #include "migration/source/steps.h"
 #include "migration/source/text.h"
+#include "workflow/check/captured_checks.h"
+#include "workflow/check/git.h"
+#include "workflow/check/inspected_target.h"
+#include "workflow/check/live_schema.h"
+#include "workflow/check/merged_checks.h"
+#include "workflow/check/schema_file.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/pending/steps_checks.h"
+#include "workflow/text/migration_summary.h"
 
 namespace syzygy::cli {
 namespace {
@@ -50,8 +48,8 @@ CheckProblem problem_of(const Error& error) {
 bool is_migration(std::string_view name) { return name.ends_with(".sql"); }
 
 // The directory after the merge: the work tree plus the files added to the base since the branch point.
-Result<migration::Listing> as_merged(const Settings& settings, const std::string& base, const BranchFiles& files,
-                                     std::vector<CheckProblem>& problems) {
+Result<migration::Listing> as_merged(const Settings& settings, const std::string& base,
+                                     const workflow::BranchFiles& files, std::vector<CheckProblem>& problems) {
   auto listing = migration::list_directory(settings.dir, source_options(settings));
   if (!listing) return listing;
   for (const auto& [name, bytes] : files.merged) {
@@ -79,7 +77,7 @@ Result<migration::Listing> as_merged(const Settings& settings, const std::string
   return listing;
 }
 
-bool is_pending(const Settings& settings, const BranchFiles& files, const migration::Migration& migration) {
+bool is_pending(const Settings& settings, const workflow::BranchFiles& files, const migration::Migration& migration) {
   const migration::Script& up = original_of(migration).up;
   const std::string name = fs::path(up.path).lexically_relative(settings.dir).string();
   return files.added.contains(name) || changes_steps(settings, files, migration) ||
@@ -97,7 +95,7 @@ CheckProblem problem_of(const migration::Objection& objection) {
 }
 
 std::vector<bool> pending_of(const Settings& settings, const std::vector<migration::Migration>& migrations,
-                             const BranchFiles& files) {
+                             const workflow::BranchFiles& files) {
   std::vector<bool> pending;
   pending.reserve(migrations.size());
   for (const migration::Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
@@ -106,7 +104,7 @@ std::vector<bool> pending_of(const Settings& settings, const std::vector<migrati
 
 // Replaces the plan's question about stages with the verdict, which knows whether any stage would help.
 void put_verdict_first(const Settings& settings, const std::vector<migration::Migration>& migrations,
-                       const BranchFiles& files, std::vector<CheckProblem>& problems) {
+                       const workflow::BranchFiles& files, std::vector<CheckProblem>& problems) {
   if (problems.empty() || problems.back().reason != "STAGE_AMBIGUOUS") return;
   const migration::ReleaseVerdict verdict =
       migration::judge_release(migrations, pending_of(settings, migrations, files),
@@ -117,8 +115,9 @@ void put_verdict_first(const Settings& settings, const std::vector<migration::Mi
 }
 
 // Judges and lints the branch's migrations. A finding that is also an objection is reported once, as a problem.
-void judge(const Settings& settings, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
-           const std::string& format, const migration::LintOptions& options, CheckReport& report) {
+void judge(const Settings& settings, const std::vector<migration::Migration>& migrations,
+           const workflow::BranchFiles& files, const std::string& format, const migration::LintOptions& options,
+           CheckReport& report) {
   const std::vector<bool> pending = pending_of(settings, migrations, files);
   const migration::ReleaseVerdict verdict =
       migration::judge_release(migrations, pending, {.dialect = options.dialect, .stages = settings.stages});
@@ -148,8 +147,8 @@ std::string amendment_note(const migration::Script& up) {
 }
 
 // False if a plan cannot be made.
-bool make_plans(const Settings& settings, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
-                CheckReport& verdict) {
+bool make_plans(const Settings& settings, const std::vector<migration::Migration>& migrations,
+                const workflow::BranchFiles& files, CheckReport& verdict) {
   migration::PlanRequest request = plan_request(settings);
   request.stage = PlanStage::kPreDeploy;
   request.for_author = true;
@@ -165,7 +164,7 @@ bool make_plans(const Settings& settings, const std::vector<migration::Migration
     const migration::Migration* migration = migration::find_migration(migrations, step.step.id);
     if (migration == nullptr) return CheckedFile{step.file, ""};
     const migration::Script& up = original_of(*migration).up;
-    return CheckedFile{up.path, migration_summary(request.dialect, *migration), amendment_note(up),
+    return CheckedFile{up.path, workflow::migration_summary(request.dialect, *migration), amendment_note(up),
                        migration->step > 0};
   };
   auto before = migration::make_plan(migrations, applied, request);
@@ -200,7 +199,7 @@ bool make_plans(const Settings& settings, const std::vector<migration::Migration
 
 // Looks below the current directory, then in the whole repository.
 Result<std::string> find_directory(const Settings& settings) {
-  for (const std::string& root : {std::string("."), work_tree_root()}) {
+  for (const std::string& root : {std::string("."), workflow::work_tree_root()}) {
     if (root.empty()) continue;
     auto project = migration::detect_project(root, {}, source_options(settings));
     if (!project && project.error().reason == "MIGRATIONS_WHICH") {
@@ -215,8 +214,9 @@ Result<std::string> find_directory(const Settings& settings) {
                  "syzygy.toml");
 }
 
-// `catalogue` receives the tables of --database, and must outlive the options.
-Result<migration::LintOptions> lint_options(const Settings& settings, const CheckArgs& args, Catalogue& catalogue) {
+// `live` receives the tables of --database, and must outlive the options.
+Result<migration::LintOptions> lint_options(const Settings& settings, const CheckArgs& args,
+                                            workflow::LiveSchema& live) {
   migration::LintOptions options;
   options.dialect = dialect_of(settings);
   options.stages = settings.stages;
@@ -225,11 +225,11 @@ Result<migration::LintOptions> lint_options(const Settings& settings, const Chec
   if (!severities) return std::unexpected(severities.error());
   options.severities = std::move(*severities);
   if (args.database.empty() || options.dialect != migration::Dialect::kPostgres) return options;
-  auto read = read_catalogue(args.database, settings.password_command);
+  auto read = workflow::read_live_schema(args.database, settings.password_command);
   if (!read) return std::unexpected(read.error());
-  catalogue = std::move(*read);
-  options.catalogue = &catalogue.schema;
-  options.server = catalogue.server;
+  live = std::move(*read);
+  options.catalogue = &live.schema;
+  options.server = live.server;
   options.server_known = true;
   return options;
 }
@@ -237,12 +237,12 @@ Result<migration::LintOptions> lint_options(const Settings& settings, const Chec
 int check_branch(const Context& context, const Settings& settings, const CheckArgs& args, CheckReport& report) {
   const migration::SourceOptions source = source_options(settings);
   const auto there = migration::list_directory(settings.dir, source);
-  if (!there) return fail(context, plan_exit_code(there.error()), there.error().message);
-  const auto base = args.base.empty() ? default_base(settings.dir) : args.base;
-  const auto files = base ? branch_files(settings.dir, *base) : std::unexpected(base.error());
+  if (!there) return fail(context, workflow::plan_exit_code(there.error()), there.error().message);
+  const auto base = args.base.empty() ? workflow::default_base(settings.dir) : args.base;
+  const auto files = base ? workflow::branch_files(settings.dir, *base) : std::unexpected(base.error());
   if (!files) return fail(context, kExitUsage, files.error().message);
-  Catalogue catalogue;
-  const auto options = lint_options(settings, args, catalogue);
+  workflow::LiveSchema live;
+  const auto options = lint_options(settings, args, live);
   if (!options) return fail(context, kExitUsage, options.error().message);
 
   report.base = *base;
@@ -250,8 +250,9 @@ int check_branch(const Context& context, const Settings& settings, const CheckAr
   if (!merged) return fail(context, kExitUsage, merged.error().message);
   report.problems = std::move(*merged);
   const auto listing = as_merged(settings, *base, *files, report.problems);
-  if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
-  check_captured_files(settings, *files, *listing, report);
+  if (!listing) return fail(context, workflow::plan_exit_code(listing.error()), listing.error().message);
+  report.extends_tool_history = extends_tool_history(settings, *files, *listing);
+  add_outdated_captures(settings, *files, *listing, report.problems);
   const auto migrations = migration::read_listing(*listing, source);
   if (!migrations) {
     report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), *listing)));
@@ -278,6 +279,27 @@ int check_schema(const Context& context, CheckReport& report) {
   return kExitOk;
 }
 
+int check_existing_rows(const Context& context, Duration time_limit, CheckReport& report) {
+  if (const int code = require_project(context)) return code;
+  if (dialect_of(context.settings) != migration::Dialect::kPostgres) {
+    return fail(context, kExitUsage, "--rows needs PostgreSQL; omit it for SQLite");
+  }
+  auto checks = row_checks_of(context, time_limit);
+  if (!checks) {
+    // The report already says why the directory cannot be planned.
+    const int code = workflow::plan_exit_code(checks.error());
+    if (code != kExitPlan || report.problems.empty()) return fail(context, code, checks.error());
+    context.reporter.warn("existing rows were not checked: " + shown(checks.error().message));
+    return kExitOk;
+  }
+  for (const rows::RowCheck& check : *checks) {
+    if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
+    report.problems.push_back({"ROWS_VIOLATE", shown(check.file), std::to_string(check.line), row_check_text(check)});
+  }
+  report.rows = std::move(*checks);
+  return kExitOk;
+}
+
 }  // namespace
 
 int run_command(const Context& context, const CheckArgs& args) {
@@ -292,7 +314,7 @@ int run_command(const Context& context, const CheckArgs& args) {
   report.directory = settings.dir;
   report.strict = args.strict;
   if (const int code = check_branch(context, settings, args, report)) return code;
-  const Context resolved{settings, context.reporter, context.stop, context.quit};
+  const Context resolved = context.with(settings);
   if (const int code = report.problems.empty() ? check_schema(resolved, report) : 0) return code;
   if (const int code = args.rows ? check_existing_rows(resolved, args.rows_timeout, report) : 0) return code;
   const bool fails_strictly = strict_failures(report) > 0;

@@ -9,14 +9,13 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/suggested_command.h"
-#include "client/cli/run/convert.h"
-#include "client/cli/run/migrations.h"
-#include "client/cli/run/tool_history.h"
 #include "client/cpp/next_move.h"
 #include "client/cpp/probe.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/run/tool_history.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -111,7 +110,7 @@ class Doctor {
       next += (next.empty() ? "" : "\n  or: ") + complete(command) + "   # " + legible(command.does());
     }
     if (next.empty()) next = "syzygy status --target " + for_shell(name) + daemon_flags(s_);
-    bad("target " + name, cause_text(plain, complete), next);
+    bad("target " + name, workflow::cause_text(plain, complete), next);
     return true;
   }
 
@@ -135,9 +134,7 @@ class Doctor {
   }
 
   [[nodiscard]] Result<v1::GetTargetResponse> read_target(const std::string& name) const {
-    v1::GetTargetRequest request;
-    request.set_target(name);
-    return client_->get_target(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
+    return workflow::get_target(*client_, name, context_.within(kProbeMax));
   }
 
   // Reports every target that needs attention.
@@ -147,7 +144,7 @@ class Doctor {
     const std::size_t findings_before = findings_.size();
     std::size_t seen = 0;
     for (;;) {
-      const auto page = client_->list_targets(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
+      const auto page = client_->list_targets(request, context_.within(kProbeMax));
       if (!page)
         return bad("targets", page.error().message,
                    migration::suggest(migration::suggested::kStatus, {.daemon = daemon_flags(s_)}));
@@ -235,8 +232,7 @@ class Doctor {
       return false;
     }
     client_ = *client;
-    const auto answer =
-        client_->list_targets(v1::ListTargetsRequest{}, Bound{BootClock::now() + kProbeMax, &context_.stop});
+    const auto answer = client_->list_targets(v1::ListTargetsRequest{}, context_.within(kProbeMax));
     if (answer) {
       check_clock(*answer);
       check_records(*answer);
@@ -302,7 +298,8 @@ class Doctor {
     if (seen.certificate_ends == 0 || left > 14 * kDay) return good(name, seen.said);
     google::protobuf::Timestamp ends;
     ends.set_seconds(seen.certificate_ends);
-    bad(name, fmt::format("its certificate expires on {}, in {} days; renew it", time_text(ends), left / kDay),
+    bad(name,
+        fmt::format("its certificate expires on {}, in {} days; renew it", workflow::time_text(ends), left / kDay),
         "openssl x509 -enddate -noout -in tls.crt   # on the daemon's host, which reloads a renewed file "
         "automatically");
   }
@@ -329,7 +326,7 @@ class Doctor {
           (waits_routinely(*target_) || !check_cause(s_.target, target_->cause()))) {
         v1::Cause plain = target_->cause();
         plain.clear_next();
-        good("target " + s_.target, cause_text(plain, command_completer(s_)));
+        good("target " + s_.target, workflow::cause_text(plain, command_completer(s_)));
       }
       return check_instances(*target_);
     }
@@ -367,7 +364,7 @@ class Doctor {
     if (!is_bound) return;
     const auto identity = (*opened)->identity();
     if (!identity) return;
-    const v1::Binding own = binding_of(*identity, s_.application);
+    const v1::Binding own = workflow::binding_of(*identity, s_.application);
     const v1::Binding& bound = target_->binding();
     if (!own.minted_id().empty() && (own.minted_id() != bound.minted_id() || own.system_id() != bound.system_id() ||
                                      own.database() != bound.database())) {
@@ -386,11 +383,11 @@ class Doctor {
     good("migrations", fmt::format("{} migration{}, the last is {}", directory->size(),
                                    directory->size() == 1 ? "" : "s", directory->back().id.value));
     if (s_.database.empty()) return;
-    auto opened = Migrations::open(context_);
+    auto opened = workflow::Migrations::open(context_);
     if (!opened) return;  // already reported
     const auto current = opened->read_plan();
     if (!current && current.error().reason == "TARGET_NAME_DIFFERS") return;  // likewise
-    ToolFindings of_tool = diagnose_tool_history(s_, *opened, current);
+    workflow::ToolFindings of_tool = diagnose_tool_history(s_, *opened, current);
     std::ranges::move(of_tool.findings, std::back_inserter(findings_));
     for (const db::Finding& caution : of_tool.cautions) skipped(caution.name, caution.cause, caution.next);
     if (!current && current.error().reason == "HISTORY_NOT_ADOPTED") {

@@ -5,9 +5,8 @@
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/drift_report.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/run/inspected_target.h"
-#include "client/cli/run/replay_setup.h"
+#include "workflow/check/inspected_target.h"
+#include "workflow/check/replay_setup.h"
 
 namespace syzygy::cli {
 namespace {
@@ -18,7 +17,7 @@ Result<DriftReport> drift_report(const Context& context, const DriftArgs& args) 
   if (!database) return std::unexpected(database.error());
   auto inspection = schema::inspect(*database->target, context.settings.database, database->options);
   if (!inspection) return std::unexpected(inspection.error());
-  const auto applied = applied_in(*database, inspection->snapshot, files->directory);
+  const auto applied = workflow::applied_in(*database, inspection->snapshot, files->directory);
   if (!applied) return std::unexpected(applied.error());
   DriftReport report{database->target->describe(), inspection->snapshot.applied.size(),
                      inspection->description.invalid_indexes};

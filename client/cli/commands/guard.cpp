@@ -5,10 +5,9 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/output/messages.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -28,7 +27,7 @@ int show(const Context& context, applier::Target& target) {
   }
   fmt::print("{}: {}{}{}\n", target.describe(),
              guard->mode == db::DdlGuard::Mode::kNone ? "no DDL guard" : "DDL guard, mode " + mode,
-             guard->roles.empty() ? "" : ", except for " + joined(guard->roles),
+             guard->roles.empty() ? "" : ", except for " + workflow::joined(guard->roles),
              guard->enabled ? "" : " (DISABLED: all DDL is allowed)");
   return kExitOk;
 }

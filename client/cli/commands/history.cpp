@@ -8,16 +8,15 @@
 
 #include "applier/compare.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/backfill_report.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/messages.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "history/foreign.h"
 #include "history/ledger.h"
 #include "history/undo_record.h"
 #include "migration/source/amendment.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/text/backfill_report.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -64,10 +63,11 @@ void print_history_text(const std::vector<history::HistoryEntry>& entries,
   const std::string stays = applier::kept_table_stays(snapshot);
   for (const auto& e : entries) {
     fmt::print("{}  {:<5} {:<20} {:<12} {:>9}  token {:<4} {}{}{}\n", instant_text(e.at), to_string(e.direction),
-               e.id.value, e.stage ? to_string(*e.stage) : "-", duration_text(e.took), e.token.value, e.who,
+               e.id.value, e.stage ? to_string(*e.stage) : "-", workflow::duration_text(e.took), e.token.value, e.who,
                e.reverted ? "  (reverted since)" : "", e.adopted ? "  (adopted)" : "");
   }
-  for (const auto& backfill : snapshot.backfills) fmt::print("incomplete backfill {}\n", backfill_line(backfill));
+  for (const auto& backfill : snapshot.backfills)
+    fmt::print("incomplete backfill {}\n", workflow::backfill_line(backfill));
   for (const auto& a : audit) {
     fmt::print("{}  {}{}{} by {}: {}{}{}\n", instant_text(a.at), a.what, a.step.value.empty() ? "" : " ", a.step.value,
                a.who, a.detail, a.detail.empty() || a.reason.empty() ? "" : "; reason: ", a.reason);
@@ -95,23 +95,21 @@ int of_database(const Context& context) {
 }
 
 int of_daemon(const Context& context) {
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   v1::ListEventsRequest request;
   request.set_target(context.settings.target);
   request.set_page_size(1'000);
   for (;;) {
-    const auto page =
-        client->list_events(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    const auto page = client->list_events(request, context.call_bound());
     if (!page) return fail(context, page.error());
     for (const auto& event : page->events()) {
       request.set_after_revision(event.revision());
       if (context.settings.output == "json") {
         fmt::print("{}\n", to_json(event));
       } else {
-        const std::string line = event_line(event, v1::Target{});
-        if (!line.empty()) fmt::print("{:>6}  {}  {}\n", event.revision(), time_text(event.at()), line);
+        const std::string line = workflow::event_line(event, v1::Target{});
+        if (!line.empty()) fmt::print("{:>6}  {}  {}\n", event.revision(), workflow::time_text(event.at()), line);
       }
     }
     if (!page->more()) return kExitOk;
@@ -120,7 +118,7 @@ int of_daemon(const Context& context) {
 
 // If `at` is an interrupted migration, records it with its stage. Target::adopt() records none, and a post-deploy
 // migration that is still pending below it would then be refused as out of order. False: it is not such a migration.
-Result<bool> record_interrupted(const Settings& settings, Migrations& migrations, const StepId& at) {
+Result<bool> record_interrupted(const Settings& settings, workflow::Migrations& migrations, const StepId& at) {
   const auto current = migrations.read_plan();
   if (!current || current->snapshot.applied.empty()) return false;
   const history::BegunStep* mark = applier::unfinished(current->snapshot, at);
@@ -172,19 +170,19 @@ int adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
-  auto opened = Migrations::open(context);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  auto opened = workflow::Migrations::open(context);
+  if (!opened) return fail_to_plan(context, opened.error());
   if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
   std::optional<StepId> at;
   if (!args.at.empty()) at = StepId{args.at};
   const auto recorded = at ? record_interrupted(s, *opened, *at) : false;
-  if (!recorded) return fail(context, plan_exit_code(recorded.error()), recorded.error());
+  if (!recorded) return fail_to_plan(context, recorded.error());
   if (*recorded) {
     show_adoption(s, {{*at}, {}, "--at " + args.at, false});
     return kExitOk;
   }
   const auto adopted = opened->target().adopt(opened->known(), at, actor_of(s));
-  if (!adopted) return fail(context, plan_exit_code(adopted.error()), adopted.error());
+  if (!adopted) return fail_to_plan(context, adopted.error());
   if (!adopted->kept && !adopted->adopted.empty()) warn_of_empty_tables(context, opened->target());
   show_adoption(s, *adopted);
   return kExitOk;
@@ -192,7 +190,7 @@ int adopt(const Context& context, const HistoryArgs& args) {
 
 // The history tells migrations with one number apart by their checksums. After an edit it cannot, and accepting the
 // wrong one would skip it and run the applied one again.
-Result<void> check_unambiguous(Migrations& migrations, const migration::Migration& edited) {
+Result<void> check_unambiguous(workflow::Migrations& migrations, const migration::Migration& edited) {
   if (edited.number.empty() || edited.id.value != edited.number) return {};
   const auto shares = [&](const migration::Migration& one) {
     return &one != &edited && !one.number.empty() && same_id(StepId{one.number}, edited.id);
@@ -217,7 +215,7 @@ Result<void> check_unambiguous(Migrations& migrations, const migration::Migratio
 }
 
 // A withdrawn or corrected migration has no checksum in a database in which its earlier text has only begun.
-bool is_amended_after_begun(Migrations& migrations, const migration::Migration& file) {
+bool is_amended_after_begun(workflow::Migrations& migrations, const migration::Migration& file) {
   if (!migration::is_amended(file.up)) return false;
   const auto snapshot = migrations.target().snapshot();
   return snapshot && std::ranges::any_of(snapshot->begun, [&](const history::BegunStep& mark) {
@@ -225,10 +223,10 @@ bool is_amended_after_begun(Migrations& migrations, const migration::Migration& 
          });
 }
 
-int accept_begun(const Context& context, Migrations& migrations, const migration::Migration& file) {
+int accept_begun(const Context& context, workflow::Migrations& migrations, const migration::Migration& file) {
   const Settings& s = context.settings;
   const auto forgotten = migrations.target().forget_begun(file.id, actor_of(s), s.reason);
-  if (!forgotten) return fail(context, plan_exit_code(forgotten.error()), forgotten.error());
+  if (!forgotten) return fail_to_plan(context, forgotten.error());
   print_result(s, {{"id", file.id.value}, {"content", file.up.content}, {"previous_content", ""}},
                "accepted " + file.id.value + ": it is pending again, and will run from its first statement");
   return kExitOk;
@@ -239,17 +237,16 @@ int accept(const Context& context, const HistoryArgs& args) {
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   if (const int code = require(context, s.reason, "--reason", "only a comment changed")) return code;
-  auto opened = Migrations::open(context);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  auto opened = workflow::Migrations::open(context);
+  if (!opened) return fail_to_plan(context, opened.error());
   for (const migration::Migration& migration : opened->directory()) {
     if (!same_id(migration.id, StepId{args.step})) continue;
     if (migration.up.cannot_run) return fail(context, kExitPlan, migration.up.cannot_run->message);
-    if (const auto clear = check_unambiguous(*opened, migration); !clear)
-      return fail(context, plan_exit_code(clear.error()), clear.error());
+    if (const auto clear = check_unambiguous(*opened, migration); !clear) return fail_to_plan(context, clear.error());
     if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
     if (is_amended_after_begun(*opened, migration)) return accept_begun(context, *opened, migration);
     const auto before = opened->target().accept(migration.id, migration.up.content, actor_of(s), s.reason);
-    if (!before) return fail(context, plan_exit_code(before.error()), before.error());
+    if (!before) return fail_to_plan(context, before.error());
     print_result(s, {{"id", migration.id.value}, {"content", migration.up.content}, {"previous_content", *before}},
                  fmt::format("accepted {}: {} instead of {}", migration.id.value, migration.up.content.substr(0, 12),
                              before->substr(0, 12)));
@@ -266,7 +263,7 @@ int repair(const Context& context, const HistoryArgs& args) {
   auto target = applier::open_target(s.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error());
   const auto mark = (*target)->repair(StepId{args.step}, actor_of(s), s.reason);
-  if (!mark) return fail(context, plan_exit_code(mark.error()), mark.error());
+  if (!mark) return fail_to_plan(context, mark.error());
   print_result(s, {{"id", mark->id.value}, {"round", mark->round.value}},
                fmt::format("repaired {}, which was interrupted in round {}; it can now run again", mark->id.value,
                            mark->round.value));

@@ -1,9 +1,8 @@
 #include "client/cli/commands/image_check.h"
 
 #include "base/name.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/run/compatibility.h"
-#include "client/cli/run/manifest.h"
+#include "workflow/release/compatibility.h"
+#include "workflow/release/manifest.h"
 
 namespace syzygy::cli {
 namespace {
@@ -20,7 +19,7 @@ Result<v1::CheckReleaseResponse> ask_about_image(const Context& context, Client&
   *request.mutable_manifest() = manifest;
   request.set_record(record);
   const Duration limit = record ? kRecordReleaseWithin : s.connect_timeout;
-  return client.check_release(request, Bound{plus(BootClock::now(), limit), &context.stop});
+  return client.check_release(request, context.within(limit));
 }
 
 int report_image(const Context& context, const WaitArgs& args, const v1::Compatibility& answer) {
@@ -29,7 +28,8 @@ int report_image(const Context& context, const WaitArgs& args, const v1::Compati
     return fail(context, kExitPlan, compatibility_text(context.settings, answer));
   }
   if (lacks) context.reporter.warn(compatibility_text(context.settings, answer));
-  if (exit_code(answer) == kExitGate) return skip_image_check(context, args, legible(answer.text()) + kCheckDirectly);
+  if (workflow::exit_code(answer) == kExitGate)
+    return skip_image_check(context, args, legible(answer.text()) + kCheckDirectly);
   return kExitOk;
 }
 
@@ -44,21 +44,22 @@ int skip_image_check(const Context& context, const WaitArgs& args, const std::st
 int check_image(const Context& context, const WaitArgs& args, const v1::Manifest& manifest,
                 const std::optional<std::vector<migration::AppliedStep>>& history, std::shared_ptr<Client> client) {
   const std::string& release = context.settings.release;
-  int code = 0;
-  if (client == nullptr && (!history || !release.empty())) client = open_client(context, code);
+  const bool connects = client == nullptr && (!history || !release.empty());
+  const auto [daemon, code] = connects ? open_client(context) : OpenedClient{std::move(client)};
   if (history) {
-    if (client != nullptr && !release.empty()) static_cast<void>(ask_about_image(context, *client, manifest, true));
-    const auto applied = applied_list_of(*history);
+    if (daemon != nullptr && !release.empty()) static_cast<void>(ask_about_image(context, *daemon, manifest, true));
+    const auto applied = workflow::applied_list_of(*history);
     if (!applied)
       return skip_image_check(context, args, "the history has too many migrations, or an ID that is too long");
-    return report_image(context, args, compatibility_with_history(context, manifest, *applied, release));
+    const auto connect = [&] { return open_client(context).client; };
+    return report_image(context, args, compatibility_with_history(context, manifest, *applied, release, connect));
   }
-  if (client == nullptr) return code;
+  if (daemon == nullptr) return code;
 
-  auto answer = ask_about_image(context, *client, manifest, !release.empty());
+  auto answer = ask_about_image(context, *daemon, manifest, !release.empty());
   // Recording needs the daemon's store, but the check alone also works during a store outage.
   if (!answer && !release.empty() && may_heal(answer.error())) {
-    answer = ask_about_image(context, *client, manifest, false);
+    answer = ask_about_image(context, *daemon, manifest, false);
   }
   if (answer) return report_image(context, args, answer->compatibility());
   if (answer.error().code == ErrorCode::kUnimplemented) {

@@ -11,10 +11,9 @@
 #include "base/shell.h"
 #include "capture/presets.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "migration/source/detect.h"
+#include "workflow/pending/migrations.h"
 
 namespace syzygy::cli {
 namespace {
@@ -34,7 +33,9 @@ std::string configuration_text(const migration::DetectedProject& project, const 
   return "# Each key is a flag of syzygy. On a development machine, set DATABASE_URL and run: syzygy migrate "
          "--local\n" +
          toml_line("dir", project.directory.c_str()) + toml_line("format", project.format.c_str()) +
-         (settings.dialect.empty() ? "" : toml_line("dialect", settings.dialect.c_str())) +
+         (settings.dialect
+              ? toml_line("dialect", settings.dialect == migration::Dialect::kSqlite ? "sqlite" : "postgresql")
+              : "") +
          "# split leaves each migration as it is, and writes a file of steps beside it. Earlier versions refuse "
          "this.\n" +
          toml_line("steps_files", true);

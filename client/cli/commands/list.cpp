@@ -9,11 +9,10 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "history/ledger.h"
 #include "migration/source/order.h"
+#include "workflow/pending/migrations.h"
 
 namespace syzygy::cli {
 namespace {
@@ -29,8 +28,8 @@ struct ListedMigration {
 };
 
 // The stage of every migration that a run would apply, by step_key(). Changed files and the order do not matter here.
-Result<std::map<std::string, Stage>> pending_stages(const Migrations& migrations, const history::Snapshot& snapshot,
-                                                    migration::PlanRequest request) {
+Result<std::map<std::string, Stage>> pending_stages(const workflow::Migrations& migrations,
+                                                    const history::Snapshot& snapshot, migration::PlanRequest request) {
   request.allow_out_of_order = true;
   std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   for (migration::AppliedStep& step : applied) step.content.clear();
@@ -123,10 +122,10 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
 
 int run_command(const Context& context, const ListArgs&) {
   if (const int code = require_project(context)) return code;
-  auto opened = Migrations::open(context);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  auto opened = workflow::Migrations::open(context);
+  if (!opened) return fail_to_plan(context, opened.error());
   const auto snapshot = opened->read_history();
-  if (!snapshot) return fail(context, plan_exit_code(snapshot.error()), snapshot.error());
+  if (!snapshot) return fail_to_plan(context, snapshot.error());
   const auto pending = pending_stages(*opened, *snapshot, plan_request(context.settings));
   if (!pending) context.reporter.warn(opened->in_tool_syntax(pending.error().message));
   show_migrations(context.settings, list_migrations(opened->directory(), *snapshot, pending ? &*pending : nullptr));

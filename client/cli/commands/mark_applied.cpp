@@ -4,10 +4,9 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "migration/plan/single_step.h"
+#include "workflow/pending/migrations.h"
 
 namespace syzygy::cli {
 
@@ -15,8 +14,8 @@ int run_mark_applied(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require_project(context)) return code;
   if (const int code = require(context, s.reason, "--reason", "created by hand during INC-1234")) return code;
-  const auto refused = [&](const Error& error) { return fail(context, plan_exit_code(error), error); };
-  auto opened = Migrations::open(context);
+  const auto refused = [&](const Error& error) { return fail_to_plan(context, error); };
+  auto opened = workflow::Migrations::open(context);
   if (!opened) return refused(opened.error());
   const auto snapshot = opened->read_history();
   if (!snapshot) return refused(snapshot.error());

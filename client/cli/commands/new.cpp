@@ -5,12 +5,11 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "migration/rewrite/staged_write.h"
 #include "migration/source/formats.h"
 #include "migration/source/new_migration.h"
+#include "workflow/pending/migrations.h"
 
 namespace syzygy::cli {
 

@@ -7,20 +7,16 @@
 #include "base/reasons.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/progress.h"
-#include "client/cli/output/suggested_command.h"
 #include "client/cli/output/target_report.h"
-#include "client/cli/run/convert.h"
-#include "client/cli/run/driver.h"
-#include "client/cli/run/migrations.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/run/driver.h"
+#include "workflow/text/progress.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
-
-Bound bound(const Context& context) { return {BootClock::now() + context.settings.connect_timeout, &context.stop}; }
 
 void show(const Context& context, const v1::Target& target) {
   fmt::print("{}", context.settings.output == "json" ? to_json(target) + "\n"
@@ -38,7 +34,7 @@ const v1::Round* indeterminate(const v1::Target& target, const std::string& id) 
 Result<void> check_binding(const Context& context, applier::Target& target, const v1::Target& seen) {
   const auto identity = target.identity();
   if (!identity) return std::unexpected(identity.error());
-  const v1::Binding own = binding_of(*identity, context.settings.application);
+  const v1::Binding own = workflow::binding_of(*identity, context.settings.application);
   if (own.minted_id().empty()) {
     return failure(ErrorCode::kFailedPrecondition, "TARGET_NOT_BOUND",
                    target.describe() +
@@ -64,8 +60,8 @@ Result<void> claim_and_read(const Context& context, applier::Target& target, con
   request.incarnation = IncarnationId{finish.request().incarnation()};
   request.round = RoundId{round};
   request.wait_max = Duration{60'000};
-  const auto result =
-      target.claim(request, [&](const applier::Progress& p) { print_progress(context.reporter, "", p); }, context.quit);
+  const auto result = target.claim(
+      request, [&](const applier::Progress& p) { workflow::report_progress(context.reporter, "", p); }, context.quit);
   if (const Error* error = std::get_if<Error>(&result)) return std::unexpected(*error);
   if (const auto* refused = std::get_if<applier::ClaimRefused>(&result)) {
     return failure(ErrorCode::kAborted, "CLAIM_REFUSED",
@@ -192,7 +188,8 @@ int check_resolve_flags(const Context& context, const ResolveArgs& args) {
 }
 
 int fail_in_database(const Context& context, const Error& error) {
-  return fail(context, error.reason.starts_with("DATABASE_") ? kExitDatabase : exit_code(error), error.message);
+  return fail(context, error.reason.starts_with("DATABASE_") ? kExitDatabase : workflow::exit_code(error),
+              error.message);
 }
 
 v1::ResolveRequest begin_request(const Settings& settings, const v1::Round& round, std::uint64_t revision) {
@@ -236,7 +233,7 @@ int determine_outcome(const Context& context, const ResolveArgs& args, applier::
   }
   if (target == nullptr) return kExitOk;
   // Before the daemon unblocks the target, so that the next applier already sees the decision.
-  const Plan plan = from_proto(TargetName{context.settings.target}, round.plan());
+  const Plan plan = workflow::from_proto(TargetName{context.settings.target}, round.plan());
   const auto written = finish.verdict() == v1::ROUND_STATE_SUCCEEDED
                            ? record_interrupted(context, *target, plan, finish)
                            : settle_begun(context, *target, plan, finish);
@@ -255,8 +252,7 @@ bool in_a_round(const v1::Target& target, const std::string& incarnation) {
 int run_command(const Context& context, const SeverArgs& args) {
   if (const int code = require(context, context.settings.target, "--target", "orders-prod")) return code;
   if (const int code = require(context, context.settings.reason, "--reason", "wrong plan")) return code;
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   v1::SeverRequest request;
   *request.mutable_request() = fresh_request();
@@ -264,7 +260,7 @@ int run_command(const Context& context, const SeverArgs& args) {
   request.set_round_id(args.round);
   request.set_reason(context.settings.reason);
   request.set_actor(actor_of(context.settings));
-  const auto answer = client->sever(request, bound(context));
+  const auto answer = client->sever(request, context.call_bound());
   if (!answer) return fail(context, answer.error());
   show(context, answer->target());
   return kExitOk;
@@ -273,16 +269,15 @@ int run_command(const Context& context, const SeverArgs& args) {
 int run_command(const Context& context, const LeaveArgs& args) {
   if (const int code = require(context, context.settings.target, "--target", "orders-prod")) return code;
   if (const int code = require(context, args.incarnation, "--incarnation", "ID")) return code;
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   v1::LeaveRequest request;
   request.mutable_request()->set_incarnation(args.incarnation);
-  request.mutable_request()->set_sequence(kOperatorSequence);
+  request.mutable_request()->set_sequence(workflow::kOperatorSequence);
   request.set_target(context.settings.target);
   request.set_reason("removed by " + actor_of(context.settings) +
                      (context.settings.reason.empty() ? "" : ": " + context.settings.reason));
-  const auto answer = client->leave(request, bound(context));
+  const auto answer = client->leave(request, context.call_bound());
   if (!answer) return fail(context, answer.error());
   if (!in_a_round(answer->target(), args.incarnation)) {
     return fail(context, kExitUsage,
@@ -298,12 +293,9 @@ int run_command(const Context& context, const LeaveArgs& args) {
 int run_command(const Context& context, const ResolveArgs& args) {
   const Settings& s = context.settings;
   if (const int code = check_resolve_flags(context, args)) return code;
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
-  v1::GetTargetRequest get;
-  get.set_target(s.target);
-  const auto seen = client->get_target(get, bound(context));
+  const auto seen = workflow::get_target(*client, s.target, context.call_bound());
   if (!seen) return fail(context, seen.error());
   const v1::Round* round = indeterminate(seen->target(), args.round);
   if (round == nullptr)
@@ -321,11 +313,11 @@ int run_command(const Context& context, const ResolveArgs& args) {
 
   const v1::ResolveRequest begin =
       begin_request(s, *round, args.revision != 0 ? args.revision : seen->target().revision());
-  const auto begun = client->resolve(begin, bound(context));
+  const auto begun = client->resolve(begin, context.call_bound());
   if (!begun) return fail(context, begun.error());
   v1::ResolveRequest finish = finish_request(begin, begun->token(), args);
   if (const int failed = determine_outcome(context, args, target.get(), *round, finish)) return failed;
-  const auto answer = client->resolve(finish, bound(context));
+  const auto answer = client->resolve(finish, context.call_bound());
   if (!answer) return fail(context, answer.error());
   if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {
     context.reporter.info(

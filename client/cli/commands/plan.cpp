@@ -1,6 +1,4 @@
 // syzygy plan: shows which migrations would run, which are deferred, and why. Uses the same planner as `migrate`.
-#include "client/cli/commands/plan.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,16 +6,16 @@
 #include <filesystem>
 
 #include "base/escaping.h"
-#include "client/cli/lint/git.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/run/migrations.h"
-#include "client/cli/run/release_verdict.h"
+#include "client/cli/commands/commands.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
-#include "migration/source/formats.h"
-#include "migration/source/project.h"
 #include "migration/source/steps.h"
 #include "migration/stage/unmatched.h"
+#include "workflow/check/git.h"
+#include "workflow/check/replay_setup.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/pending/release_verdict.h"
+#include "workflow/text/progress.h"
 
 namespace syzygy::cli {
 namespace {
@@ -53,14 +51,12 @@ json::object as_json(const migration::HeldBack& back) {
           {"why", back.why}};
 }
 
-int refuse(const Context& context, const Error& error) { return fail(context, plan_exit_code(error), error); }
-
 // Without a history: the migrations in the git revision of --since, or for --revert-to the whole directory.
 Result<std::vector<migration::AppliedStep>> assumed_applied(const Settings& settings, const PlanArgs& args,
                                                             const std::vector<migration::Migration>& migrations) {
   std::vector<migration::AppliedStep> applied;
   if (args.since.empty() && settings.revert_to.empty()) return applied;
-  const auto changed = args.since.empty() ? std::set<std::string>{} : changed_since(settings.dir, args.since);
+  const auto changed = args.since.empty() ? std::set<std::string>{} : workflow::changed_since(settings.dir, args.since);
   if (!changed) return std::unexpected(changed.error());
   const auto is_changed = [&](const std::string& path) {
     return changed->contains(fs::path(path).lexically_relative(settings.dir).string());
@@ -95,9 +91,7 @@ void print_plan_json(const Settings& settings, const migration::MigrationPlan& p
 
 void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
   std::size_t width = 24;
-  const auto named = [](const migration::PlannedStep& step) {
-    return shown(step.step.id.value + (step.name.empty() ? "" : "_" + step.name));
-  };
+  const auto named = [](const migration::PlannedStep& step) { return shown(workflow::whole_name(step)); };
   for (const migration::PlannedStep& step : steps)
     width = std::min<std::size_t>(60, std::max(width, named(step).size()));
   for (const migration::PlannedStep& step : steps) {
@@ -108,10 +102,10 @@ void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
 
 // In these two, `settings` has the directory of the command line.
 int plan_from_database(const Context& context, const Settings& settings) {
-  auto opened = Migrations::open({settings, context.reporter, context.stop, context.quit});
-  if (!opened) return refuse(context, opened.error());
+  auto opened = workflow::Migrations::open(context.with(settings));
+  if (!opened) return fail_to_plan(context, opened.error());
   auto current = opened->read_plan();
-  if (!current) return refuse(context, current.error());
+  if (!current) return fail_to_plan(context, current.error());
   preview_release(context, opened->directory(), current->plan);
   const int code = show_plan(context, opened->describe(), current->plan);
   if (settings.target.empty() && settings.output == "text" && !current->plan.steps.empty()) {
@@ -121,24 +115,17 @@ int plan_from_database(const Context& context, const Settings& settings) {
 }
 
 int plan_from_files(const Context& context, const Settings& settings, const PlanArgs& args) {
-  const migration::PlanRequest request = plan_request(settings);
-  std::vector<std::string> notes;
-  const migration::SourceOptions source = source_options(settings, &notes);
-  auto listing = migration::list_directory(settings.dir, source);
-  const auto migrations = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
-  const std::string format = listing ? migration::project_of(*listing, source).format : "";
-  listing = migration::Listing{};  // its texts may be large
-  for (const std::string& note : notes) context.reporter.info(note);
-  if (!migrations) return refuse(context, migrations.error());
-  for (const std::string& why : migration::unmatched(settings.stages, *migrations)) context.reporter.warn(why);
-  const auto applied = assumed_applied(settings, args, *migrations);
+  const auto files = read_project(context.with(settings));
+  if (!files) return fail_to_plan(context, files.error());
+  for (const std::string& why : migration::unmatched(settings.stages, files->directory)) context.reporter.warn(why);
+  const auto applied = assumed_applied(settings, args, files->directory);
   if (!applied) return fail(context, kExitUsage, applied.error().message);
-  auto plan = migration::make_plan(*migrations, *applied, request);
+  auto plan = migration::make_plan(files->directory, *applied, plan_request(settings));
   if (!plan) {
-    plan.error().message = migration::in_words_of(format, plan.error().message);
-    return refuse(context, plan.error());
+    plan.error().message = migration::in_words_of(files->project.format, plan.error().message);
+    return fail_to_plan(context, plan.error());
   }
-  if (!args.since.empty()) preview_release(context, *migrations, *plan);
+  if (!args.since.empty()) preview_release(context, files->directory, *plan);
   const std::string where = !args.since.empty()           ? "migrations added since " + args.since
                             : !settings.revert_to.empty() ? "as if all were applied (no --database)"
                                                           : "as on an empty database (no --database)";
@@ -146,21 +133,6 @@ int plan_from_files(const Context& context, const Settings& settings, const Plan
 }
 
 }  // namespace
-
-std::string why_all_stages(const Settings& settings, const migration::MigrationPlan& plan) {
-  if (!settings.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
-  if (!plan.held_back.empty()) {
-    return "--pre-deploy applies both stages before " + plan.held_back.front().id.value +
-           ", which old code may lack: " + plan.first_deployment_reason;
-  }
-  return "--pre-deploy applies both stages: " + plan.first_deployment_reason + ", so no old code is running";
-}
-
-std::string deferred_text(const migration::MigrationPlan& plan) {
-  if (plan.held_back.empty()) return "";
-  return fmt::format(", {} deferred to {}", plan.held_back.size(),
-                     plan.plan.stage == PlanStage::kPostDeploy ? "pre-deploy" : "post-deploy");
-}
 
 int show_plan(const Context& context, const std::string& where, const migration::MigrationPlan& plan) {
   const std::string& target = context.settings.target;

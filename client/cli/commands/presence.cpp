@@ -8,16 +8,13 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/gate_report.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/run/convert.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
-
-Bound bound_of(const Context& context) { return {BootClock::now() + context.settings.connect_timeout, &context.stop}; }
 
 // Visits every instance, ordered by id.
 Result<void> each_instance(const Context& context, Client& client, const std::function<void(const v1::Instance&)>& on) {
@@ -25,7 +22,7 @@ Result<void> each_instance(const Context& context, Client& client, const std::fu
   request.set_target(context.settings.target);
   request.set_page_size(1'000);
   while (true) {
-    const auto page = client.list_presences(request, bound_of(context));
+    const auto page = client.list_presences(request, context.call_bound());
     if (!page) return std::unexpected(page.error());
     for (const v1::Instance& instance : page->instances()) on(instance);
     if (page->next_after().empty()) return {};
@@ -34,12 +31,9 @@ Result<void> each_instance(const Context& context, Client& client, const std::fu
 }
 
 int list(const Context& context) {
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
-  v1::GetTargetRequest request;
-  request.set_target(context.settings.target);
-  const auto answer = client->get_target(request, bound_of(context));
+  const auto answer = workflow::get_target(*client, context.settings.target, context.call_bound());
   if (!answer) return fail(context, answer.error());
   const v1::Target& target = answer->target();
   if (context.settings.output == "json") {
@@ -67,7 +61,7 @@ int list(const Context& context) {
     if (!instance.silent() && !instance.held_back()) return;
     fmt::print("  {} of {} in {}, {}: {}\n", legible(instance.instance()), legible(instance.release()),
                legible(instance.party()), legible(instance.host()),
-               instance.silent() ? "silent since " + time_text(instance.seen())
+               instance.silent() ? "silent since " + workflow::time_text(instance.seen())
                                  : std::string("started while an incompatible migration was being applied"));
   });
   if (!read) return fail(context, read.error());
@@ -76,7 +70,7 @@ int list(const Context& context) {
     const v1::Gate& gate = round.gate();
     if (!gate.shut()) continue;
     fmt::print("round {} is waiting for the release gate: {}\n", legible(round.id()),
-               gate.on_hold() ? "the hold ends at " + time_text(gate.opens_at()) : legible(gate.text()));
+               gate.on_hold() ? "the hold ends at " + workflow::time_text(gate.opens_at()) : legible(gate.text()));
   }
   return kExitOk;
 }
@@ -85,14 +79,13 @@ int list(const Context& context) {
 int set_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.reason, "--reason", "the node was deleted")) return code;
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   *request.mutable_request() = fresh_request();
   request.set_target(s.target);
   request.set_actor(actor_of(s));
   request.set_reason(s.reason);
-  const auto answer = client->set_gate(request, bound_of(context));
+  const auto answer = client->set_gate(request, context.call_bound());
   if (!answer) return fail(context, feature.empty() ? answer.error() : explain_old_daemon(answer.error(), feature));
   if (!answer->notice().empty()) context.reporter.info(answer->notice());
   if (s.output == "json") {
@@ -122,7 +115,7 @@ int change_gate(const Context& context, const PresenceArgs& args) {
   request.set_pause(args.pause);
   request.set_resume(args.resume);
   request.set_confirm_backfill(args.confirm_backfill);
-  if (args.sets_expiry) *request.mutable_expire_after() = duration_to_proto(args.expire_after);
+  if (args.sets_expiry) *request.mutable_expire_after() = workflow::duration_to_proto(args.expire_after);
   if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
   if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
   if (args.gate_mode == "off") request.set_mode(v1::GATE_MODE_OFF);
@@ -168,7 +161,7 @@ int run_command(const Context& context, const PresenceArgs& args) {
       return fail(context, kExitUsage, "pass either a duration, such as --for 24h, or --end to end the exemption now");
     request.set_exempt(args.who);
     request.set_new_name(args.new_name);
-    *request.mutable_exempt_for() = duration_to_proto(args.exempt_for);
+    *request.mutable_exempt_for() = workflow::duration_to_proto(args.exempt_for);
   } else {
     return list(context);
   }

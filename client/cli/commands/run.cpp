@@ -4,11 +4,10 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/run/instance_reporter.h"
-#include "client/cli/run/migrations.h"
-#include "client/cli/run/start_check.h"
 #include "client/cli/run/supervisor.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/release/start_check.h"
 
 namespace syzygy::cli {
 namespace {
@@ -27,13 +26,17 @@ Result<std::optional<std::vector<migration::Migration>>> read_release(const Cont
   return std::unexpected(directory.error());
 }
 
+int refuse_start(const Context& context, const workflow::StartRefusal& refusal) {
+  return refusal.message.empty() ? refusal.exit_code : fail(context, refusal.exit_code, refusal.message);
+}
+
 // Returns 0 once the application may start. Sets how long the report of its end may delay this process's exit.
 int admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance, Duration& end_within) {
   auto directory = read_release(context);
-  if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error());
-  StartCheck check(context, args, instance.client(), std::move(*directory));
+  if (!directory) return fail_to_plan(context, directory.error());
+  workflow::StartCheck check(context, args, instance.client(), std::move(*directory));
   // This comes first, because even a brief report of an old release restarts the hold.
-  if (const int code = check.await_migrations()) return code;
+  if (const auto refusal = check.await_migrations()) return refuse_start(context, *refusal);
   instance.begin(check.unanswered_since());
   instance.hurry(check.patience());
   if (check.is_confirmed()) end_within = kBriefFinalReportMax;
@@ -42,7 +45,8 @@ int admit_instance(const Context& context, const RunArgs& args, InstanceReporter
     waker.wait(instance.due(), context.stop.fd());
     if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
   }
-  return check.confirm(instance.was_reported());
+  const auto refusal = check.confirm(instance.was_reported());
+  return refusal ? refuse_start(context, *refusal) : kExitOk;
 }
 
 int run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {

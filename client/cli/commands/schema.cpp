@@ -3,9 +3,7 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/run/replay_setup.h"
-#include "client/cli/run/schema_file.h"
+#include "workflow/check/schema_file.h"
 
 namespace syzygy::cli {
 
@@ -17,7 +15,8 @@ int run_command(const Context& context, const SchemaArgs& args) {
   if (!file) return fail_replay(context, file.error());
   // What happens to be installed must not change the file's version.
   const bool keeps_version = args.write && context.settings.scratch.empty();
-  const auto text = schema_text(context, *file, keeps_version ? FileVersion::kRequired : FileVersion::kPreferred);
+  const auto text =
+      schema_text(context, *file, keeps_version ? workflow::FileVersion::kRequired : workflow::FileVersion::kPreferred);
   if (!text) return fail_replay(context, text.error());
   if (!args.write) {
     std::fputs(text->c_str(), stdout);

@@ -1,6 +1,4 @@
 // syzygy sidecar: runs beside an application instance, and reports its release and its exit.
-#include "client/cli/commands/sidecar.h"
-
 #include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
@@ -11,8 +9,8 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/run/instance_reporter.h"
+#include "client/cli/run/sidecar_machine.h"
 
 namespace syzygy::cli {
 namespace {

@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <iostream>
-#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -15,13 +14,8 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/lint/catalogue.h"
-#include "client/cli/lint/git.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/line_diff.h"
-#include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
-#include "client/cli/run/split_guards.h"
 #include "migration/rewrite/answers.h"
 #include "migration/rewrite/layout.h"
 #include "migration/rewrite/refusals.h"
@@ -34,6 +28,10 @@
 #include "migration/source/steps.h"
 #include "migration/source/text.h"
 #include "migration/sql/sqlite_replay.h"
+#include "workflow/check/git.h"
+#include "workflow/check/live_schema.h"
+#include "workflow/check/split_guards.h"
+#include "workflow/pending/migrations.h"
 
 namespace syzygy::cli {
 namespace {
@@ -42,7 +40,7 @@ namespace fs = std::filesystem;
 
 constexpr std::size_t kBranchMigrationsMax = 200;  // each one replays the directory
 
-int finish(const Context& context, const SplitArgs& args) {
+int finish_interrupted(const Context& context, const SplitArgs& args) {
   end_on_signal(false);
   std::error_code error;
   if (!fs::is_directory(args.finish, error)) {
@@ -181,10 +179,10 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
       if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
     }
     if (dialect == migration::Dialect::kPostgres) {
-      auto catalogue = read_catalogue(settings.database, settings.password_command);
-      if (!catalogue) return std::unexpected(catalogue.error());
-      before.database = std::move(catalogue->schema);
-      before.definitions = std::move(catalogue->definitions);
+      auto live = workflow::read_live_schema(settings.database, settings.password_command);
+      if (!live) return std::unexpected(live.error());
+      before.database = std::move(live->schema);
+      before.definitions = std::move(live->definitions);
     }
   }
   const auto is_applied = [&](const migration::Migration& one) { return applied.contains(one.up.path); };
@@ -203,7 +201,7 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
     const std::vector<migration::Analysis> analyses =
         migration::replay(dialect, migration::statements_of(dialect, one->up), before.directory, one->schema);
     if (!before.database || is_applied(*one)) continue;
-    before.is_settled = before.is_settled && leaves_obstacles(analyses);
+    before.is_settled = before.is_settled && workflow::leaves_obstacles(analyses);
     before.database->begin_migration();
     for (const migration::Analysis& analysis : analyses) before.database->apply(analysis);
   }
@@ -275,9 +273,9 @@ class Splits {
   // Reports what it finds, and returns an exit code.
   int add(const fs::path& file) {
     const auto format = migration::choose_format(listing_, settings_.format);
-    if (!format) return fail(context_, plan_exit_code(format.error()), format.error().message);
+    if (!format) return fail(context_, workflow::plan_exit_code(format.error()), format.error().message);
     auto migrations = migration::read_listing(listing_, source_options(settings_));
-    if (!migrations) return fail(context_, plan_exit_code(migrations.error()), migrations.error().message);
+    if (!migrations) return fail(context_, workflow::plan_exit_code(migrations.error()), migrations.error().message);
     writes_steps_ = settings_.steps_files || migration::has_steps_files(*migrations);
     *migrations = migration::as_written(std::move(*migrations));
     migration::Migration* migration = migration_of(*migrations, file);
@@ -294,7 +292,7 @@ class Splits {
     if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
     migration::SplitOptions options = options_;
     const auto schema = schema_before(context_, *migrations, *migration, options.effects);
-    if (!schema) return fail(context_, plan_exit_code(schema.error()), schema.error().message);
+    if (!schema) return fail(context_, workflow::plan_exit_code(schema.error()), schema.error().message);
     if (const auto losses = migration::losses_of(*migration, *migrations, options); !losses.empty())
       return fail(context_, kExitPlan, fmt::format("{}", fmt::join(losses, "\n")));
     if (schema->database) options.catalogue = &*schema->database;
@@ -306,13 +304,13 @@ class Splits {
       options.record_stage = true;  // --stage, if given, is the answer
       draft = draft_of(**format, *migrations, *migration, schema->directory, options);
     }
-    if (!draft) return fail(context_, plan_exit_code(draft.error()), draft.error().message);
+    if (!draft) return fail(context_, workflow::plan_exit_code(draft.error()), draft.error().message);
     if (!draft->verdict.refusals.empty()) {
       return fail(context_, kExitPlan, fmt::format("{}", fmt::join(draft->verdict.refusals, "\n")));
     }
     if (schema->database) {
       const auto passed = run_split_guards(context_, *migration, draft->split, schema->is_settled);
-      if (!passed) return fail(context_, plan_exit_code(passed.error()), passed.error().message);
+      if (!passed) return fail(context_, workflow::plan_exit_code(passed.error()), passed.error().message);
     }
     report(*draft, file, migration->up.path);
     if (!writes_steps_ && !draft->files.empty() && !migration::tool_can_run(**format, draft->split))
@@ -441,7 +439,7 @@ class Splits {
 // The files of the branch's new migrations, in order. A stage marker is the author's decision, or that of an earlier
 // split.
 Result<std::vector<fs::path>> unmarked_files(const Settings& settings, const migration::Listing& listing,
-                                             const BranchFiles& branch) {
+                                             const workflow::BranchFiles& branch) {
   const auto migrations = migration::read_listing(listing, source_options(settings));
   if (!migrations) return std::unexpected(migrations.error());
   std::vector<fs::path> files;
@@ -522,7 +520,7 @@ int choose_directory(const Context& context, const SplitArgs& args, Settings& se
 
 int run_command(const Context& context, const SplitArgs& args) {
   Settings settings = context.settings;
-  if (!args.finish.empty()) return finish(context, args);
+  if (!args.finish.empty()) return finish_interrupted(context, args);
   if (args.check && args.diff) {
     return fail(context, kExitUsage, "--check and --diff cannot be used together; pass only one");
   }
@@ -530,14 +528,14 @@ int run_command(const Context& context, const SplitArgs& args) {
   const auto options = options_of(settings, args);
   if (!options) return fail(context, kExitUsage, options.error().message);
   const auto listing = migration::list_directory(settings.dir, source_options(settings));
-  if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
+  if (!listing) return fail(context, workflow::plan_exit_code(listing.error()), listing.error().message);
 
   std::vector<fs::path> files{args.file};
   if (args.file.empty() || args.file == settings.dir) {
-    const auto branch = branch_files(settings.dir, args.since);
+    const auto branch = workflow::branch_files(settings.dir, args.since);
     if (!branch) return fail(context, kExitUsage, branch.error().message);
     auto unmarked = unmarked_files(settings, *listing, *branch);
-    if (!unmarked) return fail(context, plan_exit_code(unmarked.error()), unmarked.error().message);
+    if (!unmarked) return fail(context, workflow::plan_exit_code(unmarked.error()), unmarked.error().message);
     files = std::move(*unmarked);
     if (files.size() > kBranchMigrationsMax) {
       return fail(context, kExitUsage,

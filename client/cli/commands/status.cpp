@@ -9,13 +9,12 @@
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/activity_report.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/region_terms.h"
-#include "client/cli/output/suggested_command.h"
 #include "client/cli/output/target_report.h"
-#include "client/cli/run/region_vote.h"
+#include "workflow/run/region_vote.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/region_terms.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -33,7 +32,7 @@ void warn_of_the_store(const Context& context, Client& client) {
   v1::ListTargetsRequest request;
   request.set_prefix(context.settings.target);
   request.set_page_size(1);
-  const auto listed = client.list_targets(request, Bound{BootClock::now() + kStoreAnswerMax, &context.stop});
+  const auto listed = client.list_targets(request, context.within(kStoreAnswerMax));
   if (listed ? listed->not_ready().empty() : listed.error().code != ErrorCode::kUnavailable) return;
   context.reporter.warn("showing the last known state; rounds are paused until the daemon's store recovers: " +
                         (listed ? listed->not_ready() : listed.error().message));
@@ -45,8 +44,7 @@ Result<std::vector<v1::TargetActivity>> reported_activity(const Context& context
   request.set_target(context.settings.target);
   std::vector<v1::TargetActivity> targets;
   for (;;) {
-    const auto page =
-        client.list_activity(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    const auto page = client.list_activity(request, context.call_bound());
     if (!page && page.error().code == ErrorCode::kUnimplemented) return targets;  // an older daemon
     if (!page) return std::unexpected(page.error());
     targets.insert(targets.end(), page->targets().begin(), page->targets().end());
@@ -64,10 +62,7 @@ v1::TargetActivity to_show(v1::TargetActivity activity, Detail detail) {
 }
 
 int one(const Context& context, Client& client, Detail detail) {
-  v1::GetTargetRequest request;
-  request.set_target(context.settings.target);
-  const auto answer =
-      client.get_target(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+  const auto answer = workflow::get_target(client, context.settings.target, context.call_bound());
   if (!answer && answer.error().reason != "TARGET_UNKNOWN") return fail(context, answer.error());
   const auto listed = reported_activity(context, client);
   if (!listed) return fail(context, listed.error());
@@ -98,8 +93,7 @@ Result<v1::ListBarriersResponse> barriers(const Context& context, Client& client
   request.set_page_size(1'000);
   v1::ListBarriersResponse everything;
   for (;;) {
-    const auto page =
-        client.list_barriers(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    const auto page = client.list_barriers(request, context.call_bound());
     if (!page && page.error().code == ErrorCode::kUnimplemented) return everything;  // a daemon of 0.1.0
     if (!page) return std::unexpected(page.error());
     everything.mutable_barriers()->MergeFrom(page->barriers());
@@ -158,8 +152,8 @@ int watch_one(const Context& context, Client& client, Detail detail) {
           fmt::print("{}", target_report(change.target(), command_completer(context.settings), detail));
         } else {
           for (const auto& event : change.events()) {
-            const std::string line = event_line(event, change.target());
-            if (!line.empty()) fmt::print("{}  {}\n", time_text(event.at()), line);
+            const std::string line = workflow::event_line(event, change.target());
+            if (!line.empty()) fmt::print("{}  {}\n", workflow::time_text(event.at()), line);
           }
         }
         first = false;
@@ -214,8 +208,7 @@ int watch_all(const Context& context, Client& client) {
 }  // namespace
 
 int run_command(const Context& context, const StatusArgs& args) {
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   const Detail detail = args.verbose ? Detail::kVerbose : Detail::kBrief;
   if (context.settings.target.empty()) return args.watch ? watch_all(context, *client) : all(context, *client, detail);

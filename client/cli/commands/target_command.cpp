@@ -2,13 +2,11 @@
 #include <fmt/format.h>
 
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/suggested_command.h"
 #include "client/cli/output/target_report.h"
-#include "client/cli/run/convert.h"
-#include "client/cli/run/migrations.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -16,15 +14,13 @@ namespace {
 constexpr int kRebindAttempts = 10;  // for the lock on the fence row, which a running migration holds
 
 int send(const Context& context, v1::SetTargetRequest request) {
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   *request.mutable_request() = fresh_request();
   request.set_target(context.settings.target);
   request.set_actor(actor_of(context.settings));
   request.set_reason(context.settings.reason);
-  const auto answer =
-      client->set_target(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+  const auto answer = client->set_target(request, context.call_bound());
   if (!answer) {
     const bool archives = request.archive() || request.unarchive();
     return fail(context, archives ? explain_old_daemon(answer.error(), "target archive") : answer.error());
@@ -62,7 +58,7 @@ int excuse(const Context& context, const TargetArgs& args) {
   request.mutable_excuse()->set_party(args.excuse_party);
   request.set_new_name(args.new_name);
   request.mutable_excuse()->set_reason(s.reason);
-  *request.mutable_excuse_for() = duration_to_proto(args.excuse_for);
+  *request.mutable_excuse_for() = workflow::duration_to_proto(args.excuse_for);
   return send(context, std::move(request));
 }
 
@@ -79,7 +75,7 @@ int rebind(const Context& context) {
   if (!identity) return fail(context, kExitDatabase, identity.error().message);
   // Update the daemon first: it validates the request, and this command is safe to repeat.
   v1::SetTargetRequest request;
-  *request.mutable_rebind() = binding_of(*identity, s.application);
+  *request.mutable_rebind() = workflow::binding_of(*identity, s.application);
   if (const int code = send(context, std::move(request)); code != kExitOk) return code;
   const auto old_name = (*target)->rebind(actor_of(s), s.reason);
   if (!old_name) {
@@ -101,8 +97,7 @@ int archive_target(const Context& context, const TargetArgs& args) {
 }
 
 int print_targets(const Context& context, const TargetArgs& args) {
-  int code = 0;
-  const auto client = open_client(context, code);
+  const auto [client, code] = open_client(context);
   if (client == nullptr) return code;
   const auto targets = known_targets(context, *client, args.list_all);
   if (!targets) return fail(context, targets.error());

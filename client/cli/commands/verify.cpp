@@ -13,17 +13,16 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/lint/git.h"
 #include "client/cli/lint/report.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
-#include "client/cli/run/replay_setup.h"
 #include "migration/source/steps.h"
 #include "migration/sql/builtins.h"
 #include "schema/down.h"
 #include "verify/findings.h"
+#include "workflow/check/git.h"
+#include "workflow/check/replay_setup.h"
+#include "workflow/pending/migrations.h"
 #include "workload/mentions.h"
 
 namespace syzygy::cli {
@@ -33,8 +32,8 @@ constexpr std::size_t kUncheckedShownMax = 10;  // on standard error; the JSON r
 
 // The migrations that this branch does not add.
 Result<std::vector<std::string>> merged_ids(const std::string& path, const schema::Directory& directory) {
-  const auto base = default_base(path);
-  auto files = base ? branch_files(path, *base) : std::unexpected(base.error());
+  const auto base = workflow::default_base(path);
+  auto files = base ? workflow::branch_files(path, *base) : std::unexpected(base.error());
   if (!files) {
     return failure(ErrorCode::kInvalidArgument, "HISTORY_UNKNOWN",
                    "git cannot tell which migrations are new, because it finds no default branch. Pass the id of the "
@@ -49,7 +48,7 @@ Result<std::vector<std::string>> merged_ids(const std::string& path, const schem
 }
 
 struct VerificationInput {
-  ProjectFiles files;
+  workflow::ProjectFiles files;
   std::optional<workload::Workload> workload = std::nullopt;
   std::vector<std::string> applied = {};
   std::optional<migration::PlannedStep> dump = std::nullopt;
@@ -80,7 +79,7 @@ Result<VerificationInput> read_verification_input(const Context& context, const 
   if (!applied) return std::unexpected(applied.error());
   input.applied = std::move(*applied);
   if (!args.schema.empty()) {
-    auto dump = read_sql_file("--schema", args.schema);
+    auto dump = workflow::read_sql_file("--schema", args.schema);
     if (!dump) return std::unexpected(dump.error());
     input.dump = std::move(*dump);
   }

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <fstream>
 #include <iostream>
 #include <iterator>
@@ -12,19 +11,19 @@
 
 #include "base/backoff.h"
 #include "base/name.h"
-#include "client/cli/commands/awaited.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/commands/history_reader.h"
 #include "client/cli/commands/image_check.h"
-#include "client/cli/output/daemon_text.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/suggested_command.h"
-#include "client/cli/run/manifest.h"
-#include "client/cli/run/migrations.h"
 #include "client/cpp/next_move.h"
 #include "db/pacing.h"
 #include "migration/stage/unmatched.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/release/awaited.h"
+#include "workflow/release/manifest.h"
+#include "workflow/release/release_reader.h"
+#include "workflow/text/daemon_text.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -50,7 +49,7 @@ std::string steps_text(const std::vector<std::string>& steps) {
   return text;
 }
 
-std::string applied_text(const Outstanding& outstanding, bool waited) {
+std::string applied_text(const workflow::Outstanding& outstanding, bool waited) {
   std::string text = waited ? "the migrations are applied" : "nothing to wait for: the migrations are applied";
   if (outstanding.newer.empty()) return text;
   return text + "; the database is newer than this image: it has " + legible(outstanding.newer) +
@@ -60,8 +59,8 @@ std::string applied_text(const Outstanding& outstanding, bool waited) {
 class StepsWait {
  public:
   // `directory` is null unless it is what is awaited. `reader` is null without a database.
-  StepsWait(const Context& context, const WaitArgs& args, Awaited& awaited,
-            const std::vector<migration::Migration>* directory = nullptr, HistoryReader* reader = nullptr)
+  StepsWait(const Context& context, const WaitArgs& args, workflow::Awaited& awaited,
+            const std::vector<migration::Migration>* directory = nullptr, workflow::HistoryReader* reader = nullptr)
       : context_(context),
         args_(args),
         awaited_(awaited),
@@ -71,9 +70,9 @@ class StepsWait {
 
   int run() {
     if (const auto over = check_database()) return *over;
-    int code = 0;
-    client_ = open_client(context_, code);
-    if (client_ == nullptr) return code;
+    const auto [client, code] = open_client(context_);
+    if (client == nullptr) return code;
+    client_ = client;
     while (true) {
       if (BootClock::now() >= until_) return give_up();
       if (const auto over = ask(*client_)) return *over;
@@ -99,7 +98,7 @@ class StepsWait {
       outstanding_ = std::move(*found);
       return std::nullopt;
     }
-    if (const int code = plan_exit_code(found.error()); code != kExitDatabase) {
+    if (const int code = workflow::plan_exit_code(found.error()); code != kExitDatabase) {
       return fail(context_, code, found.error().message);
     }
     if (!std::exchange(database_failed_, true))
@@ -117,8 +116,7 @@ class StepsWait {
       if (reader_ != nullptr) wait = std::min(wait, std::max(check_at_ - now, Duration{1}));
       request.set_after_revision(seen_->revision());
       request.set_epoch(seen_->epoch());
-      request.mutable_wait()->set_seconds(wait.count() / 1'000);
-      request.mutable_wait()->set_nanos(static_cast<std::int32_t>(wait.count() % 1'000 * 1'000'000));
+      *request.mutable_wait() = workflow::duration_to_proto(wait);
     }
     // With a database to fall back on, do not wait long for an unresponsive daemon.
     const Duration grace = reader_ != nullptr ? kCheckIntervalOffline : 2 * kAskMax;
@@ -174,7 +172,7 @@ class StepsWait {
       if (!page) past_events_read_ = !may_heal(page.error());
       if (!page || page->events().empty()) return;
       if (const v1::Event& first = page->events(0); oldest_.empty() && first.revision() > 1)
-        oldest_ = time_text(first.at());
+        oldest_ = workflow::time_text(first.at());
       for (const v1::Event& event : page->events()) awaited_.learn(event);
       request.set_after_revision(page->events().rbegin()->revision());
     }
@@ -184,11 +182,11 @@ class StepsWait {
   std::optional<int> judge(Client& client) {
     auto outstanding = awaited_.outstanding(*seen_);
     if (outstanding && !outstanding->steps.empty() && awaited_.learns() && !past_events_read_ &&
-        round_applying(*seen_, *outstanding) == nullptr) {
+        workflow::round_applying(*seen_, *outstanding) == nullptr) {
       read_past_events(client);
       outstanding = awaited_.outstanding(*seen_);
     }
-    if (!outstanding) return fail(context_, plan_exit_code(outstanding.error()), outstanding.error().message);
+    if (!outstanding) return fail(context_, workflow::plan_exit_code(outstanding.error()), outstanding.error().message);
     if (!outstanding->unknown && outstanding->steps.empty()) {
       if (reader_ == nullptr || database_failed_) return done(*outstanding);
       // The database decides, because a standby may lag behind.
@@ -201,7 +199,7 @@ class StepsWait {
     }
     waited_ = true;
     if (!outstanding->unknown) outstanding_ = std::move(*outstanding);
-    const v1::Round* round = round_applying(*seen_, outstanding_);
+    const v1::Round* round = workflow::round_applying(*seen_, outstanding_);
     if (round == nullptr) {
       cause_ = {};
       context_.reporter.set_status(
@@ -213,8 +211,9 @@ class StepsWait {
     }
     const bool failed = round->state() == v1::ROUND_STATE_FAILED;
     if (failed && args_.on_failure == "fail")
-      return fail(context_, kExitFailed, complete_daemon_text(context_.settings, outcome_text(*round)));
-    context_.reporter.set_status("waiting for " + steps_text(outstanding_.steps) + ": " + round_line(*seen_, *round) +
+      return fail(context_, kExitFailed, complete_daemon_text(context_.settings, workflow::outcome_text(*round)));
+    context_.reporter.set_status("waiting for " + steps_text(outstanding_.steps) + ": " +
+                                 workflow::round_line(*seen_, *round) +
                                  (failed ? "; waiting for the next attempt" : ""));
     if (round->cause().text() != cause_.text() || round->state() != cause_.state()) {
       cause_ = round->cause();
@@ -230,19 +229,20 @@ class StepsWait {
     if (!is_stalled || cause_.text().empty() || cause_.text() == cause_printed_) return;
     if (BootClock::now() - cause_since_ < kQuiet) return;
     cause_printed_ = cause_.text();
-    context_.reporter.info(cause_text(cause_, command_completer(context_.settings)));
+    context_.reporter.info(workflow::cause_text(cause_, command_completer(context_.settings)));
   }
 
-  [[nodiscard]] int check(const Outstanding& outstanding) const {
+  [[nodiscard]] int check(const workflow::Outstanding& outstanding) const {
     if (directory_ == nullptr) return kExitOk;
-    const auto manifest = manifest_of(reader_ != nullptr ? *directory_ : *awaited_.directory(), outstanding.stages);
+    const auto manifest =
+        workflow::manifest_of(reader_ != nullptr ? *directory_ : *awaited_.directory(), outstanding.stages);
     if (!manifest) return skip_image_check(context_, args_, "it has too many migrations, or an ID that is too long");
     if (reader_ == nullptr || !reader_->history())
       return check_image(context_, args_, *manifest, std::nullopt, client_);
     return check_image(context_, args_, *manifest, reader_->history_to_compare(), client_);
   }
 
-  int done(const Outstanding& outstanding) const {
+  int done(const workflow::Outstanding& outstanding) const {
     context_.reporter.set_status("");
     if (const int code = check(outstanding)) return code;
     context_.reporter.info(applied_text(outstanding, waited_));
@@ -251,17 +251,18 @@ class StepsWait {
 
   int give_up() const {
     context_.reporter.set_status("");
-    std::string text = "timed out after " + duration_text(context_.settings.timeout) + " (--timeout)";
+    std::string text = "timed out after " + workflow::duration_text(context_.settings.timeout) + " (--timeout)";
     if (unreachable_)
       return fail(context_, kExitDaemon,
                   text + "; the daemon is not responding. Check that syzygyd is running, or run syzygy doctor");
-    const v1::Round* round = seen_ ? round_applying(*seen_, outstanding_) : nullptr;
+    const v1::Round* round = seen_ ? workflow::round_applying(*seen_, outstanding_) : nullptr;
     if (round != nullptr) {
       const int code = round->state() == v1::ROUND_STATE_FAILED ? static_cast<int>(kExitFailed)
                        : round->state() == v1::ROUND_STATE_INDETERMINATE
                            ? static_cast<int>(kExitIndeterminate)
-                           : exit_code(waits_for(&*seen_, RoundId{round->id()}));
-      return fail(context_, code, text + ": " + complete_daemon_text(context_.settings, round_line(*seen_, *round)));
+                           : workflow::exit_code(waits_for(&*seen_, RoundId{round->id()}));
+      return fail(context_, code,
+                  text + ": " + complete_daemon_text(context_.settings, workflow::round_line(*seen_, *round)));
     }
     if (seen_ && outstanding_.steps.empty()) {
       return fail(context_, kExitNoQuorum,
@@ -289,13 +290,13 @@ class StepsWait {
 
   const Context& context_;
   const WaitArgs& args_;
-  Awaited& awaited_;
+  workflow::Awaited& awaited_;
   const std::vector<migration::Migration>* const directory_;
-  HistoryReader* const reader_;
+  workflow::HistoryReader* const reader_;
   const BootTime until_;
   std::shared_ptr<Client> client_;  // null until the daemon is needed
   std::optional<v1::Target> seen_;
-  Outstanding outstanding_;
+  workflow::Outstanding outstanding_;
   BootTime check_at_{};
   Backoff apart_{kApartMin, kApartMax};
   bool answered_ = false;
@@ -343,7 +344,7 @@ int run_command(const Context& context, const WaitArgs& args) {
   }
   const migration::PlanRequest request = plan_request(s);
   if (!args.plan_hash.empty()) {
-    const auto awaited = awaited_of(TargetName{s.target}, request.stage, args.plan_hash);
+    const auto awaited = workflow::awaited_of(TargetName{s.target}, request.stage, args.plan_hash);
     return StepsWait(context, args, *awaited).run();
   }
   if (!args.steps_file.empty()) {
@@ -354,24 +355,24 @@ int run_command(const Context& context, const WaitArgs& args) {
           context, kExitUsage,
           "--steps-file is empty, so the command that writes it has probably failed. Check that command's errors.");
     }
-    auto steps = steps_in(*text);
+    auto steps = workflow::steps_in(*text);
     if (!steps) return fail_locally(context, steps.error());
     if (steps->empty()) {
       context.reporter.info("nothing to wait for: no migration is pending");
       return kExitOk;
     }
-    const auto awaited = awaited_of(std::move(*steps));
+    const auto awaited = workflow::awaited_of(std::move(*steps));
     return StepsWait(context, args, *awaited).run();
   }
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   std::vector<std::string> notes;
   auto directory = migration::read_directory(s.dir, source_options(s, &notes));
   for (const std::string& note : notes) context.reporter.info(note);
-  if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
+  if (!directory) return fail(context, workflow::plan_exit_code(directory.error()), directory.error().message);
   for (const std::string& why : migration::unmatched(s.stages, *directory)) context.reporter.warn(why);
-  const auto awaited = awaited_of(*directory, request);
+  const auto awaited = workflow::awaited_of(*directory, request);
   if (s.database.empty()) return StepsWait(context, args, *awaited, &*directory).run();
-  HistoryReader reader(context, *directory, request);
+  workflow::HistoryReader reader(context, *directory, request);
   return StepsWait(context, args, *awaited, &*directory, &reader).run();
 }
 

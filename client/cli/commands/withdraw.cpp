@@ -9,15 +9,14 @@
 #include "base/text.h"
 #include "capture/source_binding.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/lint/merged_directory.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/migrations.h"
 #include "migration/rewrite/staged_write.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/detect.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/steps.h"
+#include "workflow/check/merged_directory.h"
+#include "workflow/pending/migrations.h"
 
 namespace syzygy::cli {
 namespace {
@@ -33,15 +32,15 @@ std::unexpected<Error> cannot_amend(const Migration& merged, const std::string& 
 // The directory as it was merged.
 struct MergedState {
   std::string base;
-  BranchFiles files;
+  workflow::BranchFiles files;
   migration::Listing listing;
   const migration::Format* format = nullptr;
   std::vector<Migration> migrations;
 };
 
 Result<MergedState> read_merged(const Settings& settings, const WithdrawArgs& args, const migration::Listing& listing) {
-  auto base = args.base.empty() ? default_base(settings.dir) : args.base;
-  auto files = base ? branch_files(settings.dir, *base) : std::unexpected(base.error());
+  auto base = args.base.empty() ? workflow::default_base(settings.dir) : args.base;
+  auto files = base ? workflow::branch_files(settings.dir, *base) : std::unexpected(base.error());
   auto earlier = files ? listing_at_merge_base(settings, *base, *files, listing) : std::unexpected(files.error());
   if (!earlier) return std::unexpected(earlier.error());
   const auto format = migration::choose_format(*earlier, settings.format);
@@ -70,7 +69,7 @@ class Amender {
     if (auto done = corrected ? correct(*before) : withdraw(*before); !done) return std::unexpected(done.error());
     const auto read = read_edited(settings_, listing_, merged_.files.removed);
     if (!read) return std::unexpected(read.error());
-    const Migration* now = with_same_file(*read, *before);
+    const Migration* now = workflow::with_same_file(*read, *before);
     if (now != nullptr && now->up.cannot_run) return std::unexpected(*now->up.cannot_run);
     if (now != nullptr && migration::find_amendment(now->up, before->up.content)) return before;
     return cannot_amend(*before, "its tool would read the reason as a directive; reword --reason");

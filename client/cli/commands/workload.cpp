@@ -3,8 +3,7 @@
 
 #include "base/duration.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/run/migrations.h"
+#include "workflow/pending/migrations.h"
 #include "workload/export.h"
 
 namespace syzygy::cli {
@@ -19,7 +18,7 @@ std::string counted_statements(std::size_t count, std::string_view kind) {
 int run_command(const Context& context, const WorkloadArgs&) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://monitor@db/orders")) return code;
-  if (dialect_of(s.database) == migration::Dialect::kSqlite) {
+  if (workflow::dialect_of(s.database) == migration::Dialect::kSqlite) {
     return fail(context, kExitUsage, "SQLite keeps no statistics of statements; set --database to a PostgreSQL URL");
   }
   const auto failed = [&](const Error& error) {

@@ -10,38 +10,19 @@
 #include <variant>
 #include <vector>
 
-#include "base/time.h"
+#include "workflow/config.h"
 
 namespace syzygy::cli {
 
-struct MigrateArgs {
+struct MigrateArgs : workflow::MigrateOptions {
   bool plan_only = false;
-  bool deployed = false;  // the pipeline states that the region has deployed the release
-  Duration apply_timeout{0};
-  std::string on_blocked = "wait";  // or "terminate"
-  bool break_glass = false;
-  bool attest_stopped = false;
-  bool ignore_gate = false;
-  Duration unused_for{0};  // 0: no check
   // What the command line has, as opposed to the environment and syzygy.toml.
   bool local_given = false;
   bool coordination_given = false;
-  // Derived from the other settings; see deployment.h.
-  bool checks_pending = false;        // fail if a pre-deploy migration is still pending afterwards
-  bool checks_compatibility = false;  // fail if can-deploy would
-  bool checks_rollout = false;        // vote only for a release that the region runs or has deployed
-  bool unattended_given = false;      // --unattended is set to true or false, and so is not implied
 };
 
-struct ExecArgs {
-  std::string plan_hash;
-  bool again = false;
-  bool checked = false;
-  std::string on_applier_lost = "stop";  // or "retry"
-  std::string mode = "settings";         // or "reject", "require": what the target's DDL guard must do
-  Duration apply_timeout{0};
-  Duration lock_timeout{0};  // 0: the command's own
-  std::vector<std::string> child;
+struct ExecArgs : workflow::ExecOptions {
+  std::string mode = "settings";  // or "reject", "require": what the target's DDL guard must do
 };
 
 struct WaitArgs {
@@ -89,12 +70,9 @@ struct SidecarArgs {
   Duration start_within{30'000};
 };
 
-struct RunArgs {
+struct RunArgs : workflow::StartOptions {
   std::vector<std::string> command;
   std::string instance_file;
-  Duration start_within{30'000};
-  bool start_within_given = false;  // then it also applies if the database has confirmed the schema
-  bool allow_incompatible = false;
 };
 
 struct StatusArgs {

@@ -197,9 +197,9 @@ void add_round(Flags& flags, Settings& s) {
                  "How long this process may be unresponsive before it is replaced [the daemon's default: 15s]");
   flags.yes("--voter-only", s.voter_only, "Count towards the quorum, but never apply");
   flags
-      .one_of("--on-divergence", s.on_divergence, "What to do if the regions' plans differ: wait or fail",
-              {"wait", "fail"})
-      ->capture_default_str();
+      .choice("--on-divergence", s.fails_on_divergence, "What to do if the regions' plans differ: wait or fail",
+              {{"wait", false}, {"fail", true}})
+      ->default_str("wait");
   flags.text("--result", s.result_file, "Write the outcome as JSON to this file");
 }
 void add_vote(Flags& flags, Settings& s) {
@@ -246,8 +246,8 @@ void add_directory(Flags& flags, Settings& s) {
 }
 void add_dialect(Flags& flags, Settings& s) {
   const Flags::Group group(flags, "Migrations");
-  flags.one_of("--dialect", s.dialect, "SQL dialect: postgresql or sqlite [that of --database, else postgresql]",
-               {"postgresql", "sqlite"});
+  flags.choice("--dialect", s.dialect, "SQL dialect: postgresql or sqlite [that of --database, else postgresql]",
+               {{"postgresql", migration::Dialect::kPostgres}, {"sqlite", migration::Dialect::kSqlite}});
 }
 void add_deployment(Flags& flags, Settings& s, const std::string& before, const std::string& after) {
   const Flags::Group group(flags, "Migrations");

@@ -52,6 +52,15 @@ class Flags {
   CLI::Option* command(const std::string& flag, std::string& value, const std::string& help);
   CLI::Option* one_of(const std::string& flag, std::string& value, const std::string& help,
                       const std::set<std::string>& values);
+  // The same, but stores what the word means.
+  template <class T>
+  CLI::Option* choice(const std::string& flag, T& value, const std::string& help,
+                      const std::map<std::string, T>& meanings) {
+    const auto store = [&value, meanings](const std::string& word) { value = meanings.at(word); };
+    std::set<std::string> words;
+    for (const auto& meaning : meanings) words.insert(meaning.first);
+    return keep(flag, app_->add_option_function<std::string>(flag, store, help)->check(CLI::IsMember(words)));
+  }
   template <class N>
   CLI::Option* number(const std::string& flag, N& value, const std::string& help) {
     return keep(flag, app_->add_option(flag, value, help)->type_name("N"));

@@ -44,9 +44,10 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   flags->duration("--apply-timeout", args.apply_timeout,
                   "Cancel the migrations if they run for longer than this [no limit]");
   flags
-      ->one_of("--on-blocked", args.on_blocked,
-               "What to do if an earlier applier's session is still running: wait or terminate", {"wait", "terminate"})
-      ->capture_default_str();
+      ->choice("--on-blocked", args.terminates_blocker,
+               "What to do if an earlier applier's session is still running: wait or terminate",
+               {{"wait", false}, {"terminate", true}})
+      ->default_str("wait");
   add_backfill_limits(*flags, s);
   const Flags::Group emergency(*flags, "Emergency");
   flags->yes("--break-glass", args.break_glass,
@@ -91,12 +92,12 @@ void declare_exec(CLI::App& app, Commands& commands, Settings& s) {
   flags->yes("--again", args.again, "Run even if the last successful run had the same plan hash");
   flags->yes("--checked", args.checked, "Assert that the migrations are pending, whatever the daemon has recorded");
   flags
-      ->one_of(
+      ->choice(
           "--on-applier-lost", args.on_applier_lost,
           "What to do if the applier is lost: stop, or retry in another region. A retry can repeat non-transactional "
           "work that was already committed",
-          {"stop", "retry"})
-      ->capture_default_str();
+          {{"stop", OnApplierLost::kStop}, {"retry", OnApplierLost::kRetry}})
+      ->default_str("stop");
   flags
       ->one_of(
           "--mode", args.mode,

@@ -5,10 +5,9 @@
 #include <map>
 
 #include "client/cli/lint/baseline.h"
-#include "client/cli/lint/git.h"
-#include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
+#include "workflow/check/git.h"
 
 namespace syzygy::cli {
 namespace {
@@ -17,7 +16,7 @@ void name_by_repository(std::deque<migration::Finding>& findings, const std::str
   std::map<std::string, std::string> names;
   for (migration::Finding& finding : findings) {
     const auto [name, added] = names.try_emplace(finding.file);
-    if (added) name->second = path_in_repository(finding.file, directory);
+    if (added) name->second = workflow::path_in_repository(finding.file, directory);
     finding.file = name->second;
   }
 }

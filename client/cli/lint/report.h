@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "client/cli/commands/commands.h"
+#include "client/cli/context.h"
 #include "client/cli/lint/output.h"
 
 namespace syzygy::cli {

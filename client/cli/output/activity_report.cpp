@@ -11,13 +11,13 @@ std::string activity_heading(const v1::ActivityStatus& status) {
   std::string from = legible(status.party());
   if (!status.host().empty()) from += (from.empty() ? "host " : " on host ") + legible(status.host());
   return fmt::format("  {}\n    since {}; last report at {}{}\n", legible(status.cause().text()),
-                     time_text(status.cause().since()), time_text(status.reported_at()),
+                     workflow::time_text(status.cause().since()), workflow::time_text(status.reported_at()),
                      from.empty() ? "" : " from " + from);
 }
 
 }  // namespace
 
-std::string activity_report(const v1::TargetActivity& target, const CommandCompleter& complete) {
+std::string activity_report(const v1::TargetActivity& target, const workflow::CommandCompleter& complete) {
   std::string out;
   for (const v1::UsageHold& hold : target.holds()) {
     out += activity_heading(hold.status());

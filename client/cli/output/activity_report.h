@@ -4,13 +4,13 @@
 
 #include <string>
 
-#include "client/cli/output/messages.h"
 #include "syzygy/v1/activity.pb.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 
 // Indented lines to follow target_report(): each entry's cause, last report, statements and suggested commands.
-std::string activity_report(const v1::TargetActivity& target, const CommandCompleter& complete);
+std::string activity_report(const v1::TargetActivity& target, const workflow::CommandCompleter& complete);
 
 // One line per entry, in the columns of target_line().
 std::string activity_lines(const v1::TargetActivity& target);

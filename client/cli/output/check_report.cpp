@@ -9,8 +9,8 @@
 
 #include "base/escaping.h"
 #include "base/name.h"
-#include "client/cli/lint/git.h"
 #include "client/cli/output/row_report.h"
+#include "workflow/check/git.h"
 
 namespace syzygy::cli {
 namespace {
@@ -129,8 +129,9 @@ std::string for_workflow_command(std::string_view text, bool property) {
 
 std::string annotation_of(const CheckProblem& problem, const std::string& directory) {
   const std::string file =
-      problem.file.empty() ? ""
-                           : "file=" + for_workflow_command(path_in_repository(problem.file, directory), true) + ",";
+      problem.file.empty()
+          ? ""
+          : "file=" + for_workflow_command(workflow::path_in_repository(problem.file, directory), true) + ",";
   return "::error " + file + "line=" + problem.line + ",title=" + for_workflow_command(problem.reason, true) +
          "::" + for_workflow_command(problem.message, false) + "\n";
 }
@@ -269,7 +270,7 @@ std::string render_check(CheckReport report, std::string_view format) {
   if (format == "json") return check_as_json(report);
   if (format == "text") return check_as_lines(report, format);
   for (migration::Finding& finding : report.lint.findings) {
-    finding.file = path_in_repository(finding.file, report.directory);
+    finding.file = workflow::path_in_repository(finding.file, report.directory);
     // An annotation must not be an error in a check that passes.
     if (format == "github" && !report.strict)
       finding.severity = std::min(finding.severity, migration::Severity::kWarning);

@@ -10,16 +10,11 @@
 #include "client/cli/lint/output.h"
 #include "migration/rules/linter.h"
 #include "rows/row_check.h"
+#include "workflow/check/problem.h"
 
 namespace syzygy::cli {
 
-// A reason why the branch cannot ship.
-struct CheckProblem {
-  std::string reason;
-  std::string file;  // empty: the directory as a whole
-  std::string line = "1";
-  std::string message;
-};
+using workflow::CheckProblem;
 
 struct CheckedFile {
   std::string path;

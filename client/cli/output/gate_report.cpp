@@ -7,7 +7,7 @@
 #include <cstddef>
 
 #include "base/name.h"
-#include "client/cli/output/messages.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -61,7 +61,7 @@ std::string waiver_author(const v1::Waiver& waiver) { return " (" + waiver.actor
 
 std::string override_note(const v1::Waiver& waiver) {
   std::string note =
-      fmt::format("override: until {}, {} may run despite {} instance{}", time_text(waiver.until()),
+      fmt::format("override: until {}, {} may run despite {} instance{}", workflow::time_text(waiver.until()),
                   waiver_names(waiver.steps()), waiver.instance_count(), waiver.instance_count() == 1 ? "" : "s");
   if (!waiver.instances().empty()) note += " [" + waiver_names(waiver.instances()) + "]";
   if (!waiver.parties().empty()) note += " and without reports from " + waiver_names(waiver.parties());
@@ -109,16 +109,17 @@ std::vector<std::string> gate_notes(const v1::Target& target) {
     add("the release gate's mode is off: running releases are not checked (" + target.gate_reason() + ")");
   }
   if (target.has_paused()) {
-    add("paused: no post-deploy migration runs, since " + time_text(target.paused().at()) +
+    add("paused: no post-deploy migration runs, since " + workflow::time_text(target.paused().at()) +
         waiver_author(target.paused()));
   }
   if (target.has_gate_override()) add(override_note(target.gate_override()));
   if (target.has_expire_after()) {
     const Duration after{target.expire_after().seconds() * 1'000 + target.expire_after().nanos() / 1'000'000};
-    add("expiry: silent instances count as stopped after " + duration_text(after));
+    add("expiry: silent instances count as stopped after " + workflow::duration_text(after));
   }
   for (const v1::Excuse& exempt : target.exempt()) {
-    add(exempt.party() + " is exempt from reporting until " + time_text(exempt.until()) + " (" + exempt.reason() + ")");
+    add(exempt.party() + " is exempt from reporting until " + workflow::time_text(exempt.until()) + " (" +
+        exempt.reason() + ")");
   }
   for (const v1::Waiver& declared : target.compatible()) {
     add("compatible: release " + declared.release() + " with " +

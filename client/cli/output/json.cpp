@@ -2,6 +2,8 @@
 
 #include <google/protobuf/util/json_util.h>
 
+#include "base/escaping.h"
+
 namespace syzygy::cli {
 
 std::string to_json(const google::protobuf::Message& message) {
@@ -10,6 +12,32 @@ std::string to_json(const google::protobuf::Message& message) {
   std::string text;
   const auto status = google::protobuf::util::MessageToJsonString(message, &text, options);
   return status.ok() ? text : "{}";
+}
+
+boost::json::object backfill_json(const history::BackfillRecord& backfill) {
+  using Seconds = std::chrono::duration<double>;
+  const bool live = backfill.has_worker();
+  const auto left = backfill.time_left();
+  return {{"id", shown(backfill.step.id.value)},
+          {"name", shown(backfill.name)},
+          {"table", shown(backfill.table)},
+          {"direction", to_string(backfill.step.direction)},
+          {"background", backfill.background},
+          {"state", to_string(backfill.state())},
+          {"unit", std::string(backfill.unit()) + "s"},
+          {"done", backfill.done},
+          {"total", backfill.total},
+          {"percent", backfill.percent()},
+          {"rate", backfill.rate},
+          {"seconds_left", left ? boost::json::value(Seconds(*left).count()) : boost::json::value(nullptr)},
+          {"worker", live ? shown(backfill.worker) : ""},
+          {"idle_seconds", Seconds(backfill.idle).count()},
+          {"throttle", live ? history::throttle_name(backfill.throttle.by) : ""},
+          {"detail", live ? shown(backfill.throttle.detail) : ""},
+          {"warning", live ? shown(backfill.throttle.warning) : ""},
+          {"error", shown(backfill.error)},
+          {"changed_by", shown(backfill.changed_by)},
+          {"reason", shown(backfill.reason)}};
 }
 
 }  // namespace syzygy::cli

@@ -1,12 +1,16 @@
-// json.h - formats an API message as one line of JSON, in the same form as the HTTP API.
+// json.h - the JSON of values that several commands print.
 #pragma once
 
 #include <google/protobuf/message.h>
 
+#include <boost/json/object.hpp>
 #include <string>
+
+#include "history/backfill_record.h"
 
 namespace syzygy::cli {
 
-std::string to_json(const google::protobuf::Message& message);
+std::string to_json(const google::protobuf::Message& message);  // one line, as in the HTTP API
+boost::json::object backfill_json(const history::BackfillRecord& backfill);
 
 }  // namespace syzygy::cli

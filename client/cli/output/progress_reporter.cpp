@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/escaping.h"
-#include "client/cli/output/messages.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -82,7 +82,7 @@ void ProgressReporter::erase() {
 }
 
 std::string ProgressReporter::waited() const {
-  return duration_text(std::chrono::duration_cast<Duration>(BootClock::now() - since_));
+  return workflow::duration_text(std::chrono::duration_cast<Duration>(BootClock::now() - since_));
 }
 
 }  // namespace syzygy::cli

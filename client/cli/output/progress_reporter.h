@@ -4,31 +4,22 @@
 // Writes to standard error, so that a wrapped command's output stays clean. Belongs to one thread.
 #pragma once
 
-#include <memory>
 #include <string>
 
-#include "base/time.h"
 #include "client/cpp/boot_clock.h"
-#include "syzygy/v1/syzygy.pb.h"
+#include "workflow/context.h"
 
 namespace syzygy::cli {
 
-class ProgressReporter {
+class ProgressReporter final : public workflow::Reporter {
  public:
   explicit ProgressReporter(bool terminal, int columns);
 
-  // Prints a permanent line. Consecutive identical lines, as from a polling loop, are printed once a minute.
-  void info(const std::string& line);
-  void warn(const std::string& line);
-
-  // Sets the current status. An empty line clears it.
-  void set_status(const std::string& line);
-
-  // Shows a line that changes too often for a log, on a terminal only. It hides the status until it is cleared.
-  void show(const std::string& line);
-
-  // Call at least once a second. Updates the elapsed time, and repeats the status in a log that has been silent.
-  void tick();
+  void info(const std::string& line) override;  // consecutive identical lines are printed once a minute
+  void warn(const std::string& line) override;
+  void set_status(const std::string& line) override;
+  void show(const std::string& line) override;  // on a terminal only
+  void tick() override;  // updates the elapsed time, and repeats the status in a log that has been silent
 
  private:
   void draw();

@@ -4,8 +4,8 @@
 #include <boost/json/object.hpp>
 #include <string>
 
-#include "base/result.h"
-#include "client/cli/config/settings.h"
+#include "client/cli/context.h"
+#include "workflow/outcome.h"
 
 namespace syzygy::cli {
 
@@ -21,5 +21,11 @@ void print_error_json(int exit_code, const Error& error);
 
 // An error that has only a message.
 Error plain_error(std::string message);
+
+// Prints the final line, writes --result and the same JSON for --output json, and returns the exit code. Failure to
+// write the file is only a warning.
+int finish(const Context& context, const workflow::Ended& ended);
+// The same for the result of run_direct(). After a local run, it then updates the schema file.
+int finish_direct(const Context& context, const Result<workflow::Ended>& ended);
 
 }  // namespace syzygy::cli

@@ -29,21 +29,22 @@ std::string attention_title(v1::Attention attention) {
 }
 
 // Votes have no process that could time out.
-std::string cause_with_expiry(const v1::Target& target, const CommandCompleter& complete) {
+std::string cause_with_expiry(const v1::Target& target, const workflow::CommandCompleter& complete) {
   v1::Cause cause = target.cause();
   const auto round = std::ranges::find(target.rounds(), cause.round_id(), &v1::Round::id);
   const auto waits = [](const v1::Member& member) {
     return !member.absent() && member.standing() == v1::Member::STANDING_COUNTED;
   };
   if (round == target.rounds().end() || !cause.has_gives_up_at() || std::ranges::any_of(round->members(), waits)) {
-    return cause_text(cause, complete);
+    return workflow::cause_text(cause, complete);
   }
-  const std::string expires = time_text(cause.gives_up_at());
+  const std::string expires = workflow::time_text(cause.gives_up_at());
   cause.clear_gives_up_at();
-  return cause_text(cause, complete) + "\nThe first vote expires at " + expires + ", unless its region votes again.";
+  return workflow::cause_text(cause, complete) + "\nThe first vote expires at " + expires +
+         ", unless its region votes again.";
 }
 
-std::string report_heading(const v1::Target& target, const CommandCompleter& complete) {
+std::string report_heading(const v1::Target& target, const workflow::CommandCompleter& complete) {
   const v1::Cause& cause = target.cause();
   const bool urgent = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY;
   std::string out =
@@ -61,7 +62,8 @@ std::string report_heading(const v1::Target& target, const CommandCompleter& com
         "daemon's log\n";
   }
   if (target.has_resync()) {
-    out += "  RESYNCHRONISING until " + time_text(target.resync().until()) + ": " + legible(target.resync().why()) +
+    out += "  RESYNCHRONISING until " + workflow::time_text(target.resync().until()) + ": " +
+           legible(target.resync().why()) +
            "\n    The store was restored or reset. Elections are paused, because an earlier applier may still be "
            "running.\n    Waiting parties resume automatically. An unfenced run becomes INDETERMINATE: inspect the "
            "database, then run syzygy resolve.\n";
@@ -87,15 +89,15 @@ std::string region_lines(const v1::Target& target) {
   for (const std::string& row : region_table(target)) out += "  " + row + "\n";
   for (const std::string& note : gate_notes(target)) out += "  " + note + "\n";
   for (const v1::Excuse& excuse : target.excuses()) {
-    out += fmt::format("  excused: {} until {} ({})\n", legible(excuse.party()), time_text(excuse.until()),
+    out += fmt::format("  excused: {} until {} ({})\n", legible(excuse.party()), workflow::time_text(excuse.until()),
                        legible(excuse.reason()));
   }
   if (target.has_pin()) {
     const v1::Quorum& pin = target.pin();
-    out +=
-        "  pinned to " +
-        (pin.roster_size() > 0 ? joined({pin.roster().begin(), pin.roster().end()}) : std::to_string(pin.parties())) +
-        (target.pin_reason().empty() ? "" : " (" + legible(target.pin_reason()) + ")") + "\n";
+    out += "  pinned to " +
+           (pin.roster_size() > 0 ? workflow::joined({pin.roster().begin(), pin.roster().end()})
+                                  : std::to_string(pin.parties())) +
+           (target.pin_reason().empty() ? "" : " (" + legible(target.pin_reason()) + ")") + "\n";
   }
   return out;
 }
@@ -103,7 +105,8 @@ std::string region_lines(const v1::Target& target) {
 std::string member_line(const v1::Member& member) {
   if (member.absent()) {
     return fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", legible(member.party()),
-                       legible(member.host()), time_text(member.joined_at()), time_text(member.vote_until()),
+                       legible(member.host()), workflow::time_text(member.joined_at()),
+                       workflow::time_text(member.vote_until()),
                        member.release().empty() ? "" : "  rolled out " + legible(member.release()),
                        member.reason().empty() ? "" : "  (" + legible(member.reason()) + ")");
   }
@@ -121,9 +124,9 @@ std::string brief_rounds(const v1::Target& target) {
   for (const v1::Round& round : target.rounds()) {
     if (round.has_ended_at() && round.id() != target.cause().round_id()) continue;
     const bool votable = round.state() == v1::ROUND_STATE_GATHERING;  // `syzygy vote` takes its hash
-    out +=
-        fmt::format("  round {}{}: {}\n", state_text(round.state()),
-                    votable ? ", plan " + round.plan_hash().substr(0, kPlanHashDigits) : "", round_line(target, round));
+    out += fmt::format("  round {}{}: {}\n", workflow::state_text(round.state()),
+                       votable ? ", plan " + round.plan_hash().substr(0, kPlanHashDigits) : "",
+                       workflow::round_line(target, round));
   }
   return out;
 }
@@ -133,16 +136,17 @@ std::string verbose_rounds(const v1::Target& target) {
   if (target.rounds().empty()) out += "  idle: no active or recent round\n";
   for (const v1::Round& round : target.rounds()) {
     out += fmt::format("  round {}  generation {}  {}  plan {} ({} step{})\n", legible(round.id()), round.generation(),
-                       state_text(round.state()), round.plan_hash().substr(0, kPlanHashDigits),
+                       workflow::state_text(round.state()), round.plan_hash().substr(0, kPlanHashDigits),
                        round.plan().steps_size(), round.plan().steps_size() == 1 ? "" : "s");
-    out += "    " + round_line(target, round) + "\n";
+    out += "    " + workflow::round_line(target, round) + "\n";
     for (const v1::Member& member : round.members()) out += member_line(member);
   }
   if (target.has_last_round() && target.rounds().empty()) {
-    out += "  last: " + time_text(target.last_round().ended_at()) + "  " + outcome_line(target.last_round()) + "\n";
+    out += "  last: " + workflow::time_text(target.last_round().ended_at()) + "  " +
+           workflow::outcome_line(target.last_round()) + "\n";
   }
   for (const v1::Visit& visit : target.visits()) {
-    out += "  nothing pending: " + legible(visit.party()) + " at " + time_text(visit.at()) +
+    out += "  nothing pending: " + legible(visit.party()) + " at " + workflow::time_text(visit.at()) +
            (visit.last_step().empty() ? "" : ", has migrations up to " + legible(visit.last_step())) + "\n";
   }
   return out;
@@ -155,12 +159,12 @@ std::string listed_state(const v1::TargetSummary& target) {
     std::ranges::transform(label, label.begin(), [](char c) { return c == ' ' ? '_' : to_upper(c); });
     return label;
   }
-  return target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state());
+  return target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : workflow::state_text(target.state());
 }
 
 }  // namespace
 
-std::string target_report(const v1::Target& target, const CommandCompleter& complete, Detail detail) {
+std::string target_report(const v1::Target& target, const workflow::CommandCompleter& complete, Detail detail) {
   std::string out = report_heading(target, complete);
   for (const std::string& section : {release_lines(target.release_status()), region_lines(target),
                                      detail == Detail::kVerbose ? verbose_rounds(target) : brief_rounds(target)}) {

@@ -4,15 +4,16 @@
 #include <cstdint>
 #include <string>
 
-#include "client/cli/output/messages.h"
 #include "syzygy/v1/syzygy.pb.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 
 // kVerbose adds identifiers, the rounds that have ended, and each round's processes.
 enum class Detail : std::uint8_t { kBrief, kVerbose };
 
-std::string target_report(const v1::Target& target, const CommandCompleter& complete, Detail detail = Detail::kBrief);
+std::string target_report(const v1::Target& target, const workflow::CommandCompleter& complete,
+                          Detail detail = Detail::kBrief);
 
 // A target's line in `syzygy status` and `syzygy target list`.
 std::string target_line(const v1::TargetSummary& target);

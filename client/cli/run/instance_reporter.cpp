@@ -8,11 +8,10 @@
 #include "base/name.h"
 #include "base/reasons.h"
 #include "base/shell.h"
-#include "client/cli/commands/sidecar.h"
-#include "client/cli/output/exit_codes.h"
-#include "client/cli/output/messages.h"
-#include "client/cli/output/region_terms.h"
-#include "client/cli/output/suggested_command.h"
+#include "client/cli/run/sidecar_machine.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/region_terms.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -51,8 +50,7 @@ Result<void> InstanceReporter::prepare() {
 }
 
 Client* InstanceReporter::client() {
-  int code = 0;
-  if (client_ == nullptr) client_ = open_client(context_, code);
+  if (client_ == nullptr) client_ = open_client(context_).client;
   return client_.get();
 }
 
@@ -89,7 +87,7 @@ void InstanceReporter::end(Duration within) {
 void InstanceReporter::step(const StopSource* stop) {
   if (!instance_.empty() && BootClock::now() >= attend_at_) attend(stop != nullptr ? *stop : context_.stop);
   if (permission_.empty() && BootClock::now() - last_response_at_ >= patience_) {
-    permit("the daemon has been unreachable for " + duration_text(patience_) +
+    permit("the daemon has been unreachable for " + workflow::duration_text(patience_) +
            ": the application may start anyway, and will be reported when the daemon is reachable");
   }
 }

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/backoff.h"
-#include "client/cli/commands/commands.h"
+#include "client/cli/context.h"
 
 namespace syzygy::cli {
 

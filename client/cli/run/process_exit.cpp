@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/sanitized.h"
-#include "client/cli/output/exit_codes.h"
+#include "workflow/exit_codes.h"
 
 namespace syzygy::cli {
 namespace {
@@ -34,7 +34,7 @@ int end(int code) {
 void end_on_signal(bool anywhere) { ends_anywhere = anywhere; }
 
 void end_if_signalled(int signal) {
-  if (ends_anywhere) ::_exit(kExitSignalBase + signal);
+  if (ends_anywhere) ::_exit(workflow::kExitSignalBase + signal);
 }
 
 }  // namespace syzygy::cli

@@ -1,13 +1,11 @@
 // signal_token.h - exposes a stop request (Ctrl-C, SIGTERM) as a stop_token, for calls that wait for a database.
 #pragma once
 
-#include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <stop_token>
 #include <thread>
 
 #include "client/cpp/stop.h"
+#include "db/pacing.h"
 
 namespace syzygy::cli {
 
@@ -16,12 +14,7 @@ class SignalToken {
  public:
   explicit SignalToken(const StopSource& stop)
       : watcher_([this, &stop](const std::stop_token& over) {
-          std::mutex mutex;
-          std::condition_variable_any ended;
-          std::unique_lock lock(mutex);
-          while (!over.stop_requested() && stop.signal() == 0) {
-            ended.wait_for(lock, over, std::chrono::milliseconds{50}, [] { return false; });
-          }
+          for (bool watches = true; watches && stop.signal() == 0;) watches = db::pause(Duration{50}, over);
           if (stop.signal() != 0) source_.request_stop();
         }) {}
   [[nodiscard]] std::stop_token token() const { return source_.get_token(); }

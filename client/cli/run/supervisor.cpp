@@ -13,7 +13,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "client/cli/run/child.h"
+#include "workflow/run/child.h"
 
 namespace syzygy::cli {
 namespace {
@@ -101,7 +101,7 @@ int Supervisor::start(const std::vector<std::string>& command) {
   }
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
   // In a group of its own, the command gets a signal to this process's group only once.
-  const Spawned child = spawn(command, {}, Terminal::kShared);
+  const workflow::Spawned child = workflow::spawn(command, {}, workflow::Terminal::kShared);
   if (child.code != 0) return child.code;
   command_ = child.pid;
   job_.started(command_);
@@ -154,7 +154,7 @@ bool Supervisor::reap() {
     inherited_.erase(pid);
     stopped_.erase(pid);
     if (pid != command_) continue;
-    code_ = shell_code(status);
+    code_ = workflow::shell_code(status);
     command_ = -1;
     job_.reclaim();
     if (code_ != 0 && !stopping_) kill_at_ = plus(BootClock::now(), kOrphanGrace);

@@ -8,7 +8,7 @@
 namespace syzygy::api {
 namespace {
 
-// Requests that an operator sends on behalf of a process have sequence numbers from here on (client/cli/run/driver.h).
+// Requests that an operator sends on behalf of a process have sequence numbers from here on (workflow/run/driver.h).
 constexpr std::uint64_t kOperatorSequenceMin = std::uint64_t{1} << 40;
 
 template <class C>

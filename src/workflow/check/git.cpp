@@ -1,0 +1,212 @@
+#include "workflow/check/git.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include "base/name.h"
+#include "base/process.h"
+
+namespace syzygy::workflow {
+namespace {
+
+struct Output {
+  int code = -1;  // 127: it could not be started; -1: it was killed
+  std::string text;
+};
+
+Output run(const std::vector<std::string>& command) {
+  auto output = capture_output(command, {.null_input = true, .null_errors = true});
+  if (!output) return {127, ""};
+  return {output->end == CapturedOutput::End::kExited ? output->code : -1, std::move(output->text)};
+}
+
+std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
+
+std::set<std::string> names_of(const std::string& listed) {
+  std::set<std::string> names;
+  std::size_t start = 0;
+  while (start < listed.size()) {
+    const auto end = std::min(listed.find('\0', start), listed.size());
+    names.insert(listed.substr(start, end - start));
+    start = end + 1;
+  }
+  return names;
+}
+
+// Runs git in one directory. Errors name the flag that needed it.
+class Git {
+ public:
+  Git(const std::string& directory, std::string flag) : directory_(directory), flag_(std::move(flag)) {}
+
+  [[nodiscard]] Output operator()(const std::vector<std::string>& words) const {
+    std::vector<std::string> command = {"git", "-C", directory_};
+    command.insert(command.end(), words.begin(), words.end());
+    return run(command);
+  }
+
+  [[nodiscard]] Result<void> check_work_tree() const {
+    const Output inside = (*this)({"rev-parse", "--is-inside-work-tree"});
+    if (inside.code == 127) {
+      return failure(ErrorCode::kFailedPrecondition, "GIT_MISSING",
+                     flag_ + " requires git, which was not found on PATH; install git");
+    }
+    if (inside.code != 0) {
+      return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
+                     flag_ + " requires a git work tree, but " + directory_ +
+                         " is not in one (or git refuses to read it); run git status there to see why");
+    }
+    return {};
+  }
+
+  // The revision's commit, and its merge base with HEAD. Later changes to the base do not count as the branch's.
+  struct Base {
+    std::string commit;
+    std::string left_at;
+  };
+  [[nodiscard]] Result<Base> base(const std::string& revision) const {
+    if (auto usable = check_work_tree(); !usable) return std::unexpected(usable.error());
+    const Output commit = (*this)({"rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"});
+    if (commit.code != 0) {
+      return failure(ErrorCode::kFailedPrecondition, "GIT_REVISION",
+                     "unknown git revision \"" + printable(revision) +
+                         "\"; fetch it first (a shallow checkout in CI may need fetch-depth: 0)");
+    }
+    const Output left = (*this)({"merge-base", first_line(commit.text), "HEAD"});
+    return Base{first_line(commit.text), first_line(left.code == 0 ? left.text : commit.text)};
+  }
+
+  [[nodiscard]] Result<std::set<std::string>> files(const std::vector<std::string>& words) const {
+    const Output listed = (*this)(words);
+    if (listed.code != 0) {
+      return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
+                     "git " + words.front() + " failed in " + directory_ + "; run it manually to see the error");
+    }
+    return names_of(listed.text);
+  }
+
+  [[nodiscard]] Result<std::set<std::string>> differing(const std::string& filter,
+                                                        const std::vector<std::string>& revisions) const {
+    std::vector<std::string> words = {"diff", "--name-only", "--relative", "--no-renames", "--diff-filter=" + filter,
+                                      "-z"};
+    words.insert(words.end(), revisions.begin(), revisions.end());
+    words.insert(words.end(), {"--", "."});
+    return files(words);
+  }
+  [[nodiscard]] Result<std::set<std::string>> untracked() const {
+    return files({"ls-files", "--others", "--exclude-standard", "-z", "--", "."});
+  }
+
+  [[nodiscard]] Result<std::map<std::string, std::string>> contents(const std::string& commit,
+                                                                    const std::set<std::string>& names) const {
+    std::map<std::string, std::string> found;
+    for (const std::string& name : names) {
+      const std::string object = std::string(commit).append(":./").append(name);
+      Output shown = (*this)({"show", object});
+      if (shown.code != 0) {
+        return failure(
+            ErrorCode::kFailedPrecondition, "GIT_FAILED",
+            "git show " + legible(object) + " failed in " + directory_ + "; run it manually to see the error");
+      }
+      found.emplace(name, std::move(shown.text));
+    }
+    return found;
+  }
+
+ private:
+  const std::string& directory_;
+  std::string flag_;
+};
+
+}  // namespace
+
+Result<std::set<std::string>> changed_since(const std::string& directory, const std::string& revision) {
+  const Git git(directory, "--since");
+  const auto base = git.base(revision);
+  if (!base) return std::unexpected(base.error());
+  auto changed = git.differing("AMT", {base->left_at});
+  if (!changed) return changed;
+  auto untracked = git.untracked();
+  if (!untracked) return untracked;
+  changed->merge(*untracked);
+  return changed;
+}
+
+Result<BranchFiles> branch_files(const std::string& directory, const std::string& revision) {
+  const Git git(directory, "--base");
+  const auto base = git.base(revision);
+  if (!base) return std::unexpected(base.error());
+  BranchFiles files;
+  struct Wanted {
+    const char* filter;
+    std::set<std::string>* into;
+  };
+  for (const auto& [filter, into] :
+       {Wanted{"A", &files.added}, Wanted{"MT", &files.changed}, Wanted{"D", &files.removed}}) {
+    auto found = git.differing(filter, {base->left_at});
+    if (!found) return std::unexpected(found.error());
+    *into = std::move(*found);
+  }
+  auto untracked = git.untracked();
+  if (!untracked) return std::unexpected(untracked.error());
+  // git calls a file removed if a commit has removed it, even when it is back in the work tree.
+  for (const std::string& name : *untracked) (files.removed.erase(name) > 0 ? files.changed : files.added).insert(name);
+  const auto merged = git.differing("A", {base->left_at, base->commit});
+  if (!merged) return std::unexpected(merged.error());
+  auto contents = git.contents(base->commit, *merged);
+  if (!contents) return std::unexpected(contents.error());
+  files.merged = std::move(*contents);
+  return files;
+}
+
+Result<std::map<std::string, std::string>> contents_at_merge_base(const std::string& directory,
+                                                                  const std::string& revision,
+                                                                  const std::set<std::string>& names) {
+  const Git git(directory, "--base");
+  const auto base = git.base(revision);
+  if (!base) return std::unexpected(base.error());
+  return git.contents(base->left_at, names);
+}
+
+Result<std::string> default_base(const std::string& directory) {
+  const Git git(directory, "syzygy check");
+  if (auto usable = git.check_work_tree(); !usable) return std::unexpected(usable.error());
+  for (const auto& [variable, prefix] :
+       {std::pair{"GITHUB_BASE_REF", "origin/"}, std::pair{"CI_MERGE_REQUEST_DIFF_BASE_SHA", ""}}) {
+    const char* value = std::getenv(variable);
+    if (value != nullptr && *value != '\0') return prefix + std::string(value);
+  }
+  std::vector<std::string> branches = {"origin/main", "origin/master", "main", "master", "origin/trunk", "trunk"};
+  if (const Output head = git({"symbolic-ref", "--quiet", "--short", "refs/remotes/origin/HEAD"}); head.code == 0) {
+    branches.insert(branches.begin(), first_line(head.text));
+  }
+  for (const std::string& branch : branches) {
+    if (git({"rev-parse", "--verify", "--quiet", branch + "^{commit}"}).code == 0) return branch;
+  }
+  return failure(
+      ErrorCode::kFailedPrecondition, "GIT_REVISION",
+      "cannot find the repository's default branch; pass the branch that this one will be merged into, as in "
+      "--base origin/main (a shallow checkout in CI may need fetch-depth: 0)");
+}
+
+std::string work_tree_root() {
+  const Output up = run({"git", "rev-parse", "--show-cdup"});
+  if (up.code != 0) return {};
+  return first_line(up.text).empty() ? "." : first_line(up.text);
+}
+
+std::string path_in_repository(const std::string& file, const std::string& directory) {
+  namespace fs = std::filesystem;
+  std::error_code failed;
+  const fs::path real = fs::canonical(directory, failed);
+  fs::path top = real;
+  while (top.has_relative_path() && !fs::exists(top / ".git", failed)) top = top.parent_path();
+  const fs::path below = real.lexically_relative(top.has_relative_path() ? top : fs::current_path(failed));
+  const fs::path inside = fs::path(file).lexically_relative(directory);
+  const auto leads_down = [](const fs::path& path) { return !path.empty() && *path.begin() != ".."; };
+  return leads_down(below) && leads_down(inside) ? (below / inside).lexically_normal().string() : file;
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,65 @@
+#include "workflow/check/inspected_target.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "history/captured_table.h"
+#include "migration/source/steps.h"
+#include "schema/drift.h"
+#include "workflow/pending/accepted.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+
+Result<InspectedTarget> open_for_inspection(const Context& context, const ProjectFiles& files) {
+  db::TargetOptions options = target_options(context);
+  options.schemas = files.project.schemas;
+  options.reads_only = true;
+  const auto open = [&]() -> Result<InspectedTarget> {
+    auto target = applier::open_target(context.config.database, options);
+    if (!target) return std::unexpected(target.error());
+    return InspectedTarget{options, std::move(*target)};
+  };
+  auto captured = history::captured_table_of(files.directory);
+  auto opened = captured ? open() : std::unexpected(captured.error());
+  if (!opened || !*captured) return opened;
+  // The role may be unable to read the tool's table, which matters only until that is adopted.
+  const auto snapshot = opened->target->snapshot();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  if (!snapshot->applied.empty()) return opened;
+  options.captured_table = std::move(*captured);
+  return open();
+}
+
+Result<std::vector<migration::AppliedStep>> applied_in(const InspectedTarget& database,
+                                                       const history::Snapshot& snapshot,
+                                                       schema::Directory& directory) {
+  migration::match_history(directory, history::applied_steps(snapshot));
+  auto refusal = applier::refuses_unadopted(snapshot, history::known_steps(directory), database.options.command_flags);
+  if (refusal) return std::unexpected(std::move(*refusal));
+  return applied_steps_for(directory, snapshot, *database.target);
+}
+
+Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Duration time_limit) {
+  auto files = read_project(context);
+  auto database = files ? open_for_inspection(context, *files) : std::unexpected(files.error());
+  if (!database) return std::unexpected(database.error());
+  auto snapshot = database->target->snapshot();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  snapshot->backfills.clear();  // a queued one has yet to write its rows, so it counts as pending
+  const auto applied = applied_in(*database, *snapshot, files->directory);
+  if (!applied) return std::unexpected(applied.error());
+  // The author's statements say what the rows must satisfy.
+  const auto has_not_begun = [&](const StepId& id) {
+    return std::ranges::none_of(*applied, [&](const migration::AppliedStep& row) { return same_id(row.id, id); });
+  };
+  files->directory = migration::as_written(std::move(files->directory), has_not_begun);
+  const auto pending = schema::pending_steps(files->directory, *applied, replay_request(context));
+  if (!pending) return std::unexpected(pending.error());
+  const auto default_schema = database->target->default_schema();
+  if (!default_schema) return std::unexpected(default_schema.error());
+  database->options.schemas.first = schema::migrated_schema(*snapshot).value_or(*default_schema);
+  return rows::check_rows(*pending, context.config.database, database->options, time_limit);
+}
+
+}  // namespace syzygy::workflow

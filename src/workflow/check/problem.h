@@ -1,0 +1,15 @@
+// problem.h - a reason why `syzygy check` finds that a branch cannot ship.
+#pragma once
+
+#include <string>
+
+namespace syzygy::workflow {
+
+struct CheckProblem {
+  std::string reason;
+  std::string file;  // empty: the directory as a whole
+  std::string line = "1";
+  std::string message;
+};
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,34 @@
+// replay_setup.h - what the commands that replay migrations in a temporary database share: schema, drift, verify, and
+// the schema file of check and migrate --local.
+//
+// While a temporary database exists, a signal must not end the process, or the database is not removed.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/result.h"
+#include "migration/source/project.h"
+#include "schema/replay.h"
+#include "schema/steps.h"
+#include "workflow/context.h"
+
+namespace syzygy::workflow {
+
+struct ProjectFiles {
+  schema::Directory directory;
+  migration::Project project;
+  std::optional<migration::PlannedStep> setup = std::nullopt;  // --setup-file
+};
+
+// Errors: SCHEMA_UNREADABLE, which names `flag`; those of split_statements().
+Result<migration::PlannedStep> read_sql_file(const std::string& flag, const std::string& path);
+
+// Errors: those of read_directory() and read_sql_file().
+Result<ProjectFiles> read_project(const Context& context);
+
+// --password-command is not passed on, because in most commands it belongs to --database.
+schema::ReplayOptions replay_options(const Context& context, const ProjectFiles& files);
+migration::PlanRequest replay_request(const Context& context);
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,87 @@
+#include "workflow/check/schema_file.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/shell.h"
+#include "workflow/check/replay_setup.h"
+#include "workflow/check/schema_stamp.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+struct SchemaFileState {
+  schema::SchemaFile file;
+  std::string current;  // what it should contain
+};
+
+Result<SchemaFileState> schema_file_state(const Context& context, Replay replay) {
+  auto file = schema::read_schema_file(context.config.schema_file);
+  if (!file) return std::unexpected(file.error());
+  auto current = schema_text(context, *file, FileVersion::kRequired, replay);
+  if (!current) return std::unexpected(current.error());
+  return SchemaFileState{std::move(*file), std::move(*current)};
+}
+
+std::string write_command(const Config& config) {
+  return "syzygy schema --write --schema-file " + for_shell(shown(config.schema_file)) +
+         command_flags(config).directory + (config.dialect == migration::Dialect::kSqlite ? " --dialect sqlite" : "");
+}
+
+}  // namespace
+
+Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version,
+                                Replay replay) {
+  Config config = context.config;
+  if (!config.dialect) {
+    const bool is_sqlite = file.text.empty() ? dialect_of(config) == migration::Dialect::kSqlite : file.major == 0;
+    config.dialect = is_sqlite ? migration::Dialect::kSqlite : migration::Dialect::kPostgres;
+  }
+  config.database.clear();  // the text must not depend on one database, as it would through Flyway's placeholders
+  const Context neutral = context.with(config);
+  const auto files = read_project(neutral);
+  if (!files) return std::unexpected(files.error());
+  const SchemaStamp stamp(file.path, *files);
+  if (replay == Replay::kIfChanged && stamp.builds(file.text)) return file.text;
+  const auto steps = schema::pending_steps(files->directory, {}, replay_request(neutral));
+  if (!steps) return std::unexpected(steps.error());
+  schema::ReplayOptions options = replay_options(neutral, *files);
+  options.scratch.version = {file.major, version == FileVersion::kRequired && file.major != 0 ? shown(file.path) : ""};
+  const auto description = schema::describe_steps(*steps, std::move(options));
+  if (!description) return std::unexpected(description.error());
+  std::string text = schema::to_text(*description);
+  if (!file.path.empty()) stamp.remember(text);
+  return text;
+}
+
+void refresh_schema_file(const Context& context) {
+  const std::string path = shown(context.config.schema_file);
+  if (path.empty()) return;
+  const auto state = schema_file_state(context, Replay::kIfChanged);
+  const auto written = state ? schema::write_schema_file(state->file, state->current) : std::unexpected(state.error());
+  if (!written) {
+    context.reporter.warn(path + " was not updated: " + shown(written.error().message));
+  } else if (*written) {
+    context.reporter.info("updated " + path);
+  }
+}
+
+Result<std::optional<CheckProblem>> check_schema_file(const Context& context) {
+  const std::string path = shown(context.config.schema_file);
+  if (path.empty()) return std::nullopt;
+  const auto state = schema_file_state(context, Replay::kAlways);
+  if (!state) return std::unexpected(state.error());
+  const std::string& text = state->file.text;
+  if (text == state->current) return std::nullopt;
+  const auto first_change = std::ranges::mismatch(text, state->current).in1;
+  const std::string line = std::to_string(1 + std::count(text.begin(), first_change, '\n'));
+  const std::string what = text.empty() ? ": the schema file is missing or empty"
+                                        : ":" + line + ": the schema file is not what the migrations build";
+  return CheckProblem{"SCHEMA_FILE_OUTDATED", path, line,
+                      path + what + ". Update it, and commit the result: " + write_command(context.config)};
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,97 @@
+#include "workflow/check/split_guards.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/escaping.h"
+#include "db/driver.h"
+#include "migration/sql/split_output.h"
+#include "migration/sql/statements.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+namespace {
+
+// A block that checks its preconditions, and then adds a column.
+struct GuardedBlock {
+  std::string text;
+  bool is_settled = false;
+};
+
+bool leaves_obstacle(const migration::Action& action) {
+  namespace op = migration::op;
+  if (action.is<op::Set>()) return migration::sets_timeout(action);
+  return migration::creates_new(action) || action.object.kind == migration::ObjectKind::kType ||
+         action.is<op::AddColumn, op::AddConstraint, op::ValidateConstraint, op::SetDefault, op::DropDefault,
+                   op::CommentOnColumn, op::Write, op::Begin, op::Commit>();
+}
+
+std::vector<GuardedBlock> guarded_blocks(const migration::SplitResult& split, bool is_settled) {
+  constexpr auto kDialect = migration::Dialect::kPostgres;
+  std::vector<GuardedBlock> blocks;
+  for (const migration::SplitPart& part : split.parts) {
+    const auto statements = migration::split_statements(kDialect, part.up, "");
+    if (!statements) continue;
+    for (const migration::Statement& statement : *statements) {
+      const migration::Analysis analysis = migration::analyze_statement(kDialect, statement.text);
+      if (!migration::is_split_block(statement.text)) {
+        is_settled = is_settled && leaves_obstacles({&analysis, 1});
+      } else if (std::ranges::any_of(analysis.actions, &migration::Action::is<migration::op::AddColumn>)) {
+        blocks.push_back({statement.text, is_settled});
+      }
+    }
+  }
+  return blocks;
+}
+
+// The message of the block's guard; empty if that passes, or if the table does not exist yet. The transaction is
+// read-only, so the server refuses the first statement after the guard without taking its lock.
+db::Sql<std::string> obstacle_of(db::Driver& database, const GuardedBlock& block) {
+  if (auto begun = database.begin_read(); !begun) return std::unexpected(begun.error());
+  auto done = database.query(block.text);
+  database.rollback();
+  if (done) return "";
+  db::SqlError& error = done.error();
+  if (error.kind == db::SqlError::Kind::kLost) return std::unexpected(std::move(error));
+  constexpr std::string_view kRaised = "P0001";
+  if (error.state != kRaised) return "";
+  const std::string line = error.message.substr(0, error.message.find('\n'));
+  const std::size_t severity = line.find(":  ");
+  return severity == std::string::npos ? line : line.substr(severity + 3);
+}
+
+}  // namespace
+
+bool leaves_obstacles(std::span<const migration::Analysis> statements) {
+  return std::ranges::all_of(statements, [](const migration::Analysis& analysis) {
+    return std::ranges::all_of(analysis.actions, leaves_obstacle);
+  });
+}
+
+Result<void> run_split_guards(const Context& context, const migration::Migration& original,
+                              const migration::SplitResult& split, bool is_settled) {
+  const std::vector<GuardedBlock> blocks = guarded_blocks(split, is_settled);
+  if (blocks.empty()) return {};
+  db::TargetOptions options = target_options(context);
+  options.schemas.first = original.schema;
+  const auto database = db::postgres_driver(context.config.database, options);
+  if (!database) return std::unexpected(database.error());
+  if (auto connected = (*database)->connect(); !connected) return connected;
+  for (const GuardedBlock& block : blocks) {
+    const auto obstacle = obstacle_of(**database, block);
+    if (!obstacle) return std::unexpected(db::to_error(obstacle.error(), **database, "check the preconditions"));
+    if (obstacle->empty()) continue;
+    const std::string found =
+        shown(original.up.path + ": the split would stop in " + (*database)->describe() + ": " + *obstacle);
+    if (block.is_settled) {
+      return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
+                     found + ". Remove the cause, or apply the statement unsplit during a maintenance window",
+                     {{"file", original.up.path}});
+    }
+    context.reporter.warn(found + ". Make sure that a statement which runs earlier removes the cause");
+  }
+  return {};
+}
+
+}  // namespace syzygy::workflow

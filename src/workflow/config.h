@@ -1,0 +1,125 @@
+// config.h - the plain values that a workflow takes: what several workflows share, and the options of each.
+//
+// A field is named after its flag, because errors suggest commands that repeat these values (text/suggested_command.h).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/plan.h"
+#include "base/time.h"
+#include "capture/tool.h"
+#include "migration/stage/stage.h"
+
+namespace syzygy::workflow {
+
+struct Config {
+  // The connection to the daemon.
+  std::string daemon = "127.0.0.1:7411";
+  bool tls = false;
+  std::string ca_file;
+  std::string cert_file;
+  std::string key_file;
+  std::string server_name;
+  std::string token_file;
+  bool insecure_token = false;
+  Duration connect_timeout{30'000};
+
+  // Coordination. Party and quorum deliberately have no default, such as the host name or 1.
+  std::string target;
+  std::string party;
+  std::vector<std::string> regions;  // the project's regions; the quorum, unless one of the next two is set
+  std::optional<std::uint32_t> quorum;
+  std::vector<std::string> expect;
+  std::string release;
+  Duration timeout{1'800'000};
+  Duration lease{0};
+  bool voter_only = false;
+  bool fails_on_divergence = false;
+  bool vote = false;
+  Duration vote_for{std::chrono::hours{24 * 7}};
+  Duration hold{0};
+  bool unattended = false;
+  bool exits_when_pending = false;  // a voter exits 0 instead of waiting for the release gate or a backfill
+  bool local = false;               // a development database, without a daemon; `target` and `party` are then empty
+
+  // The database.
+  std::string database;
+  bool database_from_url = false;  // it is the value of DATABASE_URL
+  std::string password_command;
+  std::vector<std::string> replicas;  // URLs
+  std::string application = "default";
+  Duration lock_timeout{500};
+  Duration lock_patience{300'000};
+  Duration yield_after{0};
+
+  // Backfills; see BackfillOptions in db/options.h.
+  Duration batch_time{0};  // 0: the default
+  std::optional<std::uint32_t> batch_rows;
+  Duration max_lag{0};
+  std::uint64_t max_wal_rate = 0;
+  std::string pause_when;
+
+  // The migrations, and which of them to plan.
+  std::string dir;
+  std::vector<std::string> left_out;  // top-level `exclude` in syzygy.toml: files that every command ignores
+  bool steps_files = false;           // only in syzygy.toml: `split` leaves a migration as it is, and writes its steps
+  std::string format;
+  std::vector<std::string> placeholders;      // NAME=VALUE, of Flyway
+  std::optional<migration::Dialect> dialect;  // nullopt: by the database's URL
+  bool pre_deploy = false;
+  bool post_deploy = false;
+  std::string to;
+  std::string revert_to;
+  bool allow_out_of_order = false;
+  migration::StageRules stages;
+  std::vector<std::pair<std::string, std::string>> lint_severities;  // [lint.severity] of syzygy.toml
+
+  // Replaying the migrations in a temporary database.
+  std::string scratch;  // a URL; empty: start a temporary server
+  std::string setup_file;
+  std::string schema_file;
+
+  // The application's own migration tool. Only in syzygy.toml.
+  capture::Tool tool;                       // [capture]
+  std::optional<bool> migrates_at_startup;  // nullopt: the project does not say
+
+  // For the audit log.
+  std::string reason;
+  std::string actor;
+};
+
+struct MigrateOptions {
+  bool deployed = false;  // the pipeline states that the region has deployed the release
+  Duration apply_timeout{0};
+  bool terminates_blocker = false;  // ends the session of an earlier applier instead of waiting for it
+  bool break_glass = false;
+  bool attest_stopped = false;
+  bool ignore_gate = false;
+  Duration unused_for{0};             // 0: no check
+  bool checks_pending = false;        // fail if a pre-deploy migration is still pending afterwards
+  bool checks_compatibility = false;  // fail if can-deploy would
+  bool checks_rollout = false;        // vote only for a release that the region runs or has deployed
+  bool unattended_given = false;      // --unattended is set to true or false, and so is not implied
+};
+
+struct ExecOptions {
+  std::string plan_hash;
+  bool again = false;
+  bool checked = false;
+  OnApplierLost on_applier_lost = OnApplierLost::kStop;
+  Duration apply_timeout{0};
+  Duration lock_timeout{0};  // 0: the command's own
+  std::vector<std::string> child;
+};
+
+struct StartOptions {
+  Duration start_within{30'000};
+  bool start_within_given = false;  // then it also applies if the database has confirmed the schema
+  bool allow_incompatible = false;
+};
+
+}  // namespace syzygy::workflow

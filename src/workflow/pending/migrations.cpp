@@ -1,0 +1,365 @@
+#include "workflow/pending/migrations.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/url/parse.hpp>
+#include <cstring>
+#include <filesystem>
+
+#include "address/address.h"
+#include "address/postgres.h"
+#include "applier/emptied_schema.h"
+#include "base/name.h"
+#include "capture/tool_step.h"
+#include "history/captured_table.h"
+#include "history/new_table.h"
+#include "migration/plan/stage_order.h"
+#include "migration/rules/tool_syntax.h"
+#include "migration/source/files.h"
+#include "migration/source/formats.h"
+#include "migration/stage/unmatched.h"
+#include "workflow/pending/accepted.h"
+#include "workflow/pending/amended_steps.h"
+#include "workflow/pending/local_database.h"
+#include "workflow/pending/release_verdict.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+
+migration::Dialect dialect_of(const std::string& database_url) {
+  return address::kind_of(database_url) == address::Kind::kSqlite ? migration::Dialect::kSqlite
+                                                                  : migration::Dialect::kPostgres;
+}
+
+db::TargetOptions target_options(const Context& context, Reach reach) {
+  const Config& config = context.config;
+  db::TargetOptions options;
+  options.application = config.application;
+  options.target = config.target;
+  options.rebind_command = rebind_command(config, "renamed, or a copy");
+  options.command_flags = command_flags(config);
+  options.lock_timeout = config.lock_timeout;
+  options.lock_patience = config.lock_patience;
+  options.yield_after = config.yield_after;
+  if (config.lease.count() > 0) options.lease = config.lease;
+  if (config.batch_time.count() > 0) options.backfill.batch_time = config.batch_time;
+  if (config.batch_rows) options.backfill.batch_rows = *config.batch_rows;
+  options.backfill.max_lag = config.max_lag;
+  options.backfill.max_wal_rate = config.max_wal_rate;
+  options.backfill.pause_when = config.pause_when;
+  options.replicas = config.replicas;
+  options.password_command = config.password_command;
+  options.quit = context.quit;
+  options.records_ahead = config.migrates_at_startup.value_or(false);
+  if (reach == Reach::kWithRetries) {
+    options.reach_within = config.connect_timeout;
+    options.on_unreachable = [&context](const std::string& why) {
+      context.reporter.warn(why + " Retrying for up to " + duration_text(context.config.connect_timeout) +
+                            " (--connect-timeout)");
+    };
+  }
+  return options;
+}
+
+Duration database_wait_limit(const Config& config) {
+  return config.lock_patience.count() > 0 ? std::min(config.timeout, config.lock_patience) : config.timeout;
+}
+
+std::optional<Error> bind(applier::Target& target) {
+  auto bound = target.bind();
+  if (bound || bound.error().reason != "TARGET_NAME_DIFFERS") return std::nullopt;
+  return bound.error();
+}
+
+migration::Dialect dialect_of(const Config& config) {
+  return config.dialect ? *config.dialect : dialect_of(config.database);
+}
+
+migration::PlanRequest plan_request(const Config& config) {
+  migration::PlanRequest request;
+  request.target = TargetName{config.target.empty() ? "unnamed" : config.target};
+  request.dialect = dialect_of(config);
+  request.stage = config.pre_deploy    ? PlanStage::kPreDeploy
+                  : config.post_deploy ? PlanStage::kPostDeploy
+                                       : PlanStage::kAll;
+  if (!config.to.empty()) request.to = StepId{config.to};
+  if (!config.revert_to.empty()) request.revert_to = StepId{config.revert_to};
+  request.allow_out_of_order = config.allow_out_of_order;
+  request.stages = config.stages;
+  request.command_flags = command_flags(config);
+  return request;
+}
+
+migration::ToolStepRules tool_step_rules(const Config& config) {
+  // No old release runs against a development database.
+  return {!config.tool.status.empty() && !config.tool.run_to.empty(),
+          config.migrates_at_startup.value_or(true) && !config.local};
+}
+
+namespace {
+
+Result<void> add_captured_tool(const Config& config, const std::vector<migration::Migration>& directory,
+                               db::TargetOptions& options) {
+  auto table = history::captured_table_of(directory);
+  if (!table) return std::unexpected(table.error());
+  options.captured_table = std::move(*table);
+  if (!options.captured_table) return {};
+  options.run_tool = [tool = config.tool, url = config.database, options](const db::ToolRun& run) {
+    return capture::run_tool_step(tool, url, options, run);
+  };
+  return {};
+}
+
+// Files that match `exclude` are ignored by every command. They are listed, because they will never be applied.
+void leave_out(const Config& config, migration::SourceOptions& options) {
+  namespace fs = std::filesystem;
+  if (config.left_out.empty()) return;
+  std::error_code error;
+  std::string named;
+  for (fs::recursive_directory_iterator at(config.dir, fs::directory_options::skip_permission_denied, error), end;
+       !error && at != end; at.increment(error)) {
+    const std::string path = at->path().string();
+    const auto names_it = [&](const std::string& pattern) { return migration::names_file(pattern, path); };
+    if (std::ranges::none_of(config.left_out, names_it)) continue;
+    if (options.leave_out.insert(path).second) named += (named.empty() ? "" : ", ") + at->path().filename().string();
+  }
+  if (options.notes != nullptr && !named.empty()) {
+    options.notes->push_back("excluded by syzygy.toml: " + named);
+  }
+}
+
+// The default schema, if the connection settings specify one.
+std::optional<std::string> schema_in_address(const Config& config) {
+  if (address::kind_of(config.database) != address::Kind::kPostgres) return std::nullopt;
+  const auto read = address::read_postgres(config.database, {.flag = "--database", .reason = "DATABASE_URL_INVALID"});
+  return read ? read->first_schema() : std::nullopt;
+}
+
+// An address that sets search_path wins over the project's settings.
+migration::ProjectSchemas schemas_for(const Context& context, const migration::Project& project) {
+  migration::ProjectSchemas schemas = project.schemas;
+  const auto in_address = schema_in_address(context.config);
+  // Prisma creates the schema that its URL names.
+  if (project.format == migration::kPrisma.name && in_address && !in_address->empty() && *in_address != "$user") {
+    schemas.all.push_back(*in_address);
+  }
+  if (!in_address || schemas.first.empty()) return schemas;
+  if (*in_address != schemas.first) {
+    context.reporter.info("using the search_path from --database or PGOPTIONS instead of the schema " +
+                          printable(schemas.first) + " from Flyway's settings");
+  }
+  schemas.first.clear();
+  return schemas;
+}
+
+// The steps file of a migration that is applied, and was deleted in a squash, does no harm.
+std::optional<Error> refuses_orphans(const std::vector<migration::OrphanedSteps>& orphans,
+                                     const std::vector<migration::AppliedStep>& applied) {
+  for (const migration::OrphanedSteps& orphan : orphans) {
+    const auto is_its_migration = [&](const migration::AppliedStep& row) {
+      return row.content.starts_with(orphan.source) || migration::is_step_of(row.content, orphan.source);
+    };
+    if (std::ranges::none_of(applied, is_its_migration)) return orphan.error;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+migration::SourceOptions source_options(const Config& config, std::vector<std::string>* notes) {
+  migration::SourceOptions options;
+  options.dialect = dialect_of(config);
+  options.format = config.format;
+  options.notes = notes;
+  for (char** variable = environ; variable != nullptr && *variable != nullptr; ++variable) {
+    if (const char* equals = std::strchr(*variable, '='))
+      options.environment.emplace(std::string(*variable, static_cast<std::size_t>(equals - *variable)), equals + 1);
+  }
+  leave_out(config, options);
+  if (const auto url = boost::urls::parse_uri(config.database); url && url->has_authority()) {
+    const std::string database = url->segments().empty() ? std::string() : url->segments().front();
+    if (!url->user().empty()) options.placeholders["flyway:user"] = url->user();
+    options.placeholders["flyway:database"] = database.empty() ? url->user() : database;
+  }
+  if (const auto schema = schema_in_address(config); schema && !schema->empty()) {
+    options.placeholders["flyway:defaultSchema"] = *schema;
+  }
+  for (const std::string& placeholder : config.placeholders) {
+    const auto equals = placeholder.find('=');
+    options.placeholders[placeholder.substr(0, equals)] =
+        equals == std::string::npos ? std::string() : placeholder.substr(equals + 1);
+  }
+  return options;
+}
+
+Result<Migrations> Migrations::open(const Context& context, Reach reach) {
+  const Config& config = context.config;
+  Migrations migrations;
+  migrations.request_ = plan_request(config);
+  migrations.request_.quit = context.quit;
+  std::vector<std::string> notes;
+  const migration::SourceOptions source = source_options(config, &notes);
+  auto listing = migration::list_directory(config.dir, source);
+  auto directory = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
+  for (const std::string& note : notes) context.reporter.info(note);
+  if (!directory && directory.error().reason == "MIGRATIONS_EMPTY" && (config.local || config.database_from_url)) {
+    directory.error().message += ", or create the first migration with syzygy new NAME";
+  }
+  if (!directory) return std::unexpected(directory.error());
+  migrations.directory_ = std::move(*directory);
+  for (const std::string& why : migration::unmatched(config.stages, migrations.directory_)) context.reporter.warn(why);
+  migrations.orphans_ = migration::orphaned_steps(*listing, source, migrations.directory_);
+  migration::Project project = migration::project_of(*listing, source);
+  listing = migration::Listing{};  // its texts may be large
+  migrations.format_ = project.format;
+  migrations.options_ = target_options(context, reach);
+  migrations.options_.schemas = schemas_for(context, project);
+  migrations.options_.new_table = history::new_table_for(project, migrations.directory_, dialect_of(config.database),
+                                                         schema_in_address(config).has_value());
+  migrations.tool_rules_ = tool_step_rules(config);
+  if (auto added = add_captured_tool(config, migrations.directory_, migrations.options_); !added) {
+    return std::unexpected(added.error());
+  }
+  const bool may_create = config.local && reach == Reach::kWithRetries && config.revert_to.empty();
+  auto target = may_create ? open_or_create(context, migrations.options_)
+                           : applier::open_target(config.database, migrations.options_);
+  if (!target) return std::unexpected(target.error());
+  migrations.target_ = std::move(*target);
+  if (project.format == migration::kFlyway.name && migrations.options_.schemas.first.empty()) {
+    auto check = DefaultSchemaCheck::read(*migrations.target_, config, source, migrations.directory_);
+    if (!check) return std::unexpected(check.error());
+    migrations.default_schema_ = std::move(*check);
+  }
+  const auto shares = [](const migration::Migration& one) { return !one.number.empty() && one.id.value != one.number; };
+  // Not every command goes on to plan.
+  if (std::ranges::any_of(migrations.directory_, shares) || migration::has_steps_files(migrations.directory_)) {
+    const auto snapshot = migrations.target_->snapshot();
+    if (!snapshot) return std::unexpected(snapshot.error());
+    migration::match_history(migrations.directory_, history::applied_steps(*snapshot));
+  }
+  return migrations;
+}
+
+Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snapshot,
+                                                  const migration::CommandFlags& flags) {
+  migration::match_history(directory_, history::applied_steps(snapshot));
+  if (auto clear = request_.revert_to ? Result<void>{} : check_amended_not_begun(directory_, snapshot, *target_, flags);
+      !clear) {
+    return std::unexpected(clear.error());
+  }
+  const std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
+  if (auto refusal = refuses_orphans(orphans_, applied)) return std::unexpected(std::move(*refusal));
+  migration::PlanRequest request = request_;
+  request.command_flags = flags;
+  request.first_deployment = snapshot.first_deployment;
+  if (request.first_deployment) request.first_deployment->lacked_from = lacked_from_;
+  request.server_version = snapshot.server_version;
+  request.backfills = history::incomplete_backfills(snapshot);
+  if (migration::may_wait_for_backfill(directory_, applied, *request.backfills)) {
+    auto definitions = target_->definitions();
+    if (!definitions) return std::unexpected(definitions.error());
+    request.definitions = std::move(*definitions);
+  }
+  auto plan = migration::make_plan(directory_, applied, request);
+  if (!plan) plan.error() = with_losses_first(std::move(plan.error()), directory_, applied, request);
+  if (auto runs = plan ? default_schema_.check(*plan) : Result<void>{}; !runs) return std::unexpected(runs.error());
+  if (plan) {
+    for (const migration::PlannedStep& one : plan->steps) {
+      if (one.backfill && one.backfill->background) seen_.queued = one.step;
+    }
+  }
+  seen_.incomplete |= !snapshot.backfills.empty() || seen_.queued.has_value();
+  seen_.waiting |= plan && !plan->waiting.empty();
+  if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
+  return plan;
+}
+
+void Migrations::stop_after(const StepId& last) { request_.to = last.empty() ? std::nullopt : std::optional(last); }
+
+bool Migrations::defer_from(const StepId& lacked) {
+  const std::optional<StepId> before = std::exchange(lacked_from_, lacked);
+  const auto current = read_plan();
+  const auto is_lacked = [&](const migration::HeldBack& one) { return same_id(one.id, lacked); };
+  if (current && check_applicable(current->plan) && std::ranges::any_of(current->plan.held_back, is_lacked))
+    return true;
+  lacked_from_ = before;
+  return false;
+}
+
+std::string Migrations::in_tool_syntax(const std::string& message) const {
+  return migration::in_words_of(format_, message);
+}
+
+std::string Migrations::failure_text(const StepId& step, const applier::StepFailed& failed) const {
+  std::string text = in_tool_syntax(failed.message);
+  if (!failed.exists) return text;
+  text += "\nIf the database already has every change of this migration, record it without running it: " +
+          migration::suggest(migration::suggested::kHistoryMarkApplied, options_.command_flags, {step.value});
+  if (history_empty_ && directory_.size() > 1 && same_id(step, directory_.front().id)) {
+    text += "\nIf the database was loaded from a dump, name the last migration that it has: " +
+            migration::suggest(migration::suggested::kHistoryAdopt, options_.command_flags, {"--at", "ID"});
+  }
+  return text;
+}
+
+Result<history::Snapshot> Migrations::read_history() {
+  auto snapshot = target_->snapshot();
+  if (!snapshot) return snapshot;
+  if (auto accepted = accept_history(*snapshot); !accepted) return std::unexpected(accepted.error());
+  return snapshot;
+}
+
+Result<CurrentPlan> Migrations::read_plan() {
+  auto snapshot = target_->snapshot();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  return plan_for(std::move(*snapshot));
+}
+
+Result<CurrentPlan> Migrations::read_plan_to_apply() {
+  auto snapshot = target_->snapshot();
+  // Reading comes first because each call costs round trips, and most runs find the tables in place.
+  if (snapshot && (!snapshot->prepared || snapshot->id.empty())) {
+    if (auto prepared = target_->prepare(); !prepared) return std::unexpected(prepared.error());
+    snapshot = target_->snapshot();
+  }
+  if (!snapshot) return std::unexpected(snapshot.error());
+  auto current = plan_for(std::move(*snapshot));
+  if (!current) return current;
+  if (auto applicable = check_applicable(current->plan); !applicable) return std::unexpected(applicable.error());
+  return current;
+}
+
+Result<void> Migrations::check_applicable(const migration::MigrationPlan& plan) const {
+  if (auto ordered = migration::check_stage_order(plan, options_.command_flags); !ordered) return ordered;
+  return migration::check_tool_steps(plan, directory_, tool_rules_);
+}
+
+Result<void> Migrations::await_replicas(const Context& context) {
+  return target_->await_replicas([&](const applier::Progress& progress) { context.reporter.info(progress.text); },
+                                 context.quit);
+}
+
+Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
+  history_empty_ = snapshot.applied.empty();
+  migration::match_history(directory_, history::applied_steps(snapshot));
+  if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot.target)) {
+    return std::unexpected(*refusal);
+  }
+  if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
+  if (auto refusal = applier::refuses_emptied_schema(target_->describe(), options_, snapshot, directory_))
+    return std::unexpected(*refusal);
+  if (auto refusal = applier::refuses_unadopted(snapshot, known(), options_.command_flags))
+    return std::unexpected(*refusal);
+  return {};
+}
+
+Result<CurrentPlan> Migrations::plan_for(history::Snapshot snapshot) {
+  if (auto accepted = accept_history(snapshot); !accepted) return std::unexpected(accepted.error());
+  auto made = plan(snapshot, options_.command_flags);
+  if (!made) return std::unexpected(made.error());
+  return CurrentPlan{std::move(snapshot), std::move(*made)};
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,117 @@
+// migrations.h - the migrations directory and the database named by the flags; computes what is pending.
+//
+// The directory is read once, and the database on every call. A migration that shares its number takes the id under
+// which the database has it (match_history()). Belongs to one thread, like its Target.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "applier/target.h"
+#include "base/result.h"
+#include "migration/plan/plan.h"
+#include "migration/plan/tool_steps.h"
+#include "migration/source/source.h"
+#include "migration/source/steps.h"
+#include "workflow/config.h"
+#include "workflow/context.h"
+#include "workflow/pending/default_schema.h"
+
+namespace syzygy::workflow {
+
+// A pipeline may start before its database, as before its daemon, and waits for --connect-timeout. A command that only
+// inspects the database reports that at once.
+enum class Reach : std::uint8_t { kOnce, kWithRetries };
+
+struct CurrentPlan {
+  history::Snapshot snapshot;
+  migration::MigrationPlan plan;
+};
+
+class Migrations {
+ public:
+  // Errors: those of read_directory() and open_target(). plan_exit_code() maps them to 65 or 66.
+  static Result<Migrations> open(const Context& context, Reach reach = Reach::kOnce);
+
+  // Fails, with a suggested command, if another tool's history has not been adopted, or if the history belongs to
+  // another target or schema.
+  Result<history::Snapshot> read_history();
+  // The same, and computes the plan.
+  Result<CurrentPlan> read_plan();
+  // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
+  // that would overtake a pre-deploy migration.
+  Result<CurrentPlan> read_plan_to_apply();
+  [[nodiscard]] std::optional<Error> refuses_other_schema(const history::Snapshot& snapshot) const {
+    return applier::refuses_other_schema(target_->describe(), options_, snapshot);
+  }
+  // Waits until each --replica has replayed what the primary has now.
+  Result<void> await_replicas(const Context& context);
+  // `flags` complete the commands that an error suggests.
+  [[nodiscard]] Result<migration::MigrationPlan> plan(const history::Snapshot& snapshot,
+                                                      const migration::CommandFlags& flags);
+
+  // Replaces --to in the following plans. Empty: no limit.
+  void stop_after(const StepId& last);
+  // Makes a first deployment defer this migration and the later post-deploy ones. False, and nothing changes, if the
+  // remaining migrations cannot do without them.
+  bool defer_from(const StepId& lacked);
+
+  // What the plans since the last call have shown of backfills.
+  struct SeenBackfills {
+    bool incomplete = false;     // one is incomplete, or was to be queued
+    bool waiting = false;        // a migration was left out because of one
+    std::optional<Step> queued;  // the last one that was to be queued
+  };
+  SeenBackfills take_seen_backfills() { return std::exchange(seen_, {}); }
+
+  [[nodiscard]] applier::Target& target() { return *target_; }
+  [[nodiscard]] std::string describe() const { return target_->describe(); }
+  [[nodiscard]] std::vector<history::KnownStep> known() const { return history::known_steps(directory_); }
+  [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
+  [[nodiscard]] const DefaultSchemaCheck& default_schema() const { return default_schema_; }
+  // Whether deferred steps are listed in the history of the directory's own tool.
+  [[nodiscard]] bool records_ahead() const { return options_.captured_table || options_.records_ahead; }
+  // The checks of a plan that is about to be applied.
+  [[nodiscard]] Result<void> check_applicable(const migration::MigrationPlan& plan) const;
+  // Rewrites a message's advice in the terms of the tool that owns the directory.
+  [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
+  // The failure's message for this process's user, with the command that records a migration that was run by hand.
+  [[nodiscard]] std::string failure_text(const StepId& step, const applier::StepFailed& failed) const;
+
+ private:
+  Result<void> accept_history(const history::Snapshot& snapshot);
+  [[nodiscard]] Result<CurrentPlan> plan_for(history::Snapshot snapshot);
+
+  std::unique_ptr<applier::Target> target_;
+  std::vector<migration::Migration> directory_;
+  std::vector<migration::OrphanedSteps> orphans_;
+  migration::PlanRequest request_;
+  db::TargetOptions options_;
+  migration::ToolStepRules tool_rules_;
+  std::string format_;
+  DefaultSchemaCheck default_schema_;
+  SeenBackfills seen_;
+  std::optional<StepId> lacked_from_;
+  bool history_empty_ = false;  // when it was last read
+};
+
+migration::Dialect dialect_of(const std::string& database_url);
+// From --dialect, else from --database, else PostgreSQL.
+migration::Dialect dialect_of(const Config& config);
+migration::PlanRequest plan_request(const Config& config);
+migration::ToolStepRules tool_step_rules(const Config& config);
+// Options for reading the directory. `notes` receives a line for each skipped file.
+migration::SourceOptions source_options(const Config& config, std::vector<std::string>* notes = nullptr);
+db::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);
+// How long to wait for the session of an earlier applier, or for a database that has gone away during a step: the
+// shorter of --timeout and --lock-patience.
+Duration database_wait_limit(const Config& config);
+
+// Records the target's name in the fence row. Fails only if the row has another name: a party that only votes may lack
+// write privileges, and the applier also records the name when it claims the fence.
+std::optional<Error> bind(applier::Target& target);
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,29 @@
+// release_verdict.h - what `migrate --pre-deploy` and `plan --pre-deploy` do with the verdict on the pending
+// migrations.
+//
+// Other plans are not judged: those of both stages, post-deploy, reverts and first deployments.
+#pragma once
+
+#include <vector>
+
+#include "base/result.h"
+#include "migration/plan/plan.h"
+#include "migration/source/source.h"
+#include "workflow/context.h"
+
+namespace syzygy::workflow {
+
+// Warns about questions, and about breaks in migrations whose stage the author chose. Errors: BREAKS_RELEASE
+// (kFailedPrecondition; metadata "id", "file", "line") for any other break or a loss of data, and STOPPED (kCancelled).
+Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
+                           const migration::MigrationPlan& plan);
+
+// Begins a plan's question about stages with the data that the pending migrations would lose in either stage.
+Error with_losses_first(Error refusal, const std::vector<migration::Migration>& directory,
+                        const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request);
+
+// Like admit_release(), for a command that only shows the plan: the refusal is a warning too.
+void preview_release(const Context& context, const std::vector<migration::Migration>& directory,
+                     const migration::MigrationPlan& plan);
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,92 @@
+#include "workflow/pending/steps_checks.h"
+
+#include <filesystem>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/name.h"
+#include "migration/rewrite/missing_steps.h"
+#include "migration/source/steps.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+namespace {
+
+Error steps_fault(std::string reason, const std::string& path, const std::string& what) {
+  return failure(ErrorCode::kFailedPrecondition, std::move(reason), shown(path) + ": " + what, {{"file", path}})
+      .error();
+}
+
+}  // namespace
+
+bool changes_steps(const Config& config, const BranchFiles& branch, const migration::Migration& migration) {
+  const std::string source =
+      std::filesystem::path(migration::original_of(migration).up.path).lexically_relative(config.dir).string();
+  const auto is_changed = [&](bool hidden) {
+    const std::string name = migration::steps_file_name(source, hidden);
+    return branch.added.contains(name) || branch.changed.contains(name) || branch.removed.contains(name);
+  };
+  return is_changed(false) || is_changed(true);
+}
+
+std::vector<Error> faults_of_steps_files(const Config& config, const BranchFiles& branch,
+                                         const migration::Listing& listing,
+                                         const std::vector<migration::Migration>& migrations) {
+  std::vector<Error> faults;
+  for (migration::OrphanedSteps& orphan : migration::orphaned_steps(listing, source_options(config), migrations))
+    faults.push_back(std::move(orphan.error));
+  for (const migration::Migration& migration : migrations) {
+    if (migration.step != 1 || !changes_steps(config, branch, migration)) continue;
+    const migration::StepsFile& file = *migration.steps_file;
+    if (file.edited && !file.refusal) {
+      faults.push_back(steps_fault("STEPS_EDITED", file.path, "it was edited by hand. " + edit_advice(file)));
+    } else if (!config.steps_files) {
+      faults.push_back(steps_fault("STEPS_UNDECLARED", file.path,
+                                   "an earlier version of syzygy would ignore this file, and run the migration as it "
+                                   "is. Add to the top of syzygy.toml: steps_files = true"));
+    }
+  }
+  return faults;
+}
+
+Result<std::map<std::string, migration::Severity>> chosen_severities(const Config& config,
+                                                                     const std::vector<std::string>& flags) {
+  std::map<std::string, migration::Severity> chosen;
+  const auto set = [&](const std::string& name, const std::string& level) -> Result<void> {
+    const migration::Rule* rule = migration::find_rule(name);
+    const auto severity = migration::severity_of(level);
+    if (rule == nullptr) {
+      return failure(
+          ErrorCode::kInvalidArgument, "RULE_UNKNOWN",
+          "cannot set the severity of unknown rule \"" + printable(name) + "\"; syzygy explain lists the rules");
+    }
+    if (!severity) {
+      return failure(
+          ErrorCode::kInvalidArgument, "SEVERITY_UNKNOWN",
+          "\"" + printable(level) + "\" is not a valid severity for " + name + "; use off, note, warning or error");
+    }
+    chosen[std::string(rule->id)] = *severity;
+    return {};
+  };
+  for (const auto& [name, level] : config.lint_severities) {
+    if (auto done = set(name, level); !done) return std::unexpected(done.error());
+  }
+  for (const std::string& given : flags) {
+    const auto equals = given.find('=');
+    const std::string level = equals == std::string::npos ? "" : given.substr(equals + 1);
+    if (auto done = set(given.substr(0, equals), level); !done) return std::unexpected(done.error());
+  }
+  return chosen;
+}
+
+std::vector<Error> missing_steps_files(const Config& config, const std::vector<migration::Migration>& migrations,
+                                       const std::vector<bool>& pending) {
+  if (!config.steps_files) return {};
+  migration::LintOptions options;
+  options.dialect = dialect_of(config);
+  options.stages = config.stages;
+  if (auto severities = chosen_severities(config, {})) options.severities = std::move(*severities);
+  return migration::missing_steps(migrations, pending, options);
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,109 @@
+#include "workflow/release/compatibility.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/name.h"
+#include "round/compatibility.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+constexpr Duration kDeclarationsWithin{2'000};
+
+static_assert(v1::Compatibility::KIND_COMPATIBLE == 1 + static_cast<int>(round::Compatibility::Kind::kCompatible));
+
+// A step without a hint is not pending, so the release must not be found to need it.
+v1::Manifest with_all_stages(v1::Manifest manifest) {
+  for (v1::ListedStep& step : *manifest.mutable_steps()) {
+    if (step.stage() == v1::STAGE_UNSPECIFIED) step.set_stage(v1::STAGE_POST_DEPLOY);
+  }
+  return manifest;
+}
+
+std::vector<round::ListedStep> listed_steps_of(const google::protobuf::RepeatedPtrField<v1::ListedStep>& steps) {
+  std::vector<round::ListedStep> listed;
+  listed.reserve(static_cast<std::size_t>(steps.size()));
+  for (const v1::ListedStep& step : steps) {
+    listed.push_back({StepId{step.id()}, step.checksum(), stage_from_proto(step.stage())});
+  }
+  return listed;
+}
+
+std::string presence_command(const Config& config, std::vector<std::string> arguments) {
+  arguments.insert(arguments.end(), {"--reason", "..."});
+  return migration::suggest(migration::suggested::kPresence, command_flags(config), arguments);
+}
+
+std::string advice_for_lacking(const Config& config, const v1::Compatibility& answer) {
+  if (answer.unfinished()) {
+    return ". Deploy a release that contains that migration, or check again after stopping the migrations that have "
+           "not started: " +
+           presence_command(config, {"gate", "--pause"});
+  }
+  std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
+  if (answer.release().empty()) return advice;
+  return advice + ". If it does not break this release, declare that: " +
+         presence_command(config, {"compatible", legible(answer.release()), "--applied"});
+}
+
+std::string compatibility_advice(const Config& config, const v1::Compatibility& answer) {
+  switch (answer.kind()) {
+    case v1::Compatibility::KIND_UNKNOWN_HISTORY:
+      return ". To check the database directly, pass --dir and --database instead of --release";
+    case v1::Compatibility::KIND_UNKNOWN_RELEASE:
+      return ". Check the name, or pass its migrations directory with --dir instead of --release";
+    case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
+      return ". Restore the file that was applied, and make the change in a new migration; the restored one will run "
+             "wherever it is pending. If this release withdraws or corrects it, syzygy migrate --dry-run prints the "
+             "repair";
+    case v1::Compatibility::KIND_LACKS_APPLIED:
+      return advice_for_lacking(config, answer);
+    case v1::Compatibility::KIND_NEEDS_PENDING:
+      return ". Apply the release's pre-deploy migrations first";
+    default:
+      return "";
+  }
+}
+
+}  // namespace
+
+v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::AppliedSteps& applied,
+                                   const std::string& release) {
+  const round::Manifest shipped{listed_steps_of(with_all_stages(manifest).steps()), StepId{manifest.floor()}};
+  const round::Compatibility found = round::compatibility({}, shipped, listed_steps_of(applied.steps()));
+  v1::Compatibility answer;
+  answer.set_kind(static_cast<v1::Compatibility::Kind>(1 + static_cast<int>(found.kind)));
+  answer.set_step(found.step.value);
+  answer.set_text(round::describe(found, release.empty() ? "this release" : "release " + release));
+  return answer;
+}
+
+v1::Compatibility compatibility_at_daemon(const Context& context, Client& client, const v1::Manifest& manifest,
+                                          const v1::AppliedSteps& applied, const std::string& release, BootTime until) {
+  v1::CheckReleaseRequest request;
+  request.set_target(context.config.target);
+  request.set_release(release);
+  *request.mutable_manifest() = with_all_stages(manifest);
+  *request.mutable_applied() = applied;
+  const Bound bound{std::min(until, plus(BootClock::now(), kDeclarationsWithin)), &context.stop};
+  const auto answer = client.check_release(request, bound);
+  return answer && answer->used_applied() ? answer->compatibility() : compatibility_of(manifest, applied, release);
+}
+
+v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
+                                             const v1::AppliedSteps& applied, const std::string& release,
+                                             const std::function<std::shared_ptr<Client>()>& connect) {
+  v1::Compatibility own = compatibility_of(manifest, applied, release);
+  if (own.kind() != v1::Compatibility::KIND_LACKS_APPLIED || context.config.target.empty()) return own;
+  const auto client = connect();
+  return client == nullptr ? own : compatibility_at_daemon(context, *client, manifest, applied, release);
+}
+
+std::string compatibility_text(const Config& config, const v1::Compatibility& answer) {
+  return legible(answer.text()) + compatibility_advice(config, answer);
+}
+
+}  // namespace syzygy::workflow

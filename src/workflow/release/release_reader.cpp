@@ -1,0 +1,101 @@
+#include "workflow/release/release_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/step_order.h"
+#include "migration/plan/applied_steps.h"
+#include "workflow/pending/accepted.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+namespace {
+
+migration::PlanRequest whole_pre_deploy_request(const Config& config) {
+  migration::PlanRequest request = plan_request(config);
+  request.stage = PlanStage::kPreDeploy;
+  request.to.reset();
+  return request;
+}
+
+}  // namespace
+
+HistoryReader::HistoryReader(const Context& context, std::vector<migration::Migration>& directory,
+                             migration::PlanRequest request)
+    : context_(context), directory_(directory), request_(std::move(request)), options_(target_options(context)) {
+  request_.allow_out_of_order = true;
+}
+
+Result<Outstanding> HistoryReader::outstanding() {
+  history_.reset();
+  const auto opened = applier::open_target(context_.config.database, options_);
+  if (!opened) return std::unexpected(opened.error());
+  applier::Target& target = **opened;
+  const auto snapshot = target.snapshot();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  if (auto refusal = applier::refuses_other_name(target.describe(), options_, snapshot->target))
+    return std::unexpected(*refusal);
+  // An application may read the schema without having it first on its path.
+  if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->surviving_history.empty())) {
+    if (auto refusal = applier::refuses_other_schema(target.describe(), options_, *snapshot))
+      return std::unexpected(*refusal);
+  }
+  migration::match_history(directory_, history::applied_steps(*snapshot));
+  if (auto refusal = applier::refuses_unadopted(*snapshot, history::known_steps(directory_), options_.command_flags))
+    return std::unexpected(*refusal);
+  history_ = applied_steps_for(directory_, *snapshot, target);
+  to_compare_ = migration::with_implied_steps(directory_, with_backfills_as_pre_deploy(target));
+  migration::PlanRequest request = request_;
+  request.first_deployment = snapshot->first_deployment;
+  request.server_version = snapshot->server_version;
+  const auto plan = migration::make_plan(directory_, *history_, request);
+  if (!plan) return std::unexpected(plan.error());
+  return outstanding_in(*plan);
+}
+
+std::vector<migration::AppliedStep> HistoryReader::with_backfills_as_pre_deploy(applier::Target& target) const {
+  std::vector<migration::AppliedStep> history = history_.value_or(std::vector<migration::AppliedStep>{});
+  const auto is_missing = [&](const migration::AppliedStep& step) {
+    return step.stage.value_or(Stage::kPreDeploy) != Stage::kPreDeploy &&
+           migration::find_migration(directory_, step.id) == nullptr;
+  };
+  if (std::ranges::none_of(history, is_missing)) return history;
+  for (const history::BackfillRecord& backfill : target.backfills().value_or(std::vector<history::BackfillRecord>{})) {
+    for (migration::AppliedStep& step : history) {
+      if (same_id(step.id, backfill.step.id) && !backfill.key.empty()) step.stage = Stage::kPreDeploy;
+    }
+  }
+  return history;
+}
+
+ReleaseReader::ReleaseReader(const Context& context, std::vector<migration::Migration> directory)
+    : directory_(std::move(directory)),
+      request_(whole_pre_deploy_request(context.config)),
+      database_(context, directory_, request_) {}
+
+Result<ReleaseState> ReleaseReader::read_database() {
+  const auto outstanding = database_.outstanding();
+  if (!database_.history()) return std::unexpected(outstanding.error());
+  ReleaseState state;
+  if (outstanding) {
+    state.pending = outstanding->steps;
+  } else {
+    state.plan_error = outstanding.error();
+  }
+  state.manifest = manifest_of(directory_, outstanding ? outstanding->stages : StageHints{});
+  state.applied = applied_list_of(database_.history_to_compare());
+  return state;
+}
+
+Result<ReleaseState> ReleaseReader::compare_with(const v1::Target& target) {
+  if (awaited_ == nullptr) awaited_ = awaited_of(directory_, request_);
+  const auto outstanding = awaited_->outstanding(target);
+  if (!outstanding) return std::unexpected(outstanding.error());
+  ReleaseState state;
+  state.pending = outstanding->steps;
+  state.history_known = !outstanding->unknown;
+  state.manifest = manifest_of(*awaited_->directory(), outstanding->stages);
+  return state;
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,83 @@
+// start_check.h - decides whether `syzygy run` may start its release on the current schema.
+//
+// The database decides if it can be read, and otherwise the daemon. A release starts unless one of them shows that it
+// cannot run, so an outage of both does not keep the application down. Belongs to one thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "workflow/context.h"
+#include "workflow/release/release_reader.h"
+
+namespace syzygy::workflow {
+
+struct StartRefusal {
+  int exit_code = 0;
+  std::string message;  // empty after a signal
+};
+
+class StartCheck {
+ public:
+  // The references must outlive it. `client` is null if the daemon's settings are unusable. `directory` is nullopt for
+  // a release that only the daemon knows.
+  StartCheck(const Context& context, const StartOptions& args, Client* client,
+             std::optional<std::vector<migration::Migration>> directory);
+
+  // Waits for the release's pre-deploy migrations. nullopt: it may start.
+  std::optional<StartRefusal> await_migrations();
+
+  // The same without a wait, once the instance is reported: a migration may have begun before that closed the gate.
+  std::optional<StartRefusal> confirm(bool daemon_answers);
+
+  // The start of the time in which the daemon was asked but has not answered. It counts towards --start-within.
+  [[nodiscard]] BootTime unanswered_since() const { return unanswered_since_.value_or(BootClock::now()); }
+  // Whether the database itself has shown that the release can run, and --start-within is not set. A start or stop
+  // then waits only briefly for the daemon.
+  [[nodiscard]] bool is_confirmed() const { return confirmed_; }
+  [[nodiscard]] Duration patience() const;
+
+ private:
+  struct Verdict {
+    enum class Kind : std::uint8_t {
+      kCompatible,
+      kPending,       // its migrations are known to be missing
+      kUnmigrated,    // the daemon has seen no migration of the target yet
+      kContested,     // a migration that breaks it is in progress, and may stop for a reported instance
+      kIncompatible,  // it lacks an applied migration, or has another one under its ID
+      kInvalid,       // its directory does not fit the database
+      kUnknown,       // it cannot be checked
+      kUnanswered,    // the daemon is unreachable
+    };
+    Kind kind = Kind::kUnknown;
+    std::string text;
+    int code = 0;  // of kInvalid
+  };
+
+  Verdict check();
+  Verdict by_database(const ReleaseState& state);
+  Verdict by_daemon();
+  Verdict ask_daemon(const v1::Manifest* manifest);
+  void record(const v1::Manifest& manifest);
+  Bound daemon_bound(Duration most);
+  Verdict unanswered(const Error& error);
+  [[nodiscard]] Verdict verdict_of(const v1::Compatibility& answer) const;
+  std::optional<StartRefusal> conclude(const Verdict& verdict);
+
+  const Context& context_;
+  const Config& config_;
+  const StartOptions& args_;
+  Client* client_;
+  std::optional<ReleaseReader> reader_;
+  bool reads_database_;
+  bool database_failed_ = false;  // in the last check()
+  bool recorded_ = false;
+  bool confirmed_ = false;
+  std::optional<BootTime> unanswered_since_;
+  Verdict last_;  // what await_migrations() has found
+  std::string warned_;
+};
+
+}  // namespace syzygy::workflow

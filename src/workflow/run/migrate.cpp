@@ -1,0 +1,147 @@
+#include "workflow/run/migrate.h"
+
+#include <algorithm>
+
+#include "workflow/run/backfill_wait.h"
+#include "workflow/run/driver.h"
+#include "workflow/run/native_runner.h"
+#include "workflow/run/region_vote.h"
+#include "workflow/run/regional.h"
+#include "workflow/run/tool_history.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+// A command that applies a deferred migration must match the round that is waiting for it, which only the daemon knows.
+void suggest_waiting_round(const Context& context, Client& client, NativeRunner& runner, Ended& ended) {
+  constexpr Duration kAdviceWithin{2'000};
+  if (ended.outcome != Outcome::kPlanFailed || runner.needed_first().empty()) return;
+  const auto seen = get_target(client, context.config.target, context.within(kAdviceWithin));
+  if (!seen) return;
+  const migration::CommandFlags flags =
+      command_flags(config_to_apply(context.config, seen->target(), runner.needed_first()));
+  if (flags.round == command_flags(context.config).round) return;
+  if (auto message = runner.refusal_with(flags)) ended.message = std::move(*message);
+}
+
+// One session, from the join to its end. `first` is what was pending at the last read.
+Ended take_part(const Context& context, const std::shared_ptr<Client>& client, NativeRunner& runner,
+                const Result<Pending>& first, BootTime started) {
+  const Config& config = context.config;
+  SessionOptions options = session_options(config);
+  if (first && first->plan) options.timeout -= std::min(options.timeout, BootClock::now() - started);
+  // The first round that succeeds ends a first deployment, after which --pre-deploy no longer applies both stages.
+  options.accepts_prefix = !runner.is_first_deployment();
+  if (config.pre_deploy && runner.is_first_deployment()) {  // there is no earlier release to look for or return to
+    options.hold = {};
+    options.unattended = false;
+  }
+  options.pre_deploy = config.pre_deploy;
+  options.read_pending = [&](ReadCause cause) -> Result<Pending> {
+    if (cause == ReadCause::kFirst) return first;
+    return runner.read_pending(cause);
+  };
+  options.look = [&](const v1::Plan& plan) { return runner.check_arrival(plan); };
+  // If a signal interrupted the read, its error says more than that the session was stopped.
+  Session session(client, std::move(options), first ? &context.stop : nullptr);
+  runner.attach(session);
+  Ended ended = drive(session, runner, context);
+  suggest_waiting_round(context, *client, runner, ended);
+  runner.explain(ended);
+  return ended;
+}
+
+// Takes part until a session ends for another reason than --unused-for or a shorter first deployment.
+Ended take_part_when_allowed(const Context& context, const std::shared_ptr<Client>& client, NativeRunner& runner) {
+  // Read ahead of the session, whose options depend on the plan.
+  const BootTime started = BootClock::now();
+  Result<Pending> first = runner.read_pending(ReadCause::kFirst);
+  const auto reread = [&] { first = runner.read_pending(ReadCause::kRegular); };
+  for (;;) {
+    if (auto held = runner.veto().await(started + context.config.timeout, reread)) return std::move(*held);
+    Ended ended = take_part(context, client, runner, first, started);
+    if (ended.outcome != Outcome::kLeft) return ended;
+    if (runner.take_shortened()) {
+      first = runner.read_pending(ReadCause::kFirst);
+    } else if (!runner.veto().withdrew()) {
+      return ended;
+    }
+  }
+}
+
+Ended apply_plan(const Context& context, const std::shared_ptr<Client>& client, NativeRunner& runner) {
+  BackfillWait backfills(context, runner.migrations(), context.config.timeout);
+  Ended ended;
+  do {
+    ended = take_part_when_allowed(context, client, runner);
+  } while (backfills.runs_again(ended));
+  update_tool_history(context, runner.migrations(), ended);
+  runner.await_replicas(ended);
+  return ended;
+}
+
+// Applies the migrations that are ready without this run's vote. nullopt if it has applied none, and has not failed.
+std::optional<Ended> apply_ready(const Context& context, const MigrateOptions& args,
+                                 const std::shared_ptr<Client>& client, const v1::Target& target,
+                                 Migrations& migrations) {
+  const auto ready = ready_migrations(context.config, target, migrations.directory());
+  if (!ready) return std::nullopt;
+  std::optional<Ended> ended;
+  if (const auto last = last_applicable(*ready, migrations)) {
+    const Config config = config_without_vote(context.config, target, *ready, *last);
+    const Context unvoted = context.with(config);
+    migrations.stop_after(*last);
+    NativeRunner runner(unvoted, args, std::move(migrations));
+    runner.rely_on(*ready->region);
+    ended = apply_plan(unvoted, client, runner);
+    migrations = std::move(runner.migrations());
+  }
+  migrations.stop_after(StepId{context.config.to});
+  const bool failed = ended && ended->exit_code != kExitOk && ended->reason != kVoteChanged;
+  return failed || (ended && ended->steps_done > 0) ? ended : std::nullopt;
+}
+
+// A plan that needs a pending pre-deploy migration is refused, but the migrations before that one may be ready.
+void apply_before_refusal(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
+                          NativeRunner& runner, Ended& refusal) {
+  if (!context.config.post_deploy || refusal.outcome != Outcome::kPlanFailed || runner.needed_first().empty()) return;
+  const auto target = read_target(context, *client);
+  const auto applied = target ? apply_ready(context, args, client, *target, runner.migrations()) : std::nullopt;
+  if (applied) refusal = applied->exit_code == kExitOk ? after_applying(*applied, refusal) : *applied;
+}
+
+Ended coordinate(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
+                 Migrations migrations) {
+  NativeRunner runner(context, args, std::move(migrations));
+  Ended ended = apply_plan(context, client, runner);
+  apply_before_refusal(context, args, client, runner, ended);
+  check_deployable(context, args, *client, runner.migrations().directory(), ended);
+  record_pipeline(context, *client, ended);
+  return ended;
+}
+
+}  // namespace
+
+Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
+                      Migrations migrations) {
+  if (!args.checks_rollout) return coordinate(context, args, client, std::move(migrations));
+  // Votes only if the region runs this release, or has deployed it.
+  const auto target = read_target(context, *client);
+  if (!target) return target.error();
+  std::expected<Rollout, Ended> rollout = rollout_of(context.config, args.deployed, *target);
+  if (!rollout->obstacle.empty()) {
+    if (auto failed = args.deployed ? end_vote_for_others(context, *client, *target, migrations) : std::nullopt) {
+      return std::move(*failed);
+    }
+    const auto applied = apply_ready(context, args, client, *target, migrations);
+    if (applied && applied->exit_code != kExitOk) return *applied;
+    rollout = await_rollout(context, args, *client, migrations);
+    if (!rollout) return applied ? after_applying(*applied, rollout.error()) : rollout.error();
+  }
+  Config config = context.config;
+  if (!args.unattended_given) config.unattended = rollout->has_reports;
+  return coordinate(context.with(config), args, client, std::move(migrations));
+}
+
+}  // namespace syzygy::workflow

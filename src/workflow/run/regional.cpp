@@ -1,0 +1,234 @@
+#include "workflow/run/regional.h"
+
+#include <utility>
+
+#include "base/name.h"
+#include "db/pacing.h"
+#include "workflow/release/compatibility.h"
+#include "workflow/release/manifest.h"
+#include "workflow/release/release_reader.h"
+#include "workflow/run/driver.h"
+#include "workflow/text/messages.h"
+#include "workflow/text/region_terms.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+constexpr Duration kRolloutPollEvery{1'000};
+constexpr Duration kRecordPipelineWithin{2'000};
+constexpr std::size_t kPendingNamedMax = 8;
+
+// "2 migrations are pending (0003, 0004)"
+std::string pending_count_text(std::vector<std::string> steps) {
+  const std::size_t count = steps.size();
+  if (count > kPendingNamedMax) {
+    steps.resize(kPendingNamedMax);
+    steps.emplace_back("...");
+  }
+  return std::to_string(count) + (count == 1 ? " migration is" : " migrations are") + " pending (" + joined(steps) +
+         ")";
+}
+
+// nullopt if the release can be deployed.
+std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOptions& args, Client& client,
+                                         const std::vector<migration::Migration>& directory) {
+  const Config& config = context.config;
+  const auto found = ReleaseReader(context, directory).read_database();
+  if (!found || found->plan_error) return plan_failure(found ? *found->plan_error : found.error());
+  if (args.checks_pending && !found->pending.empty()) {
+    return Ended{kExitPlan, Outcome::kNotDeployable,
+                 pending_count_text(found->pending) + ", because syzygy.toml sets to = \"" + legible(config.to) +
+                     "\". Remove that key, or pass --to to stop there on purpose"};
+  }
+  if (!args.checks_compatibility || !found->manifest || !found->applied) return std::nullopt;
+  const v1::Compatibility answer =
+      compatibility_at_daemon(context, client, *found->manifest, *found->applied, config.release);
+  if (exit_code(answer) == kExitOk) return std::nullopt;
+  return Ended{exit_code(answer), Outcome::kNotDeployable, compatibility_text(config, answer)};
+}
+
+Ended daemon_failure(const Context& context, const Error& error) {
+  if (const int signal = context.stop.signal()) {
+    return Ended{kExitSignalBase + signal, Outcome::kLeft, "interrupted before voting"};
+  }
+  return Ended{exit_code(error), may_heal(error) ? Outcome::kUnreachable : Outcome::kRefused,
+               error_text(context.config, error), error.reason};
+}
+
+// A join with no pre-deploy migration pending.
+v1::JoinRequest pre_deploy_visit(const Config& config) {
+  v1::JoinRequest request;
+  *request.mutable_request() = fresh_request();
+  request.set_target(config.target);
+  request.set_party(config.party);
+  request.set_host(session_options(config).host);
+  request.set_voter_only(true);
+  request.set_pre_deploy(true);
+  return request;
+}
+
+// The result of a run that does not vote, if it does not wait.
+Ended without_vote(Migrations& migrations, const std::string& obstacle) {
+  const auto current = migrations.read_plan();
+  if (!current) {
+    const Error& error = current.error();
+    // Expected of a commit that is not deployed yet.
+    if (const auto needed = error.metadata.find("depends_on"); needed != error.metadata.end()) {
+      return Ended{kExitOk, Outcome::kPending,
+                   "migration " + needed->second + " and later ones are pending; not voting, because " + obstacle};
+    }
+    return plan_failure(error);
+  }
+  Ended ended{kExitOk, Outcome::kPending};
+  for (const migration::PlannedStep& step : current->plan.steps) ended.pending.push_back(step.step.id.value);
+  for (const migration::WaitingStep& step : current->plan.waiting) ended.pending.push_back(step.id.value);
+  if (ended.pending.empty()) ended.outcome = Outcome::kNothingPending;
+  ended.message = (ended.pending.empty() ? "no migration is pending" : pending_count_text(ended.pending)) +
+                  "; not voting, because " + obstacle;
+  return ended;
+}
+
+std::string waiting_reason(const Config& config, const v1::Round& round) {
+  if (round.state() != v1::ROUND_STATE_GATHERING) return round_line({}, round) + ".";
+  // The daemon's advice for missing votes is to skip a region, which is not for a routine wait.
+  const v1::Cause& known = round.cause();
+  if (known.step().empty() && known.attention() != v1::ATTENTION_NEEDS_SOMEBODY && !known.missing().empty()) {
+    return std::string("Waiting for region") + (known.missing_size() == 1 ? " " : "s ") +
+           joined({known.missing().begin(), known.missing().end()}) + " to deploy and vote.";
+  }
+  // The daemon's text assumes that this process will wait.
+  if (round.gate().on_hold()) return "The hold ends at " + time_text(round.gate().opens_at()) + ".";
+  if (known.text().empty()) return "Votes: " + votes_text(round) + ".";
+  v1::Cause cause = known;
+  cause.clear_gives_up_at();
+  cause.set_text(in_region_terms(config, cause.text()));
+  if (cause.attention() != v1::ATTENTION_NEEDS_SOMEBODY && !round.gate().paused()) cause.clear_next();
+  return cause_text(cause, command_completer(config));
+}
+
+}  // namespace
+
+void check_deployable(const Context& context, const MigrateOptions& args, Client& client,
+                      const std::vector<migration::Migration>& directory, Ended& ended) {
+  if ((!args.checks_pending && !args.checks_compatibility) || ended.exit_code != kExitOk ||
+      ended.outcome == Outcome::kVoted) {
+    return;
+  }
+  const auto obstacle = deployment_obstacle(context, args, client, directory);
+  if (!obstacle) return;
+  if (ended.steps_done > 0) context.reporter.info(ended.message);
+  ended.exit_code = context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : obstacle->exit_code;
+  ended.outcome = obstacle->outcome;
+  ended.message = "do not deploy: " + obstacle->message;
+  ended.reason = obstacle->reason;
+}
+
+void record_pipeline(const Context& context, Client& client, const Ended& ended) {
+  const Config& config = context.config;
+  const bool applied = ended.exit_code == kExitOk && ended.is_applied();
+  if (!applied || !config.pre_deploy || config.regions.empty() || config.release.empty() || !config.revert_to.empty())
+    return;
+  v1::JoinRequest request = pre_deploy_visit(config);
+  request.set_release(config.release);
+  const auto answer = client.join(request, context.within(kRecordPipelineWithin));
+  if (answer) return;
+  context.reporter.warn(
+      "could not tell the daemon that " + legible(config.party) + " is deploying " + legible(config.release) +
+      ", so --post-deploy may vote only once an instance is running: " + error_text(config, answer.error()));
+}
+
+std::expected<v1::Target, Ended> read_target(const Context& context, Client& client) {
+  const Config& config = context.config;
+  const auto seen = get_target(client, config.target, context.call_bound());
+  if (seen) return seen->target();
+  if (seen.error().reason == "TARGET_UNKNOWN") return v1::Target{};
+  return std::unexpected(daemon_failure(context, seen.error()));
+}
+
+std::optional<Ended> end_vote_for_others(const Context& context, Client& client, const v1::Target& target,
+                                         const Migrations& migrations) {
+  const Config& config = context.config;
+  auto manifest = manifest_of(migrations.directory(), {});
+  if (!manifest || config.release.empty() || !may_be_unseen_rollback(config, target)) return std::nullopt;
+  // It names no release, or a second attempt would pass for the region's latest pipeline.
+  v1::JoinRequest request = pre_deploy_visit(config);
+  *request.mutable_manifest() = std::move(*manifest);
+  const auto answer = client.join(request, context.call_bound());
+  return answer ? std::nullopt : std::optional(daemon_failure(context, answer.error()));
+}
+
+std::optional<StepId> last_applicable(const ReadyMigrations& ready, Migrations& migrations) {
+  migrations.stop_after(ready.last);
+  const auto current = migrations.read_plan();
+  if (!current) return std::nullopt;
+  std::optional<StepId> last;
+  for (const migration::PlannedStep& planned : current->plan.steps) {
+    const auto found = ready.contents.find(planned.step.id);
+    if (planned.overtakes || found == ready.contents.end() || found->second != planned.step.content) break;
+    last = planned.step.id;
+  }
+  return last;
+}
+
+Ended after_applying(Ended applied, const Ended& unvoted) {
+  applied.exit_code = unvoted.exit_code;
+  applied.outcome = unvoted.outcome == Outcome::kNothingPending ? Outcome::kApplied : unvoted.outcome;
+  applied.message = count_text(applied.steps_done, false) + "; " + unvoted.message;
+  applied.reason = unvoted.reason;
+  applied.pending = unvoted.pending;
+  return applied;
+}
+
+std::expected<Rollout, Ended> await_rollout(const Context& context, const MigrateOptions& args, Client& client,
+                                            Migrations& migrations) {
+  const Config& config = context.config;
+  const BootTime until = plus(BootClock::now(), config.timeout);
+  for (std::optional<Ended> unvoted;;) {
+    const auto target = read_target(context, client);
+    if (!target) return std::unexpected(target.error());
+    if (const int signal = context.stop.signal()) {
+      return std::unexpected(Ended{kExitSignalBase + signal, Outcome::kLeft, "interrupted before voting"});
+    }
+    Rollout rollout = rollout_of(config, args.deployed, *target);
+    if (rollout.obstacle.empty()) return rollout;
+    if (config.release.empty()) {
+      return std::unexpected(Ended{kExitUsage, Outcome::kRefused,
+                                   "--release is required, because the instances of this target report theirs: "
+                                   "set SYZYGY_RELEASE or pass --release NAME",
+                                   "RELEASE_MISSING"});
+    }
+    const bool timed_out = BootClock::now() >= until;
+    if (!unvoted || timed_out) unvoted = without_vote(migrations, rollout.obstacle);
+    if (config.exits_when_pending || unvoted->outcome != Outcome::kPending) return std::unexpected(*unvoted);
+    if (timed_out) {
+      return std::unexpected(Ended{kExitGate, Outcome::kTimeout,
+                                   "timed out after " + duration_text(config.timeout) + ": " + unvoted->message});
+    }
+    context.reporter.set_status("waiting until " + config.party + " is running " + config.release);
+    context.reporter.tick();
+    static_cast<void>(db::pause(kRolloutPollEvery, context.quit));
+  }
+}
+
+bool is_left_to_later_run(const v1::Target& target, const v1::Round& round) {
+  if (round.state() != v1::ROUND_STATE_GATHERING) return false;
+  const WaitsFor awaited = waits_for(&target, RoundId{round.id()});
+  return round.gate().shut() || awaited == WaitsFor::kParties || awaited == WaitsFor::kAgreement;
+}
+
+Ended pending_end(const Config& config, const v1::Round& round) {
+  Ended ended{kExitOk, Outcome::kPending};
+  ended.round_id = round.id();
+  ended.plan_hash = round.plan_hash();
+  for (const v1::Step& step : round.plan().steps()) ended.pending.push_back(step.id());
+  ended.message = "voted" + (config.release.empty() ? "" : " for " + legible(config.release)) + "; " +
+                  pending_count_text(ended.pending) + "\n" + waiting_reason(config, round);
+  if (round.state() == v1::ROUND_STATE_GATHERING) {
+    ended.message += std::string("\nA later run of this command, in any region, applies ") +
+                     (ended.pending.size() == 1 ? "it." : "them.");
+  }
+  return ended;
+}
+
+}  // namespace syzygy::workflow

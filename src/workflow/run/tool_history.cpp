@@ -1,0 +1,139 @@
+#include "workflow/run/tool_history.h"
+
+#include <algorithm>
+#include <set>
+
+#include "db/pacing.h"
+#include "history/record_ahead.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+constexpr Duration kStandbyPollInterval{500};
+
+std::string joined_ids(const std::vector<StepId>& ids) {
+  std::string text;
+  for (const StepId& id : ids) text += (text.empty() ? "" : ", ") + id.value;
+  return text;
+}
+
+// Up to --to, and to the first step that should have been applied.
+history::ListingGoal goal_after(const migration::MigrationPlan& plan, const Config& config,
+                                const std::vector<migration::Migration>& directory) {
+  std::set<StepId, migration::IdOrder> deferred;
+  std::set<StepId, migration::IdOrder> due;
+  for (const migration::HeldBack& step : plan.held_back) (config.post_deploy ? due : deferred).insert(step.id);
+  for (const migration::WaitingStep& step : plan.waiting)
+    (step.stage == Stage::kPreDeploy ? due : deferred).insert(step.id);
+  for (const Step& step : plan.plan.steps) due.insert(step.id);
+  history::ListingGoal goal;
+  for (const migration::Migration& migration : directory) {
+    if (due.contains(migration.id)) break;
+    if (migration.step > 1) continue;  // the tool knows only the migration
+    ++goal.count;
+    const bool may_be_queued = migration.up.backfill && migration.up.backfill->background;
+    if (deferred.contains(migration.id) || may_be_queued) goal.deferred.push_back(migration.id);
+    if (same_id(migration.id, StepId{config.to})) break;
+  }
+  return goal;
+}
+
+Result<history::ListingChange> record_deferred(const Config& config, Migrations& migrations) {
+  const std::vector<migration::Migration>& directory = migrations.directory();
+  history::ListingGoal goal{.reverts = true};
+  if (config.revert_to.empty()) {
+    const auto current = migrations.read_plan();
+    if (!current) return std::unexpected(current.error());
+    goal = goal_after(current->plan, config, directory);
+  } else if (const migration::Migration* last = migration::find_migration(directory, StepId{config.revert_to})) {
+    const auto is_first = [](const migration::Migration& one) { return one.step <= 1; };
+    goal.count = static_cast<std::size_t>(std::count_if(directory.data(), last + 1, is_first));
+  }
+  return migrations.target().record_ahead(migrations.known(), goal, actor_of(config));
+}
+
+bool is_on_standby(Migrations& migrations) {
+  const auto identity = migrations.target().identity();
+  return identity && identity->standby;
+}
+
+// A step that the tool has run has passed neither the release gate nor the fence.
+std::optional<db::Finding> diagnose_drift(const Config& config, Migrations& migrations) {
+  const auto snapshot = migrations.target().snapshot();
+  const auto found =
+      snapshot && !snapshot->applied.empty() ? history::tool_drift(*snapshot, migrations.known()) : std::nullopt;
+  const auto plan = found ? migrations.plan(*snapshot, {}) : Result<migration::MigrationPlan>{};
+  if (!found || !plan) return std::nullopt;
+  std::vector<StepId> gated;
+  for (const history::KnownStep& step : found->drift.applied) {
+    const auto planned = std::ranges::find(plan->plan.steps, step.id, &Step::id);
+    if (planned != plan->plan.steps.end() && planned->stage != Stage::kPreDeploy) gated.push_back(step.id);
+  }
+  if (gated.empty()) return std::nullopt;
+  const std::string advice =
+      snapshot->captured || config.migrates_at_startup == true
+          ? "Run syzygy migrate --pre-deploy before any instance of a new release starts"
+          : "If the application migrates at start-up, write migrates_at_startup = true in syzygy.toml";
+  return db::Finding{"release gate", false,
+                     found->tool + " has applied " + joined_ids(gated) +
+                         " past the release gate, which may have broken the old release. " + advice,
+                     migration::suggest(migration::suggested::kHistoryAdopt, command_flags(config))};
+}
+
+}  // namespace
+
+void update_tool_history(const Context& context, Migrations& migrations, Ended& ended) {
+  if (ended.exit_code != kExitOk || !migrations.records_ahead()) return;
+  const db::Deadline deadline(database_wait_limit(context.config));
+  auto change = record_deferred(context.config, migrations);
+  // Another region writes the rows, and they arrive by replication.
+  while (!change && is_on_standby(migrations) && !deadline.over() && db::pause(kStandbyPollInterval, context.quit)) {
+    change = record_deferred(context.config, migrations);
+  }
+  if (change) {
+    if (change->recorded.empty()) return;
+    return context.reporter.info("recorded " + joined_ids(change->recorded) + " ahead in " + change->table +
+                                 ", so that the migration tool finds nothing pending");
+  }
+  context.reporter.info(ended.message);
+  ended.exit_code = plan_exit_code(change.error());
+  ended.outcome = Outcome::kFailed;
+  ended.reason = change.error().reason;
+  ended.message =
+      change.error().message +
+      "\nThe migration tool may still find a deferred migration pending. Rerun this command before you deploy.";
+}
+
+ToolFindings diagnose_tool_history(const Config& config, Migrations& migrations, const Result<CurrentPlan>& current) {
+  ToolFindings found;
+  if (!current) {
+    if (auto drift = diagnose_drift(config, migrations)) found.findings.push_back(std::move(*drift));
+    return found;
+  }
+  const history::StepStates states(current->snapshot);
+  std::vector<StepId> ahead;
+  std::vector<StepId> exposed;
+  for (const Step& step : current->plan.plan.steps) {
+    if (states.is_recorded_ahead(step.id)) {
+      ahead.push_back(step.id);
+    } else if (step.stage == Stage::kPostDeploy) {
+      exposed.push_back(step.id);
+    }
+  }
+  if (!ahead.empty()) {
+    found.findings.push_back(
+        {"recorded ahead", true,
+         "the migration tool's history lists " + joined_ids(ahead) + ", which Syzygy has yet to apply", ""});
+  }
+  const auto kept = std::ranges::find_if(current->snapshot.foreign, &history::ForeignHistory::kept);
+  if (!exposed.empty() && kept != current->snapshot.foreign.end() && !config.migrates_at_startup) {
+    found.cautions.push_back({"start-up migration", true,
+                              "if the application runs " + kept->tool + " when it starts, that applies " +
+                                  joined_ids(exposed) + " past the release gate",
+                              "write migrates_at_startup = true or false in syzygy.toml"});
+  }
+  return found;
+}
+
+}  // namespace syzygy::workflow

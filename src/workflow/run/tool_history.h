@@ -1,0 +1,22 @@
+// tool_history.h - what commands do about the application's own migration tool, which may run at its start-up.
+#pragma once
+
+#include <vector>
+
+#include "workflow/outcome.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+
+// After a successful run, records the deferred steps ahead, or removes the records of reverted ones. If that fails, so
+// does the run, because its release must not be deployed.
+void update_tool_history(const Context& context, Migrations& migrations, Ended& ended);
+
+// For `doctor`. `current` is the result of read_plan().
+struct ToolFindings {
+  std::vector<db::Finding> findings;
+  std::vector<db::Finding> cautions;  // that depend on the application, and are no failure
+};
+ToolFindings diagnose_tool_history(const Config& config, Migrations& migrations, const Result<CurrentPlan>& current);
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,128 @@
+#include "workflow/text/progress.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/name.h"
+#include "workflow/daemon/coded_messages.h"
+#include "workflow/daemon/convert.h"
+#include "workflow/text/backfill_report.h"
+#include "workflow/text/messages.h"
+
+namespace syzygy::workflow {
+namespace {
+
+using ProgressKind = applier::Progress::Kind;
+
+v1::StepProgress::Kind kind_of(const applier::Progress& progress) {
+  switch (progress.kind) {
+    case ProgressKind::kLockTimeout:
+    case ProgressKind::kBlocked:
+      return v1::StepProgress::KIND_LOCK_WAIT;
+    case ProgressKind::kWaiting:
+    case ProgressKind::kWorking:
+      return progress.blocker ? v1::StepProgress::KIND_LOCK_WAIT : v1::StepProgress::KIND_RUNNING;
+    case ProgressKind::kNotice:
+    case ProgressKind::kWarning:
+      return v1::StepProgress::KIND_NOTICE;
+    case ProgressKind::kReconnecting:
+      return v1::StepProgress::KIND_RECONNECTING;
+    case ProgressKind::kStatement:
+    case ProgressKind::kTerminated:
+    case ProgressKind::kIndexDropped:
+    case ProgressKind::kYielded:
+    case ProgressKind::kBackfill:
+      break;
+  }
+  return v1::StepProgress::KIND_RUNNING;
+}
+
+}  // namespace
+
+std::string whole_name(const migration::PlannedStep& step) {
+  return step.step.id.value + (step.name.empty() ? "" : "_" + step.name);
+}
+
+v1::StepProgress to_proto(const std::string& step, std::size_t index, const applier::Progress& progress) {
+  v1::StepProgress message;
+  message.set_step_id(step);
+  message.set_step_index(static_cast<std::uint32_t>(index));
+  message.set_note(progress.text);
+  if (!progress.text.empty())
+    *message.mutable_coded_note() = to_proto(progress.coded.code.empty() ? CodedMessage{"NOTICE"} : progress.coded);
+  message.set_kind(kind_of(progress));
+  if (message.kind() != v1::StepProgress::KIND_LOCK_WAIT) return message;
+  if (progress.blocker) {
+    message.mutable_blocker()->set_pid(progress.blocker->pid);
+    message.mutable_blocker()->set_holder(legible(progress.blocker->session));
+  }
+  message.set_attempt(static_cast<std::uint32_t>(std::max(progress.attempt, 0)));
+  if (progress.retry_in.count() > 0) *message.mutable_retry_in() = duration_to_proto(progress.retry_in);
+  if (progress.waited.count() > 0) *message.mutable_waited() = duration_to_proto(progress.waited);
+  return message;
+}
+
+void report_progress(Reporter& reporter, const std::string& step, const applier::Progress& progress) {
+  if (progress.kind == ProgressKind::kStatement || progress.kind == ProgressKind::kWorking) return;
+  if (progress.kind == ProgressKind::kBackfill) {
+    reporter.show(progress.backfill->has_worker() ? progress_bar(*progress.backfill) : "");
+    if (progress.text.empty()) return;
+  }
+  const std::string line = (step.empty() ? "" : step + ": ") + progress.text;
+  if (progress.kind == ProgressKind::kWarning) {
+    reporter.warn(line);
+  } else {
+    reporter.info(line);
+  }
+}
+
+applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan) {
+  applier::RunObserver observer;
+  observer.on_progress = [&reporter, &plan](std::size_t index, const applier::Progress& progress) {
+    report_progress(reporter, plan.steps[index].id.value, progress);
+  };
+  observer.on_connection_lost = [&reporter, &plan](std::size_t index, const Error& error) {
+    reporter.warn("lost the database connection during " + plan.steps[index].id.value + " (" + error.message +
+                  "); checking whether the step was committed");
+  };
+  observer.on_applied = [&reporter](const migration::PlannedStep& step, std::optional<Duration> took) {
+    const bool background = step.backfill && step.backfill->background;
+    const char* done = step.step.direction == Direction::kDown ? "reverted" : background ? "recorded" : "applied";
+    reporter.info(fmt::format("{} {} ({})", done, whole_name(step),
+                              took ? duration_text(*took) : "confirmed after reconnecting"));
+  };
+  return observer;
+}
+
+std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable) {
+  return fmt::format(
+      "the connection was lost {} times during step {}, and the step was rolled back each time ({}). Check the "
+      "server's log for the cause, and whether the step closes its own connection",
+      unstable.losses, step, unstable.last.message);
+}
+
+std::string partly_applied_text(const std::string& step) {
+  return "step " + step + " may be partly applied: it runs outside a transaction, and its connection was lost";
+}
+
+std::string unsettled_text(const std::string& step, const std::string& why) {
+  return "the outcome of step " + step + " is unknown (" + why + "); the next syzygy migrate will determine it";
+}
+
+std::string why_all_stages(const Config& config, const migration::MigrationPlan& plan) {
+  if (!config.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
+  if (!plan.held_back.empty()) {
+    return "--pre-deploy applies both stages before " + plan.held_back.front().id.value +
+           ", which old code may lack: " + plan.first_deployment_reason;
+  }
+  return "--pre-deploy applies both stages: " + plan.first_deployment_reason + ", so no old code is running";
+}
+
+std::string deferred_text(const migration::MigrationPlan& plan) {
+  if (plan.held_back.empty()) return "";
+  return fmt::format(", {} deferred to {}", plan.held_back.size(),
+                     plan.plan.stage == PlanStage::kPostDeploy ? "pre-deploy" : "post-deploy");
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,34 @@
+// progress.h - how the applier's progress and endings are shown to the user and sent to the daemon.
+//
+// Shared by `migrate`, break-glass runs and `exec`. The functions that take a Reporter belong to its thread.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "applier/applier.h"
+#include "syzygy/v1/syzygy.pb.h"
+#include "workflow/context.h"
+
+namespace syzygy::workflow {
+
+std::string whole_name(const migration::PlannedStep& step);  // "0042_add_email"
+
+v1::StepProgress to_proto(const std::string& step, std::size_t index, const applier::Progress& progress);
+
+// Reports the progress that belongs in a log. `step` may be empty.
+void report_progress(Reporter& reporter, const std::string& step, const applier::Progress& progress);
+
+// Reports progress, lost connections and applied steps. The arguments must outlive the observer.
+applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan);
+
+std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable);
+std::string partly_applied_text(const std::string& step);
+std::string unsettled_text(const std::string& step, const std::string& why);
+
+// Explains why --pre-deploy also applies post-deploy migrations. Empty if it does not.
+std::string why_all_stages(const Config& config, const migration::MigrationPlan& plan);
+// The end of a run's summary, such as ", 1 deferred to post-deploy". Empty if the plan defers nothing.
+std::string deferred_text(const migration::MigrationPlan& plan);
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,129 @@
+#include "workflow/text/suggested_command.h"
+
+#include <cstdlib>
+
+#include "address/address.h"
+#include "base/name.h"
+#include "base/shell.h"
+#include "base/text.h"
+#include "workflow/text/daemon_text.h"
+#include "workflow/text/region_terms.h"
+
+namespace syzygy::workflow {
+namespace {
+
+std::string database(const std::string& url) {
+  if (!url.empty() && address::redacted(url) == url) return " --database " + for_shell(legible(url));
+  const char* known = std::getenv("SYZYGY_DATABASE");
+  return known != nullptr && url == trim(known) ? "" : " --database URL";
+}
+
+// The command itself may contain a secret.
+std::string password_command(const std::string& command) {
+  const char* known = std::getenv("SYZYGY_PASSWORD_COMMAND");
+  return command.empty() || (known != nullptr && command == trim(known)) ? "" : " --password-command COMMAND";
+}
+
+std::string flag_text(const char* name, const std::string& value, const std::string& usual) {
+  return value == usual ? "" : std::string(" ") + name + " " + for_shell(legible(value));
+}
+
+std::string database_flags(const Config& config) {
+  static const Config kDefault;
+  return (config.database_from_url ? " --database \"$DATABASE_URL\"" : database(config.database)) +
+         password_command(config.password_command) +
+         flag_text("--application", config.application, kDefault.application);
+}
+
+std::string directory_flags(const Config& config) {
+  return flag_text("--dir", config.dir, "") + flag_text("--format", config.format, "");
+}
+
+std::string round_flags(const Config& config) {
+  if (config.local) return " --local";
+  std::string text = flag_text(config.regions.empty() ? "--party" : "--region", config.party, "");
+  std::string regions;
+  for (const std::string& region : config.regions) regions += (regions.empty() ? "" : ",") + region;
+  text += flag_text("--regions", regions, "");
+  if (config.quorum) text += " --quorum " + std::to_string(*config.quorum);
+  for (const std::string& party : config.expect) text += flag_text("--expect", party, "");
+  return text + flag_text("--release", config.release, "");
+}
+
+}  // namespace
+
+std::string daemon_flags(const Config& config) {
+  static const Config kDefault;
+  std::string text;
+  const auto flag = [&](const char* name, const std::string& value, const std::string& usual) {
+    text += flag_text(name, value, usual);
+  };
+  flag("--daemon", config.daemon, kDefault.daemon);
+  flag("--ca-file", config.ca_file, "");
+  flag("--cert-file", config.cert_file, "");
+  flag("--key-file", config.key_file, "");
+  flag("--server-name", config.server_name, "");
+  flag("--token-file", config.token_file, "");
+  if (config.tls && config.ca_file.empty()) text += " --tls";
+  if (config.insecure_token) text += " --insecure-token";
+  return text;
+}
+
+std::string error_text(const Config& config, const Error& error) {
+  if (error.reason == "TARGET_UNKNOWN") {
+    return "target " + legible(config.target) + " not found: no " + party_term(config) +
+           " has joined it and it has no settings. List the known targets with: " +
+           migration::suggest(migration::suggested::kTargetList, command_flags(config));
+  }
+  if (error.reason != "UNAUTHENTICATED" || config.token_file.empty())
+    return complete_daemon_text(config, in_region_terms(config, error.message));
+  return "the daemon rejected the token in " + legible(config.token_file) +
+         ": it is invalid or revoked. Pass a valid token with --token-file";
+}
+
+std::string connection_flags(const Config& config) { return database_flags(config) + daemon_flags(config); }
+
+migration::CommandFlags command_flags(const Config& config) {
+  return {.target = flag_text("--target", config.target, ""),
+          .round = round_flags(config),
+          .database = config.database.empty() ? "" : database_flags(config),
+          .directory = directory_flags(config),
+          .daemon = daemon_flags(config),
+          .reason = " --reason \"...\""};
+}
+
+std::string complete_command(const v1::NextCommand& next, const Config& config) {
+  const auto& words = next.arguments();
+  if (words.empty()) return complete_daemon_command(config, legible(next.command()));
+  std::string text = "syzygy";
+  for (int i = 0; i < words.size(); ++i) {
+    if (words[i] == "--database" && i + 1 < words.size() && words[i + 1] == "URL" && !config.database.empty()) {
+      text += database_flags(config);
+      ++i;
+    } else {
+      text += " " + migration::shell_argument(words[i]);
+    }
+  }
+  return text + daemon_flags(config);
+}
+
+Config config_to_apply(Config config, const v1::Target& target, const std::string& step) {
+  // The name of another party's release would be redefined with this directory's migrations.
+  if (config.release.empty() && !target.running().empty()) config.release = "RELEASE";
+  for (const v1::Round& round : target.rounds()) {
+    const auto& steps = round.plan().steps();
+    if (round.state() != v1::ROUND_STATE_GATHERING || steps.empty() || steps.rbegin()->id() != step) continue;
+    config.expect.assign(round.quorum().roster().begin(), round.quorum().roster().end());
+    config.quorum.reset();
+    if (config.expect.empty()) config.quorum = round.quorum().parties();
+    break;
+  }
+  return config;
+}
+
+std::string rebind_command(const Config& config, const std::string& reason) {
+  return "syzygy target rebind " + for_shell(legible(config.target)) + connection_flags(config) + " --reason " +
+         for_shell(reason);
+}
+
+}  // namespace syzygy::workflow

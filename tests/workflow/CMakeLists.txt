@@ -1,0 +1,1 @@
+syzygy_test(workflow_test LINK syzygy_workflow SOURCES activity_outbox_test.cpp manifest_test.cpp)
