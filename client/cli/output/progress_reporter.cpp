@@ -5,7 +5,7 @@
 
 #include "base/escaping.h"
 #include "base/utf8.h"
-#include "client/cli/output/messages.h"
+#include "workflow/text/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -80,7 +80,7 @@ void ProgressReporter::erase() {
 }
 
 std::string ProgressReporter::waited() const {
-  return duration_text(std::chrono::duration_cast<Duration>(BootClock::now() - since_));
+  return workflow::duration_text(std::chrono::duration_cast<Duration>(BootClock::now() - since_));
 }
 
 }  // namespace syzygy::cli

@@ -12,7 +12,7 @@
 
 #include "base/backoff.h"
 #include "base/process.h"
-#include "client/cli/commands/commands.h"
+#include "client/cli/context.h"
 
 namespace syzygy::cli {
 
