@@ -289,6 +289,12 @@ class Regions(ShopTest):
         self.assertEqual(self.columns(), ["id", "fax", "colour"])
         self.ends(65, self.shop.run("eu", "v2", "migrate", "--post-deploy", "--deployed"))
 
+    def test_a_pipeline_ends_the_vote_even_if_its_plan_is_refused(self):
+        self.amend("v3", "v2", "syzygy withdraw 0002 0003 --reason 'fax is back'")
+        self.ends(65, self.shop.run("eu", "v3", "migrate", "--pre-deploy"), "has applied the earlier text")
+        self.deploy("us", "v2")
+        self.assertEqual(self.columns(), ["id", "fax", "colour"])
+
     def test_a_correction_needs_new_votes_and_a_new_hold(self):
         self.ends(0, self.shop.run("eu", "v2", "presence", "gate", "--pause", "--reason", "test"))
         self.deploy("us", "v2")

@@ -1,7 +1,5 @@
 #include "workflow/run/driver.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <stop_token>

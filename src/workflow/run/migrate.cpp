@@ -116,6 +116,7 @@ Ended coordinate(const Context& context, const MigrateOptions& args, const std::
   NativeRunner runner(context, args, std::move(migrations));
   Ended ended = apply_plan(context, client, runner);
   apply_before_refusal(context, args, client, runner, ended);
+  end_vote_after_refusal(context, *client, runner.migrations(), ended);
   check_deployable(context, args, *client, runner.migrations().directory(), ended);
   record_pipeline(context, *client, ended);
   return ended;

@@ -1,5 +1,6 @@
 #include "workflow/run/regional.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/name.h"
@@ -66,6 +67,17 @@ v1::JoinRequest pre_deploy_visit(const Config& config) {
   request.set_voter_only(true);
   request.set_pre_deploy(true);
   return request;
+}
+
+// Ends the region's vote for the migrations that the directory lacks or withdraws.
+Result<void> narrow_vote(const Context& context, Client& client, const Migrations& migrations) {
+  auto manifest = manifest_of(migrations.directory(), {});
+  if (!manifest) return {};
+  // It names no release, or a second attempt would pass for the region's latest pipeline.
+  v1::JoinRequest request = pre_deploy_visit(context.config);
+  *request.mutable_manifest() = std::move(*manifest);
+  const auto answer = client.join(request, context.call_bound());
+  return answer ? Result<void>{} : std::unexpected(answer.error());
 }
 
 // The result of a run that does not vote, if it does not wait.
@@ -149,13 +161,24 @@ std::expected<v1::Target, Ended> read_target(const Context& context, Client& cli
 std::optional<Ended> end_vote_for_others(const Context& context, Client& client, const v1::Target& target,
                                          const Migrations& migrations) {
   const Config& config = context.config;
-  auto manifest = manifest_of(migrations.directory(), {});
-  if (!manifest || config.release.empty() || !may_be_unseen_rollback(config, target)) return std::nullopt;
-  // It names no release, or a second attempt would pass for the region's latest pipeline.
-  v1::JoinRequest request = pre_deploy_visit(config);
-  *request.mutable_manifest() = std::move(*manifest);
-  const auto answer = client.join(request, context.call_bound());
-  return answer ? std::nullopt : std::optional(daemon_failure(context, answer.error()));
+  if (config.release.empty() || !may_be_unseen_rollback(config, target)) return std::nullopt;
+  const auto narrowed = narrow_vote(context, client, migrations);
+  return narrowed ? std::nullopt : std::optional(daemon_failure(context, narrowed.error()));
+}
+
+void end_vote_after_refusal(const Context& context, Client& client, const Migrations& migrations, const Ended& ended) {
+  const Config& config = context.config;
+  if (!config.pre_deploy || config.regions.empty() || ended.outcome != Outcome::kPlanFailed) return;
+  const auto seen = get_target(client, config.target, context.within(kRecordPipelineWithin));
+  const auto has_voted = [&](const v1::Region& region) {
+    return region.party() == config.party && region.has_voted_at();
+  };
+  if (!seen || std::ranges::none_of(seen->target().regions(), has_voted)) return;
+  if (const auto narrowed = narrow_vote(context, client, migrations); !narrowed) {
+    context.reporter.warn(
+        "could not end the vote of " + legible(config.party) +
+        " for the migrations that this release lacks, so they may still run: " + error_text(config, narrowed.error()));
+  }
 }
 
 std::optional<StepId> last_applicable(const ReadyMigrations& ready, Migrations& migrations) {

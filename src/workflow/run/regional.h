@@ -29,6 +29,9 @@ std::expected<v1::Target, Ended> read_target(const Context& context, Client& cli
 std::optional<Ended> end_vote_for_others(const Context& context, Client& client, const v1::Target& target,
                                          const Migrations& migrations);
 
+// Does the same for a --pre-deploy run whose plan was refused, and which therefore has not joined a round.
+void end_vote_after_refusal(const Context& context, Client& client, const Migrations& migrations, const Ended& ended);
+
 // The last of the ready migrations up to which this directory's plan has nothing else, and overtakes nothing. Changes
 // Migrations::stop_after().
 std::optional<StepId> last_applicable(const ReadyMigrations& ready, Migrations& migrations);
