@@ -285,13 +285,10 @@ class Splits {
                   printable(file.string(), 4096) + " is not a migration of directory " + settings_.dir +
                       " (read in format " + std::string((*format)->name) + "); check --dir and --format");
     }
-    if (has_current_steps(*migration) && answers_of(options_).empty() && args_.answers.empty()) {
-      context_.reporter.info(migration->up.path + ": nothing to split: " + migration->steps_file->path +
-                             " is up to date");
-      return kExitOk;
-    }
+    if (keeps_steps(*migration)) return kExitOk;
     if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
     migration::SplitOptions options = options_;
+    options.writes_steps = writes_steps_;
     const auto schema = schema_before(context_, *migrations, *migration, options.effects);
     if (!schema) return fail(context_, workflow::plan_exit_code(schema.error()), schema.error().message);
     if (const auto losses = migration::losses_of(*migration, *migrations, options); !losses.empty())
@@ -321,6 +318,19 @@ class Splits {
   }
 
  private:
+  // Current steps are written again only for new answers, or to check them against a database. Reports if they stay.
+  [[nodiscard]] bool keeps_steps(const migration::Migration& migration) const {
+    if (!has_current_steps(migration) || !answers_of(options_).empty() || !args_.answers.empty()) return false;
+    const migration::StepsFile& file = *migration.steps_file;
+    const bool checks = !settings_.database.empty();
+    if (checks && file.answers.empty()) return false;
+    context_.reporter.info(
+        migration.up.path + ": nothing to split: " + file.path + " is up to date" +
+        (checks ? ". To check it against the database, repeat its answers: " + file.split_command() + " --database URL"
+                : ""));
+    return true;
+  }
+
   [[nodiscard]] Result<Draft> draft_of(const migration::Format& format,
                                        const std::vector<migration::Migration>& migrations,
                                        const migration::Migration& migration, const migration::Schema& before,

@@ -198,7 +198,8 @@ void warn_of_tool(const Context& context, const migration::Format& format) {
 std::string settle_steps(const migration::StepsFile& file, bool corrected) {
   if (corrected) return "  to write its steps again, run: " + file.split_command() + "\n";
   std::error_code error;  // `check` reports a file that remains
-  return std::filesystem::remove(file.path, error) ? "  removed " + shown(file.path) + "\n" : "";
+  if (!std::filesystem::remove(file.path, error)) return "";
+  return "  removed " + shown(file.path) + "; where its steps have begun, migrate will ask for syzygy abandon first\n";
 }
 
 }  // namespace

@@ -21,6 +21,16 @@ using migration::Migration;
 
 constexpr const char* kRestoredWillRun = "Once restored, it will run in every database where it is still pending.";
 
+using StepStages = std::vector<std::optional<Stage>>;
+
+// Steps are identified by their numbers.
+bool becomes_pre_deploy(const StepStages& before, const StepStages& now) {
+  for (std::size_t i = 0; i < std::min(before.size(), now.size()); ++i) {
+    if (before[i] == Stage::kPostDeploy && now[i] == Stage::kPreDeploy) return true;
+  }
+  return false;
+}
+
 class MergedChecker {
  public:
   MergedChecker(const Config& config, const std::string& base, const BranchFiles& files,
@@ -90,6 +100,13 @@ class MergedChecker {
     return first.baseline || (count > 1 && std::ranges::none_of(merged, is_first)) ? count : 0;
   }
 
+  [[nodiscard]] StepStages stages_of(const std::vector<Migration>& directory, const Migration& migration) const {
+    if (!migration.steps_file || migration.steps_file->refusal) return {stage_in(config_, directory, migration)};
+    StepStages stages;
+    for (const migration::GeneratedStep& step : migration.steps_file->steps) stages.push_back(step.up.stage);
+    return stages;
+  }
+
   void compare_texts(const std::vector<Migration>& merged, const Migration& before, const Migration& now) {
     const bool edited = files_.changed.contains(name_of(before.up));
     if (now.up.cannot_run) {
@@ -102,8 +119,7 @@ class MergedChecker {
               restoring(before) + "), and write a new migration.");
     } else if (!migration::find_amendment(now.up, before.up.content)) {
       add("MERGED_CHANGED", before.up.path, "changes it." + correction_advice(before));
-    } else if (stage_in(config_, merged, before) == Stage::kPostDeploy &&
-               stage_in(config_, *current_, now) == Stage::kPreDeploy) {
+    } else if (becomes_pre_deploy(stages_of(merged, before), stages_of(*current_, now))) {
       add("MERGED_NEEDS_NEW_ID", before.up.path,
           "makes it pre-deploy.\nThe releases that have the post-deploy version could not start once this one is "
           "applied. Copy its SQL to a new migration, delete this file, and run: " +

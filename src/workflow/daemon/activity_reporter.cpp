@@ -1,8 +1,6 @@
 #include "workflow/daemon/activity_reporter.h"
 
 #include <google/protobuf/util/time_util.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <condition_variable>
 #include <csignal>

@@ -159,10 +159,12 @@ migration::ProjectSchemas schemas_for(const Context& context, const migration::P
 std::optional<Error> refuses_orphans(const std::vector<migration::OrphanedSteps>& orphans,
                                      const std::vector<migration::AppliedStep>& applied) {
   for (const migration::OrphanedSteps& orphan : orphans) {
-    const auto is_its_migration = [&](const migration::AppliedStep& row) {
-      return row.content.starts_with(orphan.source) || migration::is_step_of(row.content, orphan.source);
+    const auto completes_it = [&](const migration::AppliedStep& row) {
+      const auto step = migration::read_step_checksum(row.content);
+      if (!step) return row.content.starts_with(orphan.source);
+      return orphan.source.starts_with(step->source) && step->number == step->count;
     };
-    if (std::ranges::none_of(applied, is_its_migration)) return orphan.error;
+    if (std::ranges::none_of(applied, completes_it)) return orphan.error;
   }
   return std::nullopt;
 }
