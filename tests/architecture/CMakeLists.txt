@@ -5,3 +5,6 @@ set_tests_properties(architecture_test PROPERTIES TIMEOUT 60 LABELS unit)
 
 add_test(NAME messages_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/messages_test.py)
 set_tests_properties(messages_test PROPERTIES TIMEOUT 60 LABELS unit)
+
+add_test(NAME token_scans_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/token_scans_test.py)
+set_tests_properties(token_scans_test PROPERTIES TIMEOUT 60 LABELS unit)
