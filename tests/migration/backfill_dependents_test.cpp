@@ -17,24 +17,24 @@ namespace {
 class Overtaking : public testing::Test {
  protected:
   void queue(const std::string& schema, const std::string& backfill, Dialect dialect = Dialect::kPostgres) {
-    definitions_ = Definitions(dialect);
+    definitions_ = DependencyGraph(dialect);
     const std::vector<Statement> statements = split_statements(dialect, schema, "schema.sql").value();
-    for (const Statement& statement : statements) definitions_.add(statement.text);
+    for (const Statement& statement : statements) definitions_.read(statement.text);
     dependents_ = {};
     dependents_.add(StepId{"2"}, backfill, {"id"}, definitions_);
   }
 
   // "" if the migration may run.
   [[nodiscard]] std::string why_held(const std::string& text) const {
-    const Dialect dialect = definitions_.dialect();
+    const Dialect dialect = definitions_.dialect;
     Migration migration;
     migration.id = StepId{"3"};
     migration.depends = read_markers(dialect, text, "later.sql").value().depends;
     const std::vector<Statement> statements = split_statements(dialect, text, "later.sql").value();
-    Definitions by_then = definitions_;
+    DependencyGraph by_then = definitions_;
     std::vector<Analysis> analyses;
     for (const Statement& statement : statements) {
-      by_then.add(statement.text);
+      by_then.read(statement.text);
       analyses.push_back(analyze_statement(dialect, statement.text));
     }
     const auto dependency = dependents_.find(migration, statements, analyses, by_then);
@@ -49,7 +49,7 @@ class Overtaking : public testing::Test {
   }
 
  private:
-  Definitions definitions_{Dialect::kPostgres};
+  DependencyGraph definitions_{Dialect::kPostgres};
   BackfillDependents dependents_;
 };
 

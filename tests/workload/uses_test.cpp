@@ -2,11 +2,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "workload/dependents.h"
+#include "workload/removal_uses.h"
 
 namespace syzygy::workload {
 namespace {
 
+using migration::DependencyGraph;
+using migration::graph::Definition;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
@@ -66,28 +68,29 @@ TEST(Removals, RefuseWhatCannotBeNamed) {
       plan_of({"DO $$ BEGIN EXECUTE now(); RAISE 'cannot drop column a' USING HINT = 'Drop it first'; END $$"}));
 }
 
-ObjectCatalog shop_catalog() {
-  ObjectCatalog catalog;
+DependencyGraph shop_catalog() {
+  using enum Definition::Kind;
+  DependencyGraph catalog(migration::Dialect::kPostgres);
   catalog.columns = {{"orders", {"id", "note", "total"}}, {"customers", {"id", "note"}}, {"orders_1", {}}};
-  catalog.views["notes"].relations = {"orders"};
-  catalog.views["notes"].columns = {{"orders", "note"}};
-  catalog.views["shown"].routines = {"outer_note"};
-  catalog.routines["note_of"].body = words_of("BEGIN EXECUTE 'SELECT note FROM orders'; END");
-  catalog.routines["outer_note"].body = words_of("SELECT note_of(1)");
-  catalog.routines["totals"].body = words_of("SELECT count(*), sum(total * 2) FROM orders");
-  catalog.routines["trim_note"].body = words_of("BEGIN NEW.note := trim(NEW.note); RETURN NEW; END");
-  catalog.members = {{NameKind::kRelation, "orders", NameKind::kRelation, "orders_1"},
-                     {NameKind::kSchema, "old", NameKind::kRelation, "customers"}};
+  catalog.add("notes", {.kind = kView, .bound = {.relations = {"orders"}, .columns = {{"orders", "note"}}}});
+  catalog.add("shown", {.kind = kView, .bound = {.routines = {"outer_note"}}});
+  catalog.add("note_of", {.kind = kRoutine, .body = "BEGIN EXECUTE 'SELECT note FROM orders'; END"});
+  catalog.add("outer_note", {.kind = kRoutine, .body = "SELECT note_of(1)"});
+  catalog.add("totals", {.kind = kRoutine, .body = "SELECT count(*), sum(total * 2) FROM orders"});
+  catalog.add("trim_note", {.kind = kRoutine, .body = "BEGIN NEW.note := trim(NEW.note); RETURN NEW; END"});
+  catalog.children["orders"] = {"orders_1"};
+  catalog.schemas["old"].relations = {"customers"};
   return catalog;
 }
 
 // How the statement uses the last removal of the script.
-std::string route_of(const std::string& script, const char* statement, const ObjectCatalog& catalog = shop_catalog()) {
+std::string route_of(const std::string& script, const char* statement,
+                     const DependencyGraph& catalog = shop_catalog()) {
   const StepRemovals step = plan_of({script}).value().steps.at(0);
-  const Dependents dependents(step.removals.back(), step.redefined, catalog);
+  const RemovalUses uses(step.removals.back(), step.redefined, catalog);
   const Mentions mentions = mentions_of(statement);
-  if (const auto route = dependents.used_by(mentions)) return route->empty() ? "directly" : *route;
-  return dependents.may_be_renamed_in(mentions, catalog, {"scratch"}) ? "unknown" : "not";
+  if (const auto route = uses.used_by(mentions)) return route->empty() ? "directly" : *route;
+  return uses.may_be_renamed_in(mentions, catalog, {"scratch"}) ? "unknown" : "not";
 }
 
 constexpr const char* kDropNote = "ALTER TABLE orders DROP note";
@@ -122,19 +125,13 @@ TEST(Uses, ThroughTheAliasOfAJoin) {
 }
 
 TEST(Uses, OfDerivedColumns) {
-  using Link = ObjectCatalog::Derived::Link;
-  ObjectCatalog catalog = shop_catalog();
+  DependencyGraph catalog = shop_catalog();
   catalog.columns["orders"].insert({"size", "addr"});
-  Mentions expression;
-  expression.relations.insert("orders");
-  expression.columns.insert({"orders", "note"});
-  expression.routines.insert("size_of");
-  Mentions type;
-  type.relations.insert("address");
-  type.columns.insert({"address", ""});
-  catalog.derived.push_back({"orders", "size", Link::kCascade, expression});
-  catalog.derived.push_back({"orders", "addr", Link::kType, type});
-  catalog.members.push_back({NameKind::kSchema, "old", NameKind::kRelation, "address"});
+  catalog.add("orders", {.kind = Definition::Kind::kGeneratedColumn,
+                         .name = "size",
+                         .bound = {.relations = {"orders"}, .routines = {"size_of"}, .columns = {{"orders", "note"}}}});
+  catalog.add("orders", {.kind = Definition::Kind::kColumn, .name = "addr", .bound = {.types = {"address"}}});
+  catalog.schemas["old"].relations.insert("address");
 
   for (const char* script : {"ALTER TABLE orders DROP note CASCADE", "DROP FUNCTION size_of CASCADE"}) {
     EXPECT_EQ(route_of(script, "SELECT size FROM orders", catalog), "column orders.size") << script;
@@ -151,6 +148,18 @@ TEST(Uses, OfDerivedColumns) {
   }
 }
 
+TEST(Uses, OfAColumnThatPostgres14DropsWithoutCascade) {
+  DependencyGraph catalog = shop_catalog();
+  catalog.add("orders", {.kind = Definition::Kind::kGeneratedColumn,
+                         .name = "total",
+                         .bound = {.relations = {"orders"}, .routines = {"size_of"}, .columns = {{"orders", "note"}}},
+                         .drops_with_inputs = true});
+  for (const char* script : {kDropNote, "DROP FUNCTION size_of"}) {
+    EXPECT_EQ(route_of(script, "SELECT total FROM orders", catalog), "column orders.total") << script;
+  }
+  EXPECT_EQ(route_of("ALTER TABLE orders RENAME note TO n", "SELECT total FROM orders", catalog), "not");
+}
+
 TEST(Uses, ThroughOtherObjects) {
   EXPECT_EQ(route_of(kDropNote, "SELECT 1 FROM notes"), "view notes");
   EXPECT_EQ(route_of(kDropNote, "SELECT outer_note()"), "function outer_note");
@@ -161,15 +170,15 @@ TEST(Uses, ThroughOtherObjects) {
 }
 
 TEST(Uses, OfARenameAreFollowedByViewsButNotByBodies) {
-  ObjectCatalog catalog = shop_catalog();
+  DependencyGraph catalog = shop_catalog();
   catalog.columns["notes"] = {"note"};
   EXPECT_EQ(route_of("ALTER TABLE orders RENAME note TO n", "SELECT note FROM notes", catalog), "not");
   EXPECT_EQ(route_of("ALTER TABLE orders RENAME note TO n", "SELECT 1 FROM shown", catalog), "view shown");
 }
 
 TEST(Uses, EndWithTheDefinitionsThatThePlanReplaces) {
-  ObjectCatalog catalog = shop_catalog();
-  catalog.triggers = {{"trim", "orders", "trim_note"}};
+  DependencyGraph catalog = shop_catalog();
+  catalog.read("CREATE TRIGGER trim BEFORE UPDATE ON orders EXECUTE FUNCTION trim_note()");
   const std::string drop = std::string(";") + kDropNote;
   EXPECT_EQ(route_of(drop, "UPDATE orders SET total = $1", catalog), "trigger trim on orders");
   EXPECT_EQ(route_of(drop, "SELECT total FROM orders", catalog), "not");

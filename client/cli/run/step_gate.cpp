@@ -41,12 +41,13 @@ bool can_yield(const migration::PlannedStep& step, const applier::Progress& prog
   return step.step.atomic && (progress.kind == Kind::kLockTimeout || progress.kind == Kind::kBlocked);
 }
 
-migration::Definitions definitions_of(migration::Dialect dialect, std::span<const migration::Migration> migrations) {
-  migration::Definitions definitions(dialect);
+migration::DependencyGraph definitions_of(migration::Dialect dialect,
+                                          std::span<const migration::Migration> migrations) {
+  migration::DependencyGraph definitions(dialect);
   for (const migration::Migration& migration : migrations) {
     const auto statements = migration::statements_of(dialect, migration.up);
     if (!statements) continue;
-    for (const migration::Statement& statement : *statements) definitions.add(statement.text);
+    for (const migration::Statement& statement : *statements) definitions.read(statement.text);
   }
   return definitions;
 }
@@ -89,7 +90,7 @@ std::vector<StepId> GatedTarget::backfills_before(const migration::PlannedStep& 
   std::vector<StepId> found;
   if (own == nullptr || step.step.direction == Direction::kDown) return found;
   const migration::Dialect dialect = dialect_of(context_.settings);
-  std::optional<migration::Definitions> definitions;
+  std::optional<migration::DependencyGraph> definitions;
   for (const migration::Migration& earlier : std::span(directory_.data(), own) | std::views::reverse) {
     if (!earlier.up.backfill || found.size() == kAfterBackfillsMax) continue;
     const auto statements = migration::statements_of(dialect, earlier.up);

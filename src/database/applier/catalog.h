@@ -4,7 +4,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "applier/target_session.h"
 
@@ -14,7 +13,7 @@ class CatalogReader {
  public:
   explicit CatalogReader(TargetSession& session) : session_(session) {}
 
-  Result<std::vector<std::string>> definitions();
+  Result<migration::DependencyGraph> definitions();
   Result<std::string> default_schema();
 
  private:

@@ -49,7 +49,7 @@ class GuardedTarget final : public Target {
   Result<std::vector<history::HistoryEntry>> history() override { return reader_.history(); }
   Result<std::vector<history::AuditEntry>> audit() override { return reader_.audit(); }
 
-  Result<std::vector<std::string>> definitions() override { return catalog_.definitions(); }
+  Result<migration::DependencyGraph> definitions() override { return catalog_.definitions(); }
   Result<std::string> default_schema() override { return catalog_.default_schema(); }
 
   Result<void> note_local_steps(const std::vector<migration::PlannedStep>& steps) override {

@@ -7,7 +7,7 @@
 #include "applier/repeat.h"
 #include "db/quote.h"
 #include "migration/effects/effects.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/graph/code.h"
 
 namespace syzygy::applier {
 namespace {
@@ -24,9 +24,8 @@ bool sets(const migration::PlannedStep& step, std::size_t index, std::initialize
 }
 
 bool begins_with(const migration::PlannedStep& step, std::size_t index, std::string_view word) {
-  if (index >= step.statements.size()) return false;
-  const auto first = migration::Lexer(migration::Dialect::kPostgres, step.statements[index].text).next_visible();
-  return first && first->is(word);
+  return index < step.statements.size() &&
+         migration::graph::begins_with(migration::Dialect::kPostgres, step.statements[index].text, {word});
 }
 
 }  // namespace

@@ -252,7 +252,7 @@ class Target : public StepTarget {
   virtual Result<std::vector<history::HistoryEntry>> history() = 0;
   virtual Result<std::vector<history::AuditEntry>> audit() = 0;
   // For PlanRequest::definitions.
-  virtual Result<std::vector<std::string>> definitions() = 0;
+  virtual Result<migration::DependencyGraph> definitions() = 0;
   // The schema of a migration's unqualified objects; "" if none in the search path exists.
   virtual Result<std::string> default_schema() = 0;
 

@@ -9,12 +9,12 @@ add_custom_target(shared_sql_files DEPENDS ${embedded})
 add_dependencies(generated shared_sql_files)
 
 syzygy_library(syzygy_db driver.cpp pacing.cpp quote.cpp shared_sql.cpp table_locks.cpp ${embedded})
-target_link_libraries(syzygy_db PUBLIC syzygy_base syzygy_migration_effects syzygy_migration_rules)
+target_link_libraries(syzygy_db PUBLIC syzygy_base syzygy_migration_effects syzygy_migration_graph syzygy_migration_rules)
 
 syzygy_library(syzygy_db_postgres
   postgres/advice.cpp postgres/split_support.cpp postgres/backfilling.cpp postgres/connect.cpp postgres/ddl_guard.cpp postgres/doctor.cpp postgres/driver.cpp postgres/estimate.cpp
   postgres/legacy_swap.cpp postgres/locks.cpp postgres/message.cpp postgres/password_command.cpp postgres/recovery.cpp postgres/session.cpp
-  postgres/transactions.cpp postgres/visibility.cpp postgres/watch.cpp postgres/definitions.cpp postgres/create_database.cpp postgres/dependents.cpp
+  postgres/transactions.cpp postgres/visibility.cpp postgres/watch.cpp postgres/dependency_graph.cpp postgres/create_database.cpp postgres/dependents.cpp
   postgres/error_class.cpp)
 target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt PkgConfig::PQ Threads::Threads)
 

@@ -70,9 +70,8 @@ class Catalog {
   virtual Sql<bool> has_table(const std::string& table) = 0;
   // The objects that belong neither to the system, to an extension nor to Syzygy.
   virtual Sql<std::vector<migration::ExistingObject>> existing_objects() = 0;
-  // A query for the views, routines, triggers, foreign keys and the like, as a CREATE or ALTER statement in each row.
-  // The statements have the names that an object uses, and need not be valid SQL.
-  [[nodiscard]] virtual Query definitions() const = 0;
+  // Locks no table of the application, so a running migration does not delay it.
+  virtual Sql<migration::DependencyGraph> dependency_graph() = 0;
   // A query for the schema in which this session creates unqualified objects; "" if there is none.
   [[nodiscard]] virtual Query default_schema() const = 0;
 };

@@ -1,12 +1,10 @@
 #include "workload/removals.h"
 
-#include <algorithm>
-#include <initializer_list>
 #include <optional>
 #include <tuple>
 
 #include "migration/effects/effects.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/graph/code.h"
 #include "workload/mentions.h"
 
 namespace syzygy::workload {
@@ -32,58 +30,6 @@ std::optional<NameKind> name_kind(migration::ObjectKind kind) {
   }
 }
 
-bool is_among(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
-}
-
-// Whether the SQL drops or renames a kind of object that statements name. If it `may_be_prose`, as a message for RAISE
-// may, a sentence is skipped unless it begins like such a statement or like a part of one.
-bool spells_removal(std::string_view sql, bool may_be_prose) {
-  migration::Lexer lexer(migration::Dialect::kPostgres, sql);
-  bool first = true;
-  bool prose = false;
-  while (const auto token = lexer.next_visible()) {
-    const bool removes = is_among(*token, {"DROP", "RENAME"});
-    const migration::Lexeme what = removes ? lexer.next_visible().value_or(migration::Lexeme{}) : *token;
-    if (first) {
-      prose = may_be_prose && what.kind == migration::LexemeKind::kWord &&
-              !(removes ? is_among(what, {"AGGREGATE", "COLUMN", "DOMAIN", "EXTENSION", "FOREIGN", "FUNCTION", "IF",
-                                          "MATERIALIZED", "OWNED", "PROCEDURE", "ROUTINE", "SCHEMA", "SEQUENCE",
-                                          "TABLE", "TO", "TYPE", "VIEW"})
-                        : what.is("ALTER"));
-    }
-    first = token->kind == migration::LexemeKind::kSemicolon;
-    if (removes && !prose &&
-        !is_among(what, {"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY", "INDEX", "NOT", "POLICY", "TRIGGER"})) {
-      return true;
-    }
-  }
-  return false;
-}
-
-std::vector<std::string> strings_in(std::string_view sql) {
-  std::vector<std::string> values;
-  migration::Lexer lexer(migration::Dialect::kPostgres, sql);
-  while (const auto token = lexer.next_visible()) {
-    if (token->kind != migration::LexemeKind::kString) continue;
-    // string_value() does not decode E'...', which is read as written.
-    values.push_back(migration::string_value(*token).value_or(std::string(token->text.substr(2))));
-  }
-  return values;
-}
-
-// Looks at the strings in the statement's body, which may be executed, and if it is `unread`, also at the rest.
-bool hides_removal(std::string_view statement, bool unread) {
-  if (unread && spells_removal(statement, false)) return true;
-  for (const std::string& body : strings_in(statement)) {
-    if (unread && spells_removal(body, false)) return true;
-    for (const std::string& text : strings_in(body)) {
-      if (spells_removal(text, true)) return true;
-    }
-  }
-  return false;
-}
-
 // Why the action may remove something that it does not name; empty if it cannot.
 std::string why_uncheckable(const migration::Action& action, std::string_view statement) {
   if (action.is<migration::op::Drop>()) {
@@ -99,7 +45,7 @@ std::string why_uncheckable(const migration::Action& action, std::string_view st
   const bool unread = action.is<migration::op::Unknown>() ||
                       (code != nullptr && (code->reason == kUnparsedBody || code->reason == kUnparsedStatement ||
                                            code->reason == kOtherLanguage));
-  if ((dynamic || unread) && hides_removal(statement, unread)) {
+  if ((dynamic || unread) && migration::graph::hides_removal(statement, unread)) {
     return "it contains DROP or RENAME in SQL that cannot be analysed. Write that as a plain statement";
   }
   return "";

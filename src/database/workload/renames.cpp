@@ -38,7 +38,7 @@ void add_later_name(const Rename& rename, Mentions& mentions) {
   }
   const bool of_relation = rename.kind == Rename::Kind::kRelation;
   if (of_relation && mentions.relations.contains(rename.from)) mentions.relations.insert(rename.to);
-  std::set<ColumnMention> added;
+  std::set<migration::graph::ColumnUse> added;
   for (const auto& [relation, column] : mentions.columns) {
     if (of_relation && relation == rename.from) added.insert({rename.to, column});
     if (!of_relation && column == rename.from) added.insert({relation, rename.to});

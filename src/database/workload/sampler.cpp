@@ -3,15 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "workload/catalog.h"
 #include "workload/scrub.h"
 
 namespace syzygy::workload {
 namespace {
 
-std::optional<Use> use_among(const std::vector<Dependents>& removals, const Mentions& mentions) {
-  for (const Dependents& dependents : removals) {
-    if (auto route = dependents.used_by(mentions)) return Use{dependents.removal().description, std::move(*route)};
+std::optional<Use> use_among(const std::vector<RemovalUses>& removals, const Mentions& mentions) {
+  for (const RemovalUses& uses : removals) {
+    if (auto route = uses.used_by(mentions)) return Use{uses.removal().description, std::move(*route)};
   }
   return std::nullopt;
 }
@@ -74,11 +73,12 @@ Result<StatisticsReading> UsageSampler::read(Server& server) {
 }
 
 Result<void> UsageSampler::read_catalog(const PlanRemovals& plan) {
-  auto catalog = read_object_catalog(servers_.front().statistics.driver());
-  if (!catalog) return std::unexpected(catalog.error());
-  dependents_.clear();
+  db::Driver& db = servers_.front().statistics.driver();
+  auto catalog = db.dependency_graph();
+  if (!catalog) return std::unexpected(db::to_error(catalog.error(), db, "read the catalog"));
+  uses_.clear();
   for (const StepRemovals& step : plan.steps) {
-    std::vector<Dependents>& of_step = dependents_.emplace_back();
+    std::vector<RemovalUses>& of_step = uses_.emplace_back();
     for (const Removal& removal : step.removals) of_step.emplace_back(removal, step.redefined, *catalog);
   }
   catalog_ = std::move(*catalog);
@@ -98,13 +98,13 @@ void UsageSampler::add_entries(Server& server, const StatisticsReading& reading,
     const bool may_be_outdated = text.predates_watch && entry.top_level;
     Mentions today = text.called && !plan.renames.empty() ? text.mentions : Mentions{};
     const bool renamed = add_later_names(plan.renames, text.recorded, today);
-    const auto is_unidentified = [&](const Dependents& dependents) {
-      return text.label.empty() || (renamed && dependents.used_by(today)) ||
-             (may_be_outdated && dependents.may_be_renamed_in(text.mentions, *catalog_, temporary));
+    const auto is_unidentified = [&](const RemovalUses& uses) {
+      return text.label.empty() || (renamed && uses.used_by(today)) ||
+             (may_be_outdated && uses.may_be_renamed_in(text.mentions, *catalog_, temporary));
     };
     for (std::size_t step = 0; step < samples.size(); ++step) {
       ServerSample& sample = samples[step].servers.back();
-      const std::vector<Dependents>& removals = dependents_[step];
+      const std::vector<RemovalUses>& removals = uses_[step];
       if (auto use = own ? std::nullopt : use_among(removals, text.mentions)) {
         sample.counted[key] = counted_as(std::move(*use), text.label, entry, reading);
         text.was_counted = true;
@@ -123,7 +123,7 @@ void UsageSampler::add_sessions(const StatisticsReading& reading, std::vector<Sa
   for (const SessionStatement& session : reading.sessions) {
     const Mentions mentions = mentions_of_session(session);
     for (std::size_t step = 0; step < samples.size() && !mentions.internal; ++step) {
-      auto use = use_among(dependents_[step], mentions);
+      auto use = use_among(uses_[step], mentions);
       if (!use) continue;
       use->statement = scrubbed_label(session.text);
       use->role = session.role;

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "workload/dependents.h"
+#include "workload/removal_uses.h"
 #include "workload/removals.h"
 #include "workload/statistics.h"
 #include "workload/window.h"
@@ -51,8 +51,8 @@ class UsageSampler {
   void add_sessions(const StatisticsReading& reading, std::vector<Sample>& samples) const;
 
   std::vector<Server> servers_;  // the primary first
-  std::optional<ObjectCatalog> catalog_;
-  std::vector<std::vector<Dependents>> dependents_;  // by step and removal
+  std::optional<migration::DependencyGraph> catalog_;
+  std::vector<std::vector<RemovalUses>> uses_;  // by step and removal
 };
 
 }  // namespace syzygy::workload

@@ -6,8 +6,7 @@
 #include "base/name.h"
 #include "migration/effects/effects.h"
 #include "migration/sql/batched_statement.h"
-#include "migration/sql/references.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/graph/code.h"
 #include "migration/sql/visit.h"
 
 namespace syzygy::migration {
@@ -33,7 +32,7 @@ bool copies_rows(Dialect dialect, std::string_view statement, const Action& acti
 class BackfillDependents::Conflicts {
  public:
   // `assume_worst`: the backfill may use anything, because a part of its code is unknown.
-  Conflicts(const Entry& backfill, const Definitions& definitions, bool assume_worst)
+  Conflicts(const Entry& backfill, const DependencyGraph& definitions, bool assume_worst)
       : backfill_(backfill), ours_(backfill.reach), definitions_(definitions), assume_worst_(assume_worst) {}
 
   // The statement would break the backfill, or fail on the rows that it has not reached.
@@ -51,7 +50,7 @@ class BackfillDependents::Conflicts {
       if (std::string why = by_definition(statement, action); !why.empty()) return why;
     }
     const auto runs = [&](const Action& action) {
-      return runs_code(action) || copies_rows(definitions_.dialect(), statement, action);
+      return runs_code(action) || copies_rows(dialect_, statement, action);
     };
     if (std::ranges::none_of(analysis.actions, runs)) return "";
     const Reach theirs = reach_of(statement, definitions_);
@@ -68,7 +67,7 @@ class BackfillDependents::Conflicts {
     const ObjectName& object = action.object;
     if (belongs_to_table(object.kind) || (object.kind == ObjectKind::kIndex && !action.is<op::CreateIndex>()))
       return "";
-    const Effects its = at_least(effects(action, definitions_.dialect()));
+    const Effects its = at_least(effects(action, dialect_));
     if (!its.removes.empty()) {
       const bool of_column =
           !its.removes.front().column.empty() && (object.kind == ObjectKind::kTable || action.is<op::DropColumn>());
@@ -146,13 +145,14 @@ class BackfillDependents::Conflicts {
     if (belongs_to_table(object.kind)) return changes(action.on) ? uses_text(action.on.name) : "";
     if (replaces(action)) return by_object_change(object);
     if (action.is<op::CreateChildTable>() && uses(action.other)) return uses_text(action.other.name);
-    if (assume_worst_ && copies_rows(definitions_.dialect(), statement, action)) return "it reads rows";
+    if (assume_worst_ && copies_rows(dialect_, statement, action)) return "it reads rows";
     // An overload, or the same name earlier in the search path, can take the place of what the backfill uses.
     const bool competes = object.kind == ObjectKind::kFunction
                               ? ours_.routines.contains(object.name)
                               : !action.if_exists && ours_.relations.contains(object.name);
     if (competes) return "it creates another " + legible(describe(object));
-    if (TokenList(definitions_.dialect(), statement).is_any(1, {"CAST", "OPERATOR"})) {
+    if (graph::begins_with(dialect_, statement, {"CREATE", "CAST"}) ||
+        graph::begins_with(dialect_, statement, {"CREATE", "OPERATOR"})) {
       return "it creates a cast or operator";
     }
     return object.kind == ObjectKind::kTable ? by_new_constraints(statement, action) : "";
@@ -160,9 +160,7 @@ class BackfillDependents::Conflicts {
 
   // Those that come with a new table or column. The backfill could violate them, or cascade through them.
   [[nodiscard]] std::string by_new_constraints(std::string_view statement, const Action& action) const {
-    const auto names_assigned = [&] {
-      return intersects(ours_.assigned, references_of(definitions_.dialect(), statement).words);
-    };
+    const auto names_assigned = [&] { return intersects(ours_.assigned, references_of(dialect_, statement).words); };
     for (const Action& part : parts_of(action)) {
       const ObjectName& table = constraint_kind(part) == ConstraintKind::kForeignKey ? part.other : action.object;
       const auto change = ours_.changed.find(table.name);
@@ -178,13 +176,13 @@ class BackfillDependents::Conflicts {
   // The analysis does not name the object of ALTER SEQUENCE, ALTER EXTENSION and the like.
   [[nodiscard]] std::string by_other_change(std::string_view statement, const Action& action) const {
     if (action.object.kind == ObjectKind::kFunction) return by_object_change(action.object);
-    const TokenList tokens(definitions_.dialect(), statement);
-    if (action.object.kind != ObjectKind::kNone || tokens[0].is("COMMENT")) return "";
-    return tokens[1].is("EXTENSION") ? "it changes an extension" : by_shared_object(statement);
+    if (action.object.kind != ObjectKind::kNone || graph::begins_with(dialect_, statement, {"COMMENT"})) return "";
+    return graph::begins_with(dialect_, statement, {"ALTER", "EXTENSION"}) ? "it changes an extension"
+                                                                           : by_shared_object(statement);
   }
 
   [[nodiscard]] std::string by_shared_object(std::string_view statement) const {
-    Reach theirs = reach_of(statement, Definitions(definitions_.dialect()));
+    Reach theirs = reach_of(statement, DependencyGraph(dialect_));
     theirs.objects.merge(theirs.columns);
     const auto shared = std::ranges::find_if(theirs.objects, [&](const std::string& name) {
       return ours_.objects.contains(name) || ours_.relations.contains(name);
@@ -224,7 +222,7 @@ class BackfillDependents::Conflicts {
     return "";
   }
 
-  static bool is_visible(const std::string& table, RowChanges how, const Reach& writer, const Reach& reader) {
+  static bool is_visible(const std::string& table, graph::RowChanges how, const Reach& writer, const Reach& reader) {
     const bool reads_column = reader.all_columns || intersects(writer.assigned, reader.columns);
     return reader.relations.contains(table) && (how.inserts || how.deletes || (how.updates && reads_column));
   }
@@ -257,7 +255,7 @@ class BackfillDependents::Conflicts {
   [[nodiscard]] std::string by_constraint(const ObjectName& table, std::span<const std::string> columns) const {
     if (!changes(table)) return "";
     if (assume_worst_) return constraint_text(table);
-    const RowChanges how = ours_.changed.at(table.name);
+    const graph::RowChanges how = ours_.changed.at(table.name);
     const auto written = [&](const std::string& column) { return column.empty() || ours_.assigned.contains(column); };
     const bool affected = how.inserts || how.deletes || columns.empty() || std::ranges::any_of(columns, written);
     return affected ? constraint_text(table) : "";
@@ -270,13 +268,14 @@ class BackfillDependents::Conflicts {
 
   const Entry& backfill_;
   const Reach& ours_;
-  const Definitions& definitions_;
+  const DependencyGraph& definitions_;
+  Dialect dialect_ = definitions_.dialect;
   bool assume_worst_;
 };
 
 void BackfillDependents::add(const StepId& id, std::string_view statement, const std::vector<std::string>& key,
-                             const Definitions& definitions) {
-  const auto batched = read_batched(definitions.dialect(), statement);
+                             const DependencyGraph& definitions) {
+  const auto batched = read_batched(definitions.dialect, statement);
   if (!batched) return;
   Reach reach = reach_of(statement, definitions);
   reach.columns.insert(key.begin(), key.end());
@@ -286,7 +285,7 @@ void BackfillDependents::add(const StepId& id, std::string_view statement, const
 std::optional<BackfillDependents::Dependency> BackfillDependents::find(const Migration& migration,
                                                                        std::span<const Statement> statements,
                                                                        std::span<const Analysis> analyses,
-                                                                       const Definitions& definitions) const {
+                                                                       const DependencyGraph& definitions) const {
   for (const Entry& backfill : backfills_) {
     if (same_id(backfill.id, migration.id)) continue;
     const auto is_it = [&](const StepId& id) { return same_id(id, backfill.id); };

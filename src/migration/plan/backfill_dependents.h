@@ -21,7 +21,7 @@ class BackfillDependents {
  public:
   // `key` is empty if the database has not chosen one yet. `definitions` describe the schema on which it runs.
   void add(const StepId& id, std::string_view statement, const std::vector<std::string>& key,
-           const Definitions& definitions);
+           const DependencyGraph& definitions);
 
   struct Dependency {
     StepId backfill;
@@ -31,7 +31,7 @@ class BackfillDependents {
   // and constraints.
   [[nodiscard]] std::optional<Dependency> find(const Migration& migration, std::span<const Statement> statements,
                                                std::span<const Analysis> analyses,
-                                               const Definitions& definitions) const;
+                                               const DependencyGraph& definitions) const;
 
  private:
   class Conflicts;

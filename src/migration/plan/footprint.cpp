@@ -4,7 +4,7 @@
 #include <string_view>
 #include <unordered_set>
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/graph/code.h"
 #include "migration/sql/split_output.h"
 #include "migration/sql/visit.h"
 
@@ -491,10 +491,8 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
     if (dialect != Dialect::kSqlite || i >= statements.size()) continue;
     // SQLite statements are read from tokens, not from a tree, so any word may be a table name.
     const bool alters = analyses[i].actions.front().is<op::AddColumn, op::DropColumn>();
-    Lexer lexer(dialect, statements[i].text);
-    while (const auto token = lexer.next_visible()) {
-      if (token->kind != LexemeKind::kWord && token->kind != LexemeKind::kQuotedName) continue;
-      const ObjectName word{ObjectKind::kTable, "", name_of(dialect, *token)};
+    for (const std::string& name : graph::names_in(dialect, statements[i].text)) {
+      const ObjectName word{ObjectKind::kTable, "", name};
       if (alters) {
         tracks.need(kItself, word);
       } else {

@@ -24,7 +24,7 @@ class ForwardPlanner {
         history_(history),
         request_(request),
         stage_(request.stage),
-        definitions_(request.dialect),
+        definitions_(request.definitions.value_or(DependencyGraph(request.dialect))),
         result_(result) {}
 
   Result<void> plan(const std::vector<AppliedStep>& applied) {
@@ -56,7 +56,7 @@ class ForwardPlanner {
   void note_backfills(const std::vector<AppliedStep>& applied) {
     if (!request_.backfills) return;
     may_wait_ = may_wait_for_backfill(migrations_, applied, *request_.backfills);
-    if (may_wait_) read_definitions(applied);
+    if (may_wait_ && !request_.definitions) read_definitions(applied);
     for (const IncompleteBackfill& backfill : *request_.backfills) {
       const StepId& id = backfill.step.id;
       const Migration* file = history_.order().find(id);
@@ -67,10 +67,6 @@ class ForwardPlanner {
   }
 
   void read_definitions(const std::vector<AppliedStep>& applied) {
-    if (request_.definitions) {
-      for (const std::string& statement : *request_.definitions) definitions_.add(statement);
-      return;
-    }
     std::set<StepId, IdOrder> ids;
     for (const AppliedStep& step : applied) ids.insert(step.id);
     for (const Migration& migration : migrations_) {
@@ -79,8 +75,8 @@ class ForwardPlanner {
     }
   }
 
-  static void define(const std::vector<Statement>& statements, Definitions& definitions) {
-    for (const Statement& statement : statements) definitions.add(statement.text);
+  static void define(const std::vector<Statement>& statements, DependencyGraph& definitions) {
+    for (const Statement& statement : statements) definitions.read(statement.text);
   }
 
   struct Pending {
@@ -335,7 +331,7 @@ class ForwardPlanner {
     if (!result_.first_deployment_reason.empty()) {
       BackfillDependents of_this;
       of_this.add(step.step.id, statement, step.backfill->by, definitions_);
-      Definitions by_then = definitions_;
+      DependencyGraph by_then = definitions_;
       return std::ranges::none_of(later, [&](const Pending& one) {
         define(one.read.statements, by_then);
         return is_tool_step(*one.migration) ||
@@ -408,7 +404,7 @@ class ForwardPlanner {
   PlanStage stage_;                             // as requested, or kAll for a first deployment
   std::map<std::string, AccessChange> opened_;  // by the plan
   std::map<std::string, AccessChange> closed_;  // by deferred migrations
-  Definitions definitions_;                     // of the database and the migrations placed so far, if may_wait_
+  DependencyGraph definitions_;                 // of the database and the migrations placed so far, if may_wait_
   BackfillDependents dependents_;               // of the background backfills that are queued, or that this plan queues
   Blocked waiting_;                             // for those
   std::optional<StepId> last_queued_;           // of those

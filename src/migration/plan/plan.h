@@ -18,6 +18,7 @@
 #include "migration/plan/first_deployment.h"
 #include "migration/plan/suggestion.h"
 #include "migration/source/source.h"
+#include "migration/sql/graph/graph.h"
 #include "migration/sql/shared_analyses.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
@@ -52,9 +53,8 @@ struct PlanRequest {
   CommandFlags command_flags = {};  // for the commands that errors suggest
   // Those of the target. nullopt: the plan is not for an applier, so no backfill is queued and nothing waits for one.
   std::optional<std::vector<IncompleteBackfill>> backfills = {};
-  // The target's schema as CREATE and ALTER statements, from which the reach of a backfill is found. nullopt: it was
-  // not read, and the applied migrations stand in for it.
-  std::optional<std::vector<std::string>> definitions = {};
+  // From the target's catalog, for the reach of a backfill. nullopt: the applied migrations stand in for it.
+  std::optional<DependencyGraph> definitions = {};
   int server_version = 0;  // PostgreSQL's major version; 0: not known
 };
 

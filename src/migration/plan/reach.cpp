@@ -2,104 +2,49 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/name.h"
-#include "migration/sql/builtins.h"
-#include "migration/sql/references.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/graph/code.h"
 
 namespace syzygy::migration {
 namespace {
 
-constexpr RowChanges kAnyRowChange{true, true, true};
+using graph::Definition;
+using graph::lookup;
+using graph::RowChanges;
 
-// The table of the INSERT, UPDATE, DELETE or similar that begins at token `i`, and what happens to its rows.
-std::pair<std::string, RowChanges> change_at(const TokenList& tokens, std::size_t i) {
-  RowChanges how;
-  if (tokens.is_any(i, {"INSERT", "COPY"})) {
-    how.inserts = true;
-  } else if (tokens.is_any(i, {"UPDATE"})) {
-    how.updates = true;
-  } else if (tokens.is_any(i, {"DELETE", "TRUNCATE"})) {
-    how.deletes = true;
-  } else if (tokens.is_any(i, {"MERGE", "REPLACE"}) && tokens[i + 1].is("INTO")) {
-    how = kAnyRowChange;
-    ++i;
-  } else if (tokens[i].is("REFRESH") && tokens[i + 1].is("MATERIALIZED")) {
-    how = kAnyRowChange;
-    i += 2;
-  } else {
-    return {};
-  }
-  if (tokens.is_any(i - 1, {"FOR", "KEY", "ON", "DO"})) return {};  // FOR UPDATE, ON DELETE, DO UPDATE
-  if (tokens[++i].is("OR")) {                                       // SQLite's OR REPLACE
-    how = kAnyRowChange;
-    i += 2;
-  }
-  while (tokens.is_any(i, {"INTO", "FROM", "TABLE", "ONLY", "CONCURRENTLY"})) ++i;
-  if (!tokens.is_name(i)) return {};
-  return {tokens.qualified_name(i).name, how};
-}
-
-bool has_upsert(const TokenList& tokens) {
-  for (std::size_t i = 0; i < tokens.size(); ++i) {
-    if (tokens[i].is("DO") && tokens[i + 1].is("UPDATE")) return true;
-  }
-  return false;
-}
-
-bool is_bare_name(const TokenList& tokens, std::size_t i) {
-  const bool keyword = tokens[i].kind == LexemeKind::kWord && (is_reserved_word(tokens.name(i)) || tokens[i].is("SET"));
-  return tokens.is_name(i) && !keyword && tokens[i - 1].text != "." && tokens[i + 1].text != ".";
-}
-
-// A whole row is read by TABLE t, by NATURAL JOIN, and by naming a table, its alias or a trigger's row on its own.
-bool reads_whole_row(const TokenList& tokens, const SqlReferences& references) {
-  std::set<std::string> tables;
-  for (const ObjectName& table : references.read) tables.insert(table.name);
-  for (const ObjectName& table : references.changed) tables.insert(table.name);
-  std::set<std::string> aliases;
-  std::multiset<std::string> bare;
-  for (std::size_t i = 0; i < tokens.size(); ++i) {
-    const bool begins_query = tokens.is_any(i, {"TABLE"}) && tokens.is_name(i + 1) &&
-                              !tokens.is_any(i - 1, {"ALTER", "CREATE", "DROP", "LOCK", "NEW", "OLD", "ON", "TEMP",
-                                                     "TEMPORARY", "TRUNCATE", "UNLOGGED"});
-    const bool passes_row = tokens.is_any(i, {"NEW", "OLD"}) && is_bare_name(tokens, i) && !tokens[i - 1].is("RETURN");
-    if (begins_query || passes_row || tokens.is_any(i, {"NATURAL"})) return true;
-    if (is_bare_name(tokens, i)) bare.insert(tokens.name(i));
-    const std::size_t alias = tokens[i + 1].is("AS") ? i + 2 : i + 1;
-    if (tokens.is_name(i) && tables.contains(tokens.name(i)) && is_bare_name(tokens, alias)) {
-      aliases.insert(tokens.name(alias));
-    }
-  }
-  return intersects(tables, references.words) ||
-         std::ranges::any_of(aliases, [&](const std::string& alias) { return bare.count(alias) > 1; });
-}
-
-std::set<std::string> words_in(Dialect dialect, std::string_view text) {
-  std::set<std::string> words;
-  const TokenList tokens(dialect, text);
-  for (std::size_t i = 0; i < tokens.size(); ++i) {
-    if (tokens.is_name(i)) words.insert(tokens.name(i));
-  }
-  return words;
+// What the code names, and what the database has bound the definition to.
+SqlReferences references_with(Dialect dialect, std::string_view code, const Definition& definition) {
+  SqlReferences found = references_of(dialect, code);
+  const graph::Uses& bound = definition.bound;
+  for (const std::string& relation : bound.relations) found.read.push_back({ObjectKind::kTable, "", relation});
+  for (const graph::ColumnUse& use : bound.columns) found.words.insert(use.column);
+  found.words.insert(bound.types.begin(), bound.types.end());
+  found.functions.insert(bound.routines.begin(), bound.routines.end());
+  found.all_columns = found.all_columns || definition.whole_row;
+  // Released clients read a catalog's definitions as SQL, and their plans must equal ours. They take a column called
+  // old or new for a whole row, and the keywords below for columns.
+  for (const graph::ColumnUse& use : bound.columns) found.all_columns |= use.column == "old" || use.column == "new";
+  if (!definition.text.empty()) return found;
+  if (definition.kind == Definition::Kind::kRoutine) found.words.insert({"language", definition.language, "return"});
+  if (definition.kind == Definition::Kind::kGeneratedColumn) found.words.insert({"generated", "always"});
+  return found;
 }
 
 // Applies every definition that concerns what is reached so far, until nothing is added.
 class ReachFinder {
  public:
-  explicit ReachFinder(const Definitions& definitions) : definitions_(definitions), dialect_(definitions.dialect()) {}
+  explicit ReachFinder(const DependencyGraph& definitions) : graph_(definitions), dialect_(definitions.dialect) {}
 
   Reach find(std::string_view statement) && {
-    const bool is_block = Lexer(dialect_, statement).next_visible().value_or(Lexeme{}).is("DO");
-    read_code(is_block ? strings_in(dialect_, statement) : std::string(statement), false);
+    const bool is_block = graph::begins_with(dialect_, statement, {"DO"});
+    read_code(is_block ? graph::strings_in(dialect_, statement) : std::string(statement), {}, false);
     for (std::size_t known = 0; known != size();) {
       known = size();
       // Inserting into a set keeps its iterators valid.
-      for (const std::string& name : reach_.routines) follow_name(name, NamedCode::Kind::kRoutine, reach_.routines);
-      for (const std::string& name : reach_.columns) follow_name(name, NamedCode::Kind::kType, reach_.objects);
-      for (const std::string& name : reach_.objects) follow_name(name, NamedCode::Kind::kType, reach_.objects);
+      for (const std::string& name : reach_.routines) follow_name(name, Definition::Kind::kRoutine, reach_.routines);
+      for (const std::string& name : reach_.columns) follow_name(name, Definition::Kind::kType, reach_.objects);
+      for (const std::string& name : reach_.objects) follow_name(name, Definition::Kind::kType, reach_.objects);
       for (const std::string& name : reach_.relations) follow_relation(name);
     }
     return std::move(reach_);
@@ -130,131 +75,138 @@ class ReachFinder {
     reach_.columns.insert(columns.begin(), columns.end());
   }
 
+  void add_objects(std::string_view code) {
+    for (std::string& name : graph::names_in(dialect_, code)) reach_.objects.insert(std::move(name));
+  }
+
   // Returns the words of the code.
-  std::set<std::string> read_names(const std::string& code) {
-    SqlReferences references = references_of(dialect_, code);
+  std::set<std::string> read_names(const std::string& code, const Definition& definition) {
+    SqlReferences references = references_with(dialect_, code, definition);
     for (const ObjectName& relation : references.read) reach_.relations.insert(relation.name);
     reach_.routines.insert(references.functions.begin(), references.functions.end());
-    reach_.objects.merge(words_in(dialect_, strings_in(dialect_, code)));
+    add_objects(graph::strings_in(dialect_, code));
     reach_.all_columns =
-        reach_.all_columns || references.all_columns || reads_whole_row(TokenList(dialect_, code), references);
+        reach_.all_columns || references.all_columns || graph::reads_whole_row(dialect_, code, references);
     return std::move(references.words);
   }
 
-  void read_code(const std::string& code, bool in_routine) {
-    reach_.columns.merge(read_names(code));
-    assign(columns_set_by(dialect_, code, ""));  // by assignment to NEW
-    const TokenList tokens(dialect_, code);
-    const bool upserts = has_upsert(tokens);
-    for (std::size_t i = 0; i < tokens.size(); ++i) {
-      if (auto [table, how] = change_at(tokens, i); !table.empty()) {
-        if (how.updates) assign(columns_set_by(dialect_, code, table));
-        how.updates = how.updates || (how.inserts && upserts);
-        change(table, how);
-      }
-      reach_.uses_defaults = reach_.uses_defaults || tokens[i].is("DEFAULT");
-      reach_.runs_ddl = reach_.runs_ddl || (in_routine && tokens.is_any(i, {"ALTER", "CREATE", "DROP"}));
-      if (tokens.is_any(i, {"EXECUTE"}) && !tokens.is_any(i + 1, {"FUNCTION", "PROCEDURE", "ON"})) {
-        read_executed(tokens, i + 1, in_routine);
-      }
+  // `executed`: the code is the constant of an EXECUTE, which bounds the recursion.
+  void read_code(const std::string& code, const Definition& definition, bool in_routine, bool executed = false) {
+    reach_.columns.merge(read_names(code, definition));
+    const graph::Writes writes = graph::writes_of(dialect_, code);
+    assign(writes.assigned);
+    for (const auto& [table, how] : writes.tables) change(table, how);
+    reach_.uses_defaults = reach_.uses_defaults || writes.uses_defaults;
+    reach_.runs_ddl = reach_.runs_ddl || (in_routine && writes.has_ddl);
+    if (writes.dynamic || (executed && !writes.executed.empty())) note_unknown("dynamic SQL");
+    if (executed) return;
+    for (const std::string& constant : writes.executed) read_code(constant, {}, in_routine, true);
+  }
+
+  void follow_name(const std::string& name, Definition::Kind kind, std::set<std::string>& others) {
+    using enum Definition::Kind;
+    for (const std::string& relative : lookup(graph_.relatives, name)) others.insert(relative);
+    for (const Definition& definition : lookup(graph_.definitions, name)) {
+      const bool of_kind = definition.kind == kind || (kind == kType && definition.kind == kDomainCheck);
+      if (!of_kind || definition.temporary || !is_new(&definition)) continue;
+      if (kind == kRoutine) follow_routine(name, definition);
+      if (kind == kView) read_code(definition.text, definition, false);
+      if (kind != kType) continue;
+      reach_.objects.insert(definition.name);
+      reach_.objects.merge(read_names(definition.text, definition));
     }
   }
 
-  void read_executed(const TokenList& tokens, std::size_t i, bool in_routine) {
-    const auto constant = string_value(tokens[i]);
-    const bool ends = tokens[i + 1].kind == LexemeKind::kSemicolon || tokens.is_any(i + 1, {"INTO", "USING", "LOOP"});
-    if (!constant || !ends || executing_) return note_unknown("dynamic SQL");
-    executing_ = true;
-    read_code(*constant, in_routine);
-    executing_ = false;
-  }
-
-  void follow_name(const std::string& name, NamedCode::Kind kind, std::set<std::string>& others) {
-    for (const std::string& relative : definitions_.relatives_of(name)) others.insert(relative);
-    for (const NamedCode& definition : definitions_.code_of(name)) {
-      if (definition.kind != kind || !is_new(&definition)) continue;
-      if (!definition.readable) {
-        note_unknown("function " + legible(name));
-      } else if (kind == NamedCode::Kind::kType) {
-        reach_.objects.merge(read_names(definition.code));
-      } else {
-        read_code(definition.code, kind == NamedCode::Kind::kRoutine);
-      }
-    }
+  void follow_routine(const std::string& name, const Definition& routine) {
+    if (routine.from_extension && !routine.returns_trigger) return;  // it does not know the application's tables
+    if (routine.language != "sql" && routine.language != "plpgsql") return note_unknown("function " + legible(name));
+    add_objects(routine.body);
+    read_code(routine.text + ";" + routine.body + "\n;", routine, true);
   }
 
   void follow_relation(const std::string& table) {
-    follow_name(table, NamedCode::Kind::kView, reach_.relations);
-    const auto found = reach_.changed.find(table);
-    const RowChanges how = found == reach_.changed.end() ? RowChanges{} : found->second;
-    for (const TablePart& part : definitions_.parts_of(table)) follow_part(part, how);
-    if (found == reach_.changed.end()) return;
-    for (const std::string& relative : definitions_.relatives_of(table)) change(relative, how);
-    for (const ForeignKeyLink& key : definitions_.keys_of(table)) {
+    follow_name(table, Definition::Kind::kView, reach_.relations);
+    const RowChanges how = lookup(reach_.changed, table);
+    for (const Definition& part : lookup(graph_.definitions, table)) {
+      if (!part.temporary) follow_part(part, how);
+    }
+    if (!reach_.changed.contains(table)) return;
+    for (const std::string& relative : lookup(graph_.relatives, table)) change(relative, how);
+    for (const graph::ForeignKey& key : lookup(graph_.keys, table)) {
       if (key.parent == table) follow_to_child(key, how);
       if (key.child == table && (how.inserts || (how.updates && intersects(key.columns, reach_.assigned)))) {
         reach_.relations.insert(key.parent);
         reach_.columns.insert(key.referenced.begin(), key.referenced.end());
       }
     }
-    for (const NamedCode& view : definitions_.code_of(table)) {
-      if (view.kind == NamedCode::Kind::kView) follow_to_base_tables(view, how);
-    }
   }
 
   // Which column of a base table a view's column stands for is not known.
-  void follow_to_base_tables(const NamedCode& view, RowChanges how) {
-    const SqlReferences references = references_of(dialect_, view.code);
+  void follow_to_base_tables(const Definition& view, RowChanges how) {
+    const SqlReferences references = references_with(dialect_, view.text, view);
     if (how.updates) assign(references.words);
     for (const ObjectName& base : references.read) change(base.name, how);
   }
 
-  void follow_part(const TablePart& part, RowChanges how) {
+  void follow_part(const Definition& part, RowChanges how) {
     const bool stores = how.inserts || how.updates;
     switch (part.kind) {
-      case TablePart::Kind::kGeneratedColumn:
-        if (how.updates && intersects(words_in(dialect_, part.code), reach_.assigned)) assign({part.name});
-        if (uses(part, how) && is_new(&part)) {
-          const std::set<std::string> inputs = read_names(part.code);
-          reach_.columns.insert(inputs.begin(), inputs.end());
-        }
+      case Definition::Kind::kGeneratedColumn:
+        if (how.updates && has_assigned_input(part)) assign({part.name});
+        if (uses(part, how) && is_new(&part)) reach_.columns.merge(read_names(part.text, part));
         return;
-      case TablePart::Kind::kColumn:
-        if (uses(part, how) && is_new(&part)) reach_.objects.merge(read_names(part.code));
+      case Definition::Kind::kColumn:
+      case Definition::Kind::kDefault:
+        if (uses(part, how) && is_new(&part)) reach_.objects.merge(read_names(part.text, part));
         return;
-      case TablePart::Kind::kConstraint:
+      case Definition::Kind::kConstraint:
         if (!stores || !is_new(&part)) return;
         reach_.objects.insert(part.name);
-        reach_.routines.merge(references_of(dialect_, part.code).functions);
+        reach_.routines.merge(references_with(dialect_, part.text, part).functions);
         return;
-      case TablePart::Kind::kTrigger:
+      case Definition::Kind::kTrigger:
         if ((how.inserts && part.fires_on.inserts) || (how.updates && part.fires_on.updates) ||
             (how.deletes && part.fires_on.deletes)) {
           follow_trigger(part);
         }
         return;
-      case TablePart::Kind::kRule:
+      case Definition::Kind::kRule:
         if (stores || how.deletes) note_unknown("rule " + legible(part.name));
         return;
+      case Definition::Kind::kView:
+        if (stores || how.deletes) follow_to_base_tables(part, how);
+        return;
+      case Definition::Kind::kRoutine:
+      case Definition::Kind::kType:
+      case Definition::Kind::kDomainCheck:
+        return;  // follow_name() reads them
     }
   }
 
-  [[nodiscard]] bool uses(const TablePart& column, RowChanges how) const {
+  [[nodiscard]] bool has_assigned_input(const Definition& column) const {
+    const auto is_assigned = [this](const std::string& name) { return reach_.assigned.contains(name); };
+    return std::ranges::any_of(graph::names_in(dialect_, column.text), is_assigned) ||
+           intersects(references_with(dialect_, "", column).words, reach_.assigned);
+  }
+
+  [[nodiscard]] bool uses(const Definition& column, RowChanges how) const {
     return how.inserts || reach_.all_columns || reach_.columns.contains(column.name);
   }
 
-  void follow_trigger(const TablePart& trigger) {
+  void follow_trigger(const Definition& trigger) {
     if (!is_new(&trigger)) return;
     reach_.objects.insert(trigger.name);
-    read_code(trigger.code, true);
+    read_code(trigger.text, trigger, true);
     if (trigger.function.empty()) return;
     reach_.routines.insert(trigger.function);
-    if (definitions_.code_of(trigger.function).empty()) note_unknown("trigger " + legible(trigger.name));
+    const auto is_routine = [](const Definition& one) { return one.kind == Definition::Kind::kRoutine; };
+    if (std::ranges::any_of(lookup(graph_.definitions, trigger.function), is_routine)) return;
+    note_unknown("trigger " + legible(trigger.name));
   }
 
   // Without an action, the key only searches the child for rows that forbid the change.
-  void follow_to_child(const ForeignKeyLink& key, RowChanges how) {
-    using Effect = ForeignKeyLink::Effect;
+  void follow_to_child(const graph::ForeignKey& key, RowChanges how) {
+    using Effect = graph::ForeignKey::Effect;
     const bool rekeys = how.updates && (key.referenced.empty() ? key.on_update != Effect::kNone
                                                                : intersects(key.referenced, reach_.assigned));
     if (!how.deletes && !rekeys) return;
@@ -267,17 +219,16 @@ class ReachFinder {
     }
   }
 
-  const Definitions& definitions_;
+  const DependencyGraph& graph_;
   Dialect dialect_;
   Reach reach_;
-  std::set<const void*> followed_;  // of definitions_
+  std::set<const void*> followed_;  // of graph_
   std::size_t verbs_ = 0;           // the flags that are set in reach_.changed
-  bool executing_ = false;          // reading the constant of an EXECUTE, which bounds the recursion
 };
 
 }  // namespace
 
-Reach reach_of(std::string_view statement, const Definitions& definitions) {
+Reach reach_of(std::string_view statement, const DependencyGraph& definitions) {
   return ReachFinder(definitions).find(statement);
 }
 

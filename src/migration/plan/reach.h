@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "migration/plan/definitions.h"
+#include "migration/sql/graph/graph.h"
 
 namespace syzygy::migration {
 
@@ -21,15 +21,15 @@ struct Reach {
   // The other objects on which it relies: types, sequences, triggers, unique indexes, and any word in a string.
   std::set<std::string> objects;
 
-  std::map<std::string, RowChanges> changed;  // by table
-  std::set<std::string> assigned;             // the columns that it sets by UPDATE
+  std::map<std::string, graph::RowChanges> changed;  // by table
+  std::set<std::string> assigned;                    // the columns that it sets by UPDATE
   bool uses_defaults = false;
   bool runs_ddl = false;  // in a routine
 
   std::string unknown;  // what makes this incomplete: "dynamic SQL"; empty: nothing
 };
 
-Reach reach_of(std::string_view statement, const Definitions& definitions);
+Reach reach_of(std::string_view statement, const DependencyGraph& definitions);
 
 // Whether the two have a name in common.
 bool intersects(const std::set<std::string>& one, const std::set<std::string>& other);

@@ -9,3 +9,6 @@ syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
   postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
   split_output.cpp own_conditions.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite::SQLite3)
+
+syzygy_library(syzygy_migration_graph graph/code.cpp graph/graph.cpp)
+target_link_libraries(syzygy_migration_graph PUBLIC syzygy_migration_sql)

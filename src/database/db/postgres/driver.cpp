@@ -11,7 +11,7 @@
 #include "db/postgres/advice.h"
 #include "db/postgres/backfilling.h"
 #include "db/postgres/ddl_guard.h"
-#include "db/postgres/definitions.h"
+#include "db/postgres/dependency_graph.h"
 #include "db/postgres/doctor.h"
 #include "db/postgres/error_class.h"
 #include "db/postgres/locks.h"
@@ -253,7 +253,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     return objects;
   }
 
-  [[nodiscard]] Query definitions() const override { return definitions_query(); }
+  Sql<migration::DependencyGraph> dependency_graph() override { return read_dependency_graph(*this); }
   [[nodiscard]] Query default_schema() const override { return {"select pg_catalog.current_schema()"}; }
 
   // ---- DdlGuarding

@@ -355,7 +355,15 @@ class SqliteDriver final : public Driver {
     return objects;
   }
 
-  [[nodiscard]] Query definitions() const override { return {"select sql from sqlite_master where sql is not null"}; }
+  // SQLite's catalog consists of the statements themselves.
+  Sql<migration::DependencyGraph> dependency_graph() override {
+    const auto rows = query("select sql from sqlite_master where sql is not null", {});
+    if (!rows) return std::unexpected(rows.error());
+    migration::DependencyGraph graph(migration::Dialect::kSqlite);
+    for (const Row& row : *rows) graph.read(row[0]);
+    return graph;
+  }
+
   [[nodiscard]] Query default_schema() const override { return {"select 'main'"}; }
 
   std::string advice(const SqlError& error) override {

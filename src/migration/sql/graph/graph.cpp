@@ -1,17 +1,19 @@
-#include "migration/plan/definitions.h"
+#include "migration/sql/graph/graph.h"
 
-#include <algorithm>
-#include <initializer_list>
 #include <utility>
 
+#include "migration/sql/graph/code.h"
 #include "migration/sql/tokens.h"
 
 namespace syzygy::migration {
+namespace {
 
-class Definitions::Reader {
+using graph::Definition;
+
+class DefinitionReader {
  public:
-  Reader(Definitions& into, std::string_view statement)
-      : into_(into), statement_(statement), tokens_(into.dialect_, statement) {}
+  DefinitionReader(DependencyGraph& into, std::string_view statement)
+      : into_(into), statement_(statement), tokens_(into.dialect, statement) {}
 
   void read() {
     const Range all{0, tokens_.size()};
@@ -22,11 +24,11 @@ class Definitions::Reader {
     const std::string name = take_name(rest);
     if (name.empty()) return;
     if (tokens_[rest.begin].is("RENAME") && tokens_[rest.begin + 1].is("TO")) {
-      relate(name, name_at(rest.begin + 2));
+      into_.relate(name, name_at(rest.begin + 2));
     } else if (tokens_[kind].is("TABLE")) {
       read_table(name, rest);
     } else if (tokens_.is_any(kind, {"TYPE", "DOMAIN"})) {
-      into_.code_[name].push_back({NamedCode::Kind::kType, text(rest)});
+      into_.add(name, {Definition::Kind::kType, "", text(rest)});
     } else if (tokens_[0].is("CREATE")) {
       read_created(tokens_[kind], name, rest);
     }
@@ -79,35 +81,25 @@ class Definitions::Reader {
   }
 
   [[nodiscard]] std::set<std::string> names_in(Range range) const {
-    std::set<std::string> names;
-    for (std::size_t i = range.begin; i < range.end; ++i) {
-      if (tokens_.is_name(i)) names.insert(tokens_.name(i));
-    }
-    return names;
-  }
-
-  void relate(const std::string& one, const std::string& other) {
-    into_.relatives_[one].push_back(other);
-    into_.relatives_[other].push_back(one);
+    const std::vector<std::string> names = graph::names_in(into_.dialect, text(range));
+    return {names.begin(), names.end()};
   }
 
   void read_created(const Lexeme& kind, const std::string& name, Range rest) {
-    const auto table_after = [&](std::string_view keyword) -> std::vector<TablePart>& {
-      return into_.parts_[name_at(find(rest, {keyword}) + 1)];
-    };
-    if (kind.is("VIEW")) into_.code_[name].push_back({NamedCode::Kind::kView, text(rest)});
+    const auto table_after = [&](std::string_view keyword) { return name_at(find(rest, {keyword}) + 1); };
+    if (kind.is("VIEW")) into_.add(name, {Definition::Kind::kView, "", text(rest)});
     if (kind.is("FUNCTION") || kind.is("PROCEDURE")) read_routine(name, rest);
     if (kind.is("TRIGGER")) read_trigger(name, rest);
-    if (kind.is("RULE")) table_after("TO").push_back({TablePart::Kind::kRule, name});
-    if (kind.is("INDEX") && tokens_[1].is("UNIQUE")) table_after("ON").push_back({TablePart::Kind::kConstraint, name});
+    if (kind.is("RULE")) into_.add(table_after("TO"), {Definition::Kind::kRule, name});
+    if (kind.is("INDEX") && tokens_[1].is("UNIQUE"))
+      into_.add(table_after("ON"), {Definition::Kind::kConstraint, name});
   }
 
   void read_routine(const std::string& name, Range rest) {
     const std::size_t keyword = find(rest, {"LANGUAGE"});
-    const std::string language = keyword == rest.end ? "sql" : name_at(keyword + 1);
-    const std::string code = text(rest);
-    into_.code_[name].push_back({NamedCode::Kind::kRoutine, code + ";" + strings_in(into_.dialect_, code),
-                                 language == "sql" || language == "plpgsql"});
+    Definition routine{Definition::Kind::kRoutine, "", text(rest), graph::strings_in(into_.dialect, text(rest))};
+    routine.language = keyword == rest.end ? "sql" : name_at(keyword + 1);
+    into_.add(name, std::move(routine));
   }
 
   void read_trigger(const std::string& name, Range rest) {
@@ -115,25 +107,24 @@ class Definitions::Reader {
     const auto has = [&](std::string_view event) { return find(events, {event}) < events.end; };
     rest.begin = events.end + 1;
     const std::string table = take_name(rest);
-    const std::size_t execute = into_.dialect_ == Dialect::kPostgres ? find(rest, {"EXECUTE"}) : rest.end;
-    TablePart trigger{TablePart::Kind::kTrigger,
-                      name,
-                      text({rest.begin, execute}),
-                      {has("INSERT"), has("UPDATE"), has("DELETE") || has("TRUNCATE")}};
+    const std::size_t execute = into_.dialect == Dialect::kPostgres ? find(rest, {"EXECUTE"}) : rest.end;
+    Definition trigger{Definition::Kind::kTrigger, name, text({rest.begin, execute})};
+    trigger.fires_on = {has("INSERT"), has("UPDATE"), has("DELETE") || has("TRUNCATE")};
     if (execute < rest.end) {
       trigger.function = name_at(execute + 2);
-      trigger.code += "; " + strings_in(into_.dialect_, text({execute, rest.end}));  // arguments often name columns
+      // The arguments often name columns.
+      trigger.text += "; " + graph::strings_in(into_.dialect, text({execute, rest.end}));
     }
-    into_.parts_[table].push_back(std::move(trigger));
+    into_.add(table, std::move(trigger));
   }
 
   void read_table(const std::string& table, Range rest) {
     if (const std::size_t at = find(rest, {"PARTITION"}); at < rest.end && !tokens_[at + 1].is("BY")) {
-      relate(table, name_at(tokens_[at + 1].is("OF") ? at + 2 : at + 1));
+      into_.relate(table, name_at(tokens_[at + 1].is("OF") ? at + 2 : at + 1));
     }
     if (const std::size_t at = find(rest, {"INHERIT", "INHERITS"}); at < rest.end) {
-      if (tokens_[at].is("INHERIT")) relate(table, name_at(at + 1));
-      for (const std::string& parent : names_in(inside(at + 1))) relate(table, parent);
+      if (tokens_[at].is("INHERIT")) into_.relate(table, name_at(at + 1));
+      for (const std::string& parent : names_in(inside(at + 1))) into_.relate(table, parent);
     }
     const Range list = tokens_[0].is("CREATE") ? inside(rest.begin) : rest;
     std::size_t begin = list.begin;
@@ -149,27 +140,27 @@ class Definitions::Reader {
     const bool renames = tokens_[0].is("ALTER") && tokens_[range.begin].is("RENAME");
     if (tokens_[0].is("ALTER") && !tokens_.is_any(range.begin++, {"ADD", "ALTER", "RENAME"})) return;
     if (tokens_[range.begin].is("COLUMN")) ++range.begin;
-    TablePart part{TablePart::Kind::kConstraint, ""};
+    Definition part{Definition::Kind::kConstraint};
     if (!tokens_.is_any(range.begin, {"CONSTRAINT", "CHECK", "FOREIGN", "PRIMARY", "UNIQUE"})) {
       part.name = take_name(range);
       const std::size_t as = find(range, {"AS"});
       const bool computed = renames || (as < range.end && tokens_[as + 1].kind == LexemeKind::kOpen);
-      part.kind = computed ? TablePart::Kind::kGeneratedColumn : TablePart::Kind::kColumn;
+      part.kind = computed ? Definition::Kind::kGeneratedColumn : Definition::Kind::kColumn;
     }
     const std::size_t references = find(range, {"REFERENCES"});
     if (references < range.end) {
-      const bool of_column = part.kind != TablePart::Kind::kConstraint;
+      const bool of_column = part.kind != Definition::Kind::kConstraint;
       read_foreign_key(table, of_column ? std::set{part.name} : names_in(inside(find(range, {"KEY"}) + 1)),
                        {references + 1, range.end});
       if (!of_column) return;
     }
-    part.code = text(range);
-    into_.parts_[table].push_back(std::move(part));
+    part.text = text(range);
+    into_.add(table, std::move(part));
   }
 
   void read_foreign_key(const std::string& table, std::set<std::string> columns, Range rest) {
-    using Effect = ForeignKeyLink::Effect;
-    ForeignKeyLink key{table, take_name(rest), std::move(columns)};
+    using Effect = graph::ForeignKey::Effect;
+    graph::ForeignKey key{table, take_name(rest), std::move(columns)};
     key.referenced = names_in(inside(rest.begin));
     const auto effect_of = [&](std::string_view event, Effect cascade) {
       const std::size_t at = find(rest, {event});
@@ -178,39 +169,46 @@ class Definitions::Reader {
     };
     key.on_delete = effect_of("DELETE", Effect::kDeletes);
     key.on_update = effect_of("UPDATE", Effect::kSets);
-    into_.keys_[key.parent].push_back(key);
-    into_.keys_[table].push_back(std::move(key));
+    into_.add(key);
   }
 
-  Definitions& into_;
+  DependencyGraph& into_;
   std::string_view statement_;
   TokenList tokens_;
 };
 
-void Definitions::add(std::string_view statement) {
-  const Lexeme first = Lexer(dialect_, statement).next_visible().value_or(Lexeme{});
-  if (first.is("CREATE") || first.is("ALTER")) Reader(*this, statement).read();
+}  // namespace
+
+void DependencyGraph::read(std::string_view statement) {
+  const Lexeme first = Lexer(dialect, statement).next_visible().value_or(Lexeme{});
+  if (first.is("CREATE") || first.is("ALTER")) DefinitionReader(*this, statement).read();
   if (!first.is("DO")) return;
-  const std::string body = strings_in(dialect_, statement);
-  const TokenList tokens(dialect_, body);
+  const std::string body = graph::strings_in(dialect, statement);
+  const TokenList tokens(dialect, body);
   for (std::size_t i = 0; i < tokens.size(); ++i) {
-    if (tokens[i].is("EXECUTE")) Reader(*this, string_value(tokens[i + 1]).value_or("")).read();
+    if (tokens[i].is("EXECUTE")) DefinitionReader(*this, string_value(tokens[i + 1]).value_or("")).read();
     if (!tokens.is_any(i, {"CREATE", "ALTER"})) continue;
     const std::size_t begin = tokens[i].offset;
     while (i + 1 < tokens.size() && tokens[i + 1].kind != LexemeKind::kSemicolon) ++i;
-    Reader(*this, std::string_view(body).substr(begin, tokens[i].end() - begin)).read();
+    DefinitionReader(*this, std::string_view(body).substr(begin, tokens[i].end() - begin)).read();
   }
 }
 
-std::string strings_in(Dialect dialect, std::string_view sql) {
-  std::string all;
-  Lexer lexer(dialect, sql);
-  while (const auto token = lexer.next_visible()) {
-    if (token->kind != LexemeKind::kString) continue;
-    // string_value() does not decode E'...', which is read as written.
-    all += string_value(*token).value_or(std::string(token->text.substr(2, token->text.size() - 3))) + "\n;";
+void DependencyGraph::add(const std::string& object, Definition definition) {
+  if (!definition.body.empty() && !definition.from_extension) {
+    graph::add_words(definition.body, graph::kStringDepthMax, body_words[object]);
   }
-  return all;
+  definitions[object].push_back(std::move(definition));
+}
+
+void DependencyGraph::add(const graph::ForeignKey& key) {
+  keys[key.parent].push_back(key);
+  keys[key.child].push_back(key);
+}
+
+void DependencyGraph::relate(const std::string& one, const std::string& other) {
+  relatives[one].push_back(other);
+  relatives[other].push_back(one);
 }
 
 }  // namespace syzygy::migration
