@@ -93,16 +93,7 @@ std::optional<std::vector<Piece>> pieces_of(std::string_view text, Strings strin
   return pieces;
 }
 
-// The index of the parenthesis that closes the one at `open`, or the size.
-std::size_t closing(Pieces pieces, std::size_t open) {
-  for (std::size_t i = open, depth = 0; i < pieces.size(); ++i) {
-    if (pieces[i].opens()) ++depth;
-    if (pieces[i].closes() && --depth == 0) return i;
-  }
-  return pieces.size();
-}
-
-// closing() of every piece that opens, in one pass.
+// For every piece that opens, the index of the one that closes it, or the size.
 std::vector<std::size_t> closings_of(Pieces pieces) {
   std::vector<std::size_t> closings(pieces.size(), pieces.size());
   std::vector<std::size_t> open;
@@ -131,7 +122,7 @@ Pieces query_in(Pieces pieces) {
   if (pieces.size() > 1 && pieces[0].is("EXPLAIN")) {
     pieces = pieces.subspan(1);
     if (pieces[0].opens() && !begins_query(pieces)) {
-      pieces = pieces.subspan(std::min(closing(pieces, 0) + 1, pieces.size()));
+      pieces = pieces.subspan(std::min(closings_of(pieces)[0] + 1, pieces.size()));
     }
     while (!pieces.empty() && pieces[0].is_any({"ANALYZE", "ANALYSE", "VERBOSE"})) pieces = pieces.subspan(1);
   }
@@ -140,7 +131,7 @@ Pieces query_in(Pieces pieces) {
   } else if (pieces.size() > 1 && pieces[0].is("PREPARE")) {
     pieces = after_word(pieces, "AS");
   } else if (pieces.size() > 1 && pieces[0].is("COPY") && pieces[1].opens()) {
-    pieces = pieces.subspan(2, closing(pieces, 1) - 2);
+    pieces = pieces.subspan(2, closings_of(pieces)[1] - 2);
   }
   return begins_query(pieces) ? pieces : Pieces{};
 }
