@@ -75,12 +75,14 @@ Result<Undo> undo_of_steps(const Migration& migration, const std::vector<Applied
   return all;
 }
 
-// No instance of the new release starts while one of its pre-deploy steps is pending.
-bool may_be_deployed(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& steps) {
+// Whether a running release may use what the undo removes, or could not restart without the steps. No instance of the
+// new release starts while one of its pre-deploy steps is pending.
+bool may_be_needed(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& steps, const Undo& undo) {
+  if (!undo.in_use && steps.front().stage != Stage::kPreDeploy) return false;
   const Migration* last = find_migration(migrations, steps.back().id);
   const Migration* next = find_migration(migrations, step_id(steps.front().id, steps.size() + 1));
-  return last == nullptr || next == nullptr || last->up.content != steps.back().content ||
-         next->up.stage != Stage::kPreDeploy;
+  if (last == nullptr || next == nullptr || next->up.stage != Stage::kPreDeploy) return true;
+  return undo.in_use && last->up.content != steps.back().content;  // the deployed file may have had other stages
 }
 
 // Dropping a column silently drops the indexes and constraints that a later migration has built on it.
@@ -156,8 +158,7 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   }
   const auto undo = undo_of_steps(*migration, steps, abandonment, request.command_flags);
   if (!undo) return std::unexpected(undo.error());
-  const bool is_needed = undo->in_use || (!abandonment.by_hand && steps.front().stage == Stage::kPreDeploy);
-  if (is_needed && !abandonment.ignore_gate && may_be_deployed(migrations, steps)) {
+  if (!abandonment.by_hand && !abandonment.ignore_gate && may_be_needed(migrations, steps, *undo)) {
     return planning::refuse(
         "ABANDON_IN_USE",
         "the pre-deploy steps of migration " + migration->id.value +
