@@ -18,12 +18,18 @@ def entries(text: str) -> set[str]:
 
 
 def committed_lists(root: Path) -> list[set[str]]:
-    """Every committed version of the list; none outside a git checkout."""
+    """Every committed version of the list, with today's names of the files that have moved; none outside a git checkout."""
 
     def git(*arguments: str) -> str:
         return subprocess.run(["git", "-C", str(root), *arguments], capture_output=True, text=True, check=False).stdout
 
-    return [entries(git("show", f"{commit}:./{EXEMPT}")) for commit in git("log", "--format=%H", "--diff-filter=AM", "--", EXEMPT).split()]
+    commits = git("log", "--format=%H", "--diff-filter=AM", "--", EXEMPT).split()
+    lists = [entries(git("show", f"{commit}:./{EXEMPT}")) for commit in commits]
+    renames = ("--find-renames", "--name-status", "--diff-filter=R", "--relative", "--", "tests/*.cpp")
+    for move in (git("log", "--reverse", "--format=", *renames) + git("diff", "HEAD", *renames)).splitlines():
+        _, old, new = move.split("\t")
+        lists = [{new if name == old else name for name in names} for names in lists]
+    return lists
 
 
 def read_exempt(root: Path) -> set[Path]:

@@ -71,6 +71,14 @@ class SelectionTest(unittest.TestCase):
         self.commit_list("tests/old.cpp")
         self.assertRaisesRegex(SystemExit, "tests/old.cpp was added", self.commands)
 
+    def test_a_moved_file_keeps_its_line(self):
+        (self.root / "tests/old.cpp").write_text("int old;\n")
+        self.git("add", "tests/old.cpp")
+        self.git("commit", "-m", "add the file")
+        self.git("mv", "tests/old.cpp", "tests/moved.cpp")
+        self.commit_list("tests/moved.cpp")
+        self.assertEqual(tidy_tests.read_exempt(self.root), {self.root / "tests/moved.cpp"})
+
     def test_a_deleted_file_must_leave_the_list(self):
         (self.root / "tests/old.cpp").unlink()
         self.assertRaisesRegex(SystemExit, "tests/old.cpp, which does not exist", self.commands)
