@@ -53,7 +53,7 @@ struct PlanRequest {
   CommandFlags command_flags = {};  // for the commands that errors suggest
   // Those of the target. nullopt: the plan is not for an applier, so no backfill is queued and nothing waits for one.
   std::optional<std::vector<IncompleteBackfill>> backfills = {};
-  // From the target's catalog, for the reach of a backfill. nullopt: the applied migrations stand in for it.
+  // From the target's catalog, for the reach of a backfill. If nullopt, the applied migrations are used.
   std::optional<DependencyGraph> definitions = {};
   int server_version = 0;  // PostgreSQL's major version; 0: not known
 };
