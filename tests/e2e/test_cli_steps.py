@@ -79,6 +79,14 @@ class Writing(StepsTest):
         project.sql("CREATE VIEW counted AS SELECT visits FROM users")
         self.ends(65, project.run("split", SOURCE, "--database", project.env["DATABASE_URL"]), "counted")
 
+    def test_steps_with_answers_print_the_command_that_checks_them(self):
+        project = self.started()
+        self.split(project, RENAME, "--bridge-renames")
+        project.sql("CREATE PUBLICATION everything FOR TABLE users")
+        url = project.env["DATABASE_URL"]
+        command = self.ends(0, project.run("split", SOURCE, "--database", url)).err.partition("repeat its answers: ")[2]
+        self.ends(65, project.shell(command.replace("URL", f"'{url}'")), "publi")
+
     def test_steps_that_are_no_longer_needed_are_removed(self):
         project = self.started()
         self.split(project, INDEX)
