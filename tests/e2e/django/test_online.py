@@ -404,6 +404,7 @@ class MarkedBackfillTest(OnlineTest):
             "UPDATE shop_order SET note = 'a' WHERE id > 0 OR note IS NULL",
             "UPDATE shop_order SET note = (SELECT max(note) FROM shop_order) WHERE note IS NULL",
             "UPDATE shop_order SET note = 'a'; UPDATE other SET note = 'b' WHERE note IS NULL",
+            'UPDATE shop_order SET "note" = 1 WHERE "NOTE" IS NULL',
             "DELETE FROM shop_order WHERE note IS NULL",
         ):
             with self.subTest(sql):

@@ -16,7 +16,7 @@ FORM = "UPDATE table SET column = value WHERE column IS NULL"
 _NAME = r'(?:"[^"]+"|\w+)'
 _FILL = re.compile(
     rf"(?is)\s*UPDATE\s+(?P<table>(?:{_NAME}\.)?(?P<name>{_NAME}))\s+SET\s+(?P<column>{_NAME})\s*=\s*(?P<value>.*?)"
-    r"\s+WHERE\s+(?P=column)\s+IS\s+NULL[\s;]*"
+    r"\s+WHERE\s+(?-i:(?P=column))\s+IS\s+NULL[\s;]*"
 )
 
 
