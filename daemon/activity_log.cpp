@@ -102,20 +102,18 @@ Result<Instant> ActivityLog::read_clock() {
 Result<void> ActivityLog::refresh() {
   std::map<std::string, store::Version> stored;
   for (std::string after;;) {
-    const auto page = store_.scan(kActivityPrefix, after, kActivityScanPage);
-    if (!page) return std::unexpected(page.error());
-    for (const store::Listed& listed : *page) stored.emplace(listed.key.substr(kActivityPrefix.size()), listed.version);
-    if (page->size() < kActivityScanPage) break;
-    after = page->back().key;
+    const auto page = SYZYGY_TRY(store_.scan(kActivityPrefix, after, kActivityScanPage));
+    for (const store::Listed& listed : page) stored.emplace(listed.key.substr(kActivityPrefix.size()), listed.version);
+    if (page.size() < kActivityScanPage) break;
+    after = page.back().key;
   }
   if (stored.empty() && versions_.empty()) return {};
-  if (const auto now = read_clock(); !now) return std::unexpected(now.error());
+  SYZYGY_TRY(read_clock());
   for (const auto& [target, version] : stored) {
     if (const auto known = versions_.find(target); known != versions_.end() && known->second == version) continue;
-    const auto loaded = store_.load(activity_key(target));
-    if (!loaded) return std::unexpected(loaded.error());
+    const auto loaded = SYZYGY_TRY(store_.load(activity_key(target)));
     versions_[target] = version;
-    publish(target, activity_of(*loaded));
+    publish(target, activity_of(loaded));
   }
   for (const auto& [target, version] : versions_) {
     if (!stored.contains(target)) publish(target, {});  // the store was restored or reset
@@ -129,19 +127,16 @@ Result<void> ActivityLog::write(const std::string& target, const Reports& report
     store::Change change;
     change.key = activity_key(target);
     change.hint = false;
-    const auto loaded = store_.load(change.key);
-    if (!loaded) return std::unexpected(loaded.error());
-    const auto now = read_clock();
-    if (!now) return std::unexpected(now.error());
-    api::ActivityRecord record = activity_of(*loaded);
-    if (*loaded) change.expected = (*loaded)->version;
-    for (const auto& waiter : reports) record = api::with_report(std::move(record), waiter.first, *now);
-    if (!*loaded && record.empty()) return {};
+    const auto loaded = SYZYGY_TRY(store_.load(change.key));
+    const auto now = SYZYGY_TRY(read_clock());
+    api::ActivityRecord record = activity_of(loaded);
+    if (loaded) change.expected = loaded->version;
+    for (const auto& waiter : reports) record = api::with_report(std::move(record), waiter.first, now);
+    if (!loaded && record.empty()) return {};
     change.bytes = api::encode_activity(record);
-    const auto done = store_.commit({&change, 1});
-    if (!done) return std::unexpected(done.error());
-    if (done->front().outcome != store::CommitOutcome::kCommitted) continue;  // a report may be applied twice
-    versions_[target] = done->front().version;
+    const auto done = SYZYGY_TRY(store_.commit({&change, 1}));
+    if (done.front().outcome != store::CommitOutcome::kCommitted) continue;  // a report may be applied twice
+    versions_[target] = done.front().version;
     publish(target, std::move(record));
     return {};
   }

@@ -88,10 +88,9 @@ Result<AuditLog::Head> AuditLog::head_of(const std::optional<store::Loaded>& loa
 
 Result<void> AuditLog::scan_break_glass(const Head& head) {
   while (scanned_to_ < head.last) {
-    const auto rows = store_.history(kAuditKey, scanned_to_, kAuditPage);
-    if (!rows) return std::unexpected(rows.error());
-    if (rows->empty()) break;
-    for (const store::HistoryRow& row : *rows) {
+    const auto rows = SYZYGY_TRY(store_.history(kAuditKey, scanned_to_, kAuditPage));
+    if (rows.empty()) break;
+    for (const store::HistoryRow& row : rows) {
       scanned_to_ = row.revision;
       const auto found = access::decode_audit_entry(row.bytes);
       if (found && found->what == kGlass) glass_.insert(found->detail);
@@ -104,19 +103,14 @@ Result<void> AuditLog::scan_break_glass(const Head& head) {
 Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
   const bool glass = std::ranges::any_of(batch, [](const Asked& asked) { return asked.first.what == kGlass; });
   for (int i = 0; i < kAuditTries; ++i) {
-    const auto loaded = store_.load(kAuditKey);
-    if (!loaded) return std::unexpected(loaded.error());
-    const auto head = head_of(*loaded);
-    if (!head) return std::unexpected(head.error());
-    if (glass) {
-      if (const auto scanned = scan_break_glass(*head); !scanned) return std::unexpected(scanned.error());
-    }
-    const auto now = store_.now();
-    if (!now) return std::unexpected(now.error());
-    Head next = *head;
+    const auto loaded = SYZYGY_TRY(store_.load(kAuditKey));
+    const auto head = SYZYGY_TRY(head_of(loaded));
+    if (glass) SYZYGY_TRY(scan_break_glass(head));
+    const auto now = SYZYGY_TRY(store_.now());
+    Head next = head;
     store::Change change;
     change.key = kAuditKey;
-    change.expected = head->version;
+    change.expected = head.version;
     change.hint = false;
     std::vector<std::uint64_t> sequences;
     std::set<std::string> added;  // by this batch
@@ -127,7 +121,7 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
       }
       entry.sequence = ++next.last;
       entry.before = next.hash;
-      entry.at = *now;
+      entry.at = now;
       next.hash = access::hash_of(entry);
       change.history.push_back({entry.sequence, access::encode(entry)});
       sequences.push_back(entry.sequence);
@@ -139,28 +133,23 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     out.string(next.hash);
     change.bytes = std::move(out).bytes();
     if (next.last > access::kAuditEntriesKept) change.history_floor = next.last - access::kAuditEntriesKept + 1;
-    const auto done = store_.commit({&change, 1});
-    if (!done) return std::unexpected(done.error());
-    if (done->front().outcome == store::CommitOutcome::kCommitted) return sequences;
-    if (done->front().outcome == store::CommitOutcome::kConflict) continue;
+    const auto done = SYZYGY_TRY(store_.commit({&change, 1}));
+    if (done.front().outcome == store::CommitOutcome::kCommitted) return sequences;
+    if (done.front().outcome == store::CommitOutcome::kConflict) continue;
     // The outcome is unknown: the commit succeeded if the log contains our last entry.
-    const auto rows = store_.history(kAuditKey, next.last - 1, 1);
-    if (!rows) return std::unexpected(rows.error());
-    if (!rows->empty() && rows->front().bytes == change.history.back().bytes) return sequences;
+    const auto rows = SYZYGY_TRY(store_.history(kAuditKey, next.last - 1, 1));
+    if (!rows.empty() && rows.front().bytes == change.history.back().bytes) return sequences;
   }
   return failure(ErrorCode::kUnavailable, "STORE_BUSY", "too many concurrent writes. Try again.");
 }
 
 Result<api::Auditor::Page> AuditLog::read(std::uint64_t after, std::size_t limit) {
-  const auto loaded = store_.load(kAuditKey);
-  if (!loaded) return std::unexpected(loaded.error());
-  const auto head = head_of(*loaded);
-  if (!head) return std::unexpected(head.error());
-  Page page{{}, head->last, head->hash};
-  const auto rows = store_.history(kAuditKey, after, limit);
-  if (!rows) return std::unexpected(rows.error());
-  for (const store::HistoryRow& row : *rows) {
-    if (row.revision > head->last) break;  // appended after the head was read
+  const auto loaded = SYZYGY_TRY(store_.load(kAuditKey));
+  const auto head = SYZYGY_TRY(head_of(loaded));
+  Page page{{}, head.last, head.hash};
+  const auto rows = SYZYGY_TRY(store_.history(kAuditKey, after, limit));
+  for (const store::HistoryRow& row : rows) {
+    if (row.revision > head.last) break;  // appended after the head was read
     auto entry = access::decode_audit_entry(row.bytes);
     if (!entry || entry->sequence != row.revision) {  // verification of the chain will fail here
       entry = access::AuditEntry{};

@@ -73,19 +73,17 @@ Set text(std::string Config::* field) {
 
 Set duration(std::function<Duration&(Config&)> field, Duration min = Duration{1}) {
   return [field = std::move(field), min](Config& config, std::string_view value) -> Result<void> {
-    const auto read = read_duration(value);
-    if (!read) return std::unexpected(read.error());
-    if (*read < min) return bad(fmt::format("it must be at least {} ms", min.count()));
-    field(config) = *read;
+    const auto read = SYZYGY_TRY(read_duration(value));
+    if (read < min) return bad(fmt::format("it must be at least {} ms", min.count()));
+    field(config) = read;
     return {};
   };
 }
 
 Set count(std::function<std::size_t&(Config&)> field, std::size_t min, std::size_t max) {
   return [field = std::move(field), min, max](Config& config, std::string_view value) -> Result<void> {
-    const auto read = read_count(value, min, max);
-    if (!read) return std::unexpected(read.error());
-    field(config) = *read;
+    const auto read = SYZYGY_TRY(read_count(value, min, max));
+    field(config) = read;
     return {};
   };
 }
@@ -174,9 +172,8 @@ std::vector<Setting> settings() {
        duration([](Config& c) -> Duration& { return c.barriers.linger; })},
       {"parties-max", "N", "maximum parties per round [1000]", limits,
        [](Config& config, std::string_view value) -> Result<void> {
-         const auto read = read_count(value, 1, 100'000);
-         if (!read) return std::unexpected(read.error());
-         config.rounds.parties_max = config.barriers.parties_max = *read;
+         const auto read = SYZYGY_TRY(read_count(value, 1, 100'000));
+         config.rounds.parties_max = config.barriers.parties_max = read;
          return {};
        }},
       {"gathering-max", "N", "maximum waiting rounds per target [64]", limits,
@@ -304,7 +301,7 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
   for (const auto& [key, node] : table) {
     std::string name(key.str());
     std::ranges::replace(name, '-', '_');
-    if (auto set = set_receiver_key(receiver, name, strings_of(node)); !set) return std::unexpected(set.error());
+    SYZYGY_TRY(set_receiver_key(receiver, name, strings_of(node)));
   }
   if (receiver.address.empty() && receiver.url_file.empty()) return bad("url is missing; set url or url_file");
   if (!receiver.address.empty() && !receiver.url_file.empty()) return bad("url and url_file are both set; remove one");
@@ -315,11 +312,10 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
 Result<std::map<std::string, std::vector<std::string>>> read_toml(const std::string& path,
                                                                   const std::vector<Setting>& known,
                                                                   std::vector<notify::Receiver>& receivers) {
-  const auto content = read_file(path, "configuration file");
-  if (!content) return std::unexpected(content.error());
+  const auto content = SYZYGY_TRY(read_file(path, "configuration file"));
   toml::table table;
   try {
-    table = toml::parse(*content, path);
+    table = toml::parse(content, path);
   } catch (const toml::parse_error& e) {
     return bad(
         fmt::format("{}:{}: {}. Correct the TOML syntax on that line.", path, e.source().begin.line, e.description()));
@@ -503,9 +499,8 @@ Result<void> read_tokens(Config& config) {
                     "characters without spaces (`openssl rand -hex 32`).",
                     path, why));
   };
-  const auto bytes = read_file(config.token_file, "token file");
-  if (!bytes) return std::unexpected(bytes.error());
-  const auto text = decode_text(*bytes);
+  const auto bytes = SYZYGY_TRY(read_file(config.token_file, "token file"));
+  const auto text = decode_text(bytes);
   if (!text) return unusable("the file " + text.error());
   const auto file = access::read_token_file(*text);
   if (!file) return unusable(file.error().message);
@@ -564,15 +559,12 @@ Result<void> read_secrets(Config& config) {
     return bad("--tls-cert and --tls-key must be used together. Add the missing one.");
   }
   if (!config.tls_cert_file.empty()) {
-    auto certificate = read_file(config.tls_cert_file, "TLS certificate");
-    if (!certificate) return std::unexpected(certificate.error());
-    auto key = read_file(config.tls_key_file, "TLS key");
-    if (!key) return std::unexpected(key.error());
-    config.tls = transport::Tls{*std::move(certificate), *std::move(key)};
+    auto certificate = SYZYGY_TRY(read_file(config.tls_cert_file, "TLS certificate"));
+    auto key = SYZYGY_TRY(read_file(config.tls_key_file, "TLS key"));
+    config.tls = transport::Tls{std::move(certificate), std::move(key)};
     if (!config.tls_client_ca_file.empty()) {
-      auto ca = read_file(config.tls_client_ca_file, "client CA");
-      if (!ca) return std::unexpected(ca.error());
-      config.tls->client_ca = ca->empty() ? "-" : *std::move(ca);
+      auto ca = SYZYGY_TRY(read_file(config.tls_client_ca_file, "client CA"));
+      config.tls->client_ca = ca.empty() ? "-" : std::move(ca);
     }
     if (auto ok = transport::check(*config.tls); !ok) {
       return bad(fmt::format("{} (--tls-cert {}, --tls-key {})", ok.error().message,
@@ -676,11 +668,7 @@ Result<Config> merge_settings(const std::vector<Setting>& known, const CommandLi
   Config config;
   config.file = configuration_file(line, environment);
   Values from_file;
-  if (!config.file.empty()) {
-    auto read = read_toml(config.file, known, config.receivers);
-    if (!read) return std::unexpected(read.error());
-    from_file = *std::move(read);
-  }
+  if (!config.file.empty()) from_file = SYZYGY_TRY(read_toml(config.file, known, config.receivers));
   for (const Setting& setting : known) {
     std::vector<std::string> values;
     std::string source;
@@ -712,7 +700,7 @@ Result<Parsed> for_store_migration(StoreCommand store) {
 
 Result<Parsed> for_store_command(StoreCommand store, const Config& config) {
   if (store.store.empty()) store.store = config.store;
-  if (auto ok = store::check_store(store.store); !ok) return std::unexpected(ok.error());
+  SYZYGY_TRY(store::check_store(store.store));
   return Parsed{std::nullopt, {}, 0, {}, std::move(store)};
 }
 
@@ -740,30 +728,27 @@ Result<Parsed> for_serving(Config config, const Environment& environment) {
   for (const auto& check : {read_secrets(config), check_rules(config)}) {
     if (!check) return std::unexpected(check.error());
   }
-  if (auto ok = check_listening(config); !ok) return std::unexpected(ok.error());
+  SYZYGY_TRY(check_listening(config));
   return Parsed{std::move(config), {}, 0};
 }
 
 Result<Parsed> choose_command(int argc, const char* const* argv, const Environment& environment) {
   const std::vector<Setting> known = settings();
-  auto line = read_command_line(argc, argv, known);
-  if (!line) return std::unexpected(line.error());
-  if (line->help) return Parsed{std::nullopt, *line->help, 0};
-  if (!line->replay.empty()) return Parsed{std::nullopt, {}, 0, line->replay};
-  if (line->store.kind == StoreCommand::Kind::kMigrate) return for_store_migration(std::move(line->store));
+  auto line = SYZYGY_TRY(read_command_line(argc, argv, known));
+  if (line.help) return Parsed{std::nullopt, *line.help, 0};
+  if (!line.replay.empty()) return Parsed{std::nullopt, {}, 0, line.replay};
+  if (line.store.kind == StoreCommand::Kind::kMigrate) return for_store_migration(std::move(line.store));
 
-  auto config = merge_settings(known, *line, environment);
-  if (!config) return std::unexpected(config.error());
-  if (line->token.kind != TokenCommand::Kind::kNone) return for_token_command(std::move(line->token), *config);
-  if (line->test_notify) return for_notify_test(*std::move(config));
-  if (config->store.empty()) {
-    const auto directory = default_directory(environment);
-    if (!directory) return std::unexpected(directory.error());
-    config->store = "sqlite:" + *directory;
-    config->store_chosen = true;
+  auto config = SYZYGY_TRY(merge_settings(known, line, environment));
+  if (line.token.kind != TokenCommand::Kind::kNone) return for_token_command(std::move(line.token), config);
+  if (line.test_notify) return for_notify_test(std::move(config));
+  if (config.store.empty()) {
+    const auto directory = SYZYGY_TRY(default_directory(environment));
+    config.store = "sqlite:" + directory;
+    config.store_chosen = true;
   }
-  if (line->store.kind != StoreCommand::Kind::kNone) return for_store_command(std::move(line->store), *config);
-  return for_serving(*std::move(config), environment);
+  if (line.store.kind != StoreCommand::Kind::kNone) return for_store_command(std::move(line.store), config);
+  return for_serving(std::move(config), environment);
 }
 
 }  // namespace

@@ -84,21 +84,20 @@ void sync_directory_of(const std::filesystem::path& path) {
 }  // namespace
 
 Result<std::unique_ptr<FileUpdate>> FileUpdate::begin(const std::string& path) {
-  const auto real = follow_links(path);
-  if (!real) return std::unexpected(real.error());
-  const std::string name = draft_of(*real);
+  const auto real = SYZYGY_TRY(follow_links(path));
+  const std::string name = draft_of(real);
   const auto deadline = std::chrono::steady_clock::now() + kOtherWritersMax;
   while (std::chrono::steady_clock::now() < deadline) {
     const int draft = ::open(name.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (draft < 0) return cannot_write(name, errno);
     const int error = ::flock(draft, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
     // The previous holder renames or removes the draft before it unlocks, so a lock counts only under the name.
-    if (error == 0 && is_named(draft, name)) return std::unique_ptr<FileUpdate>(new FileUpdate(*real, draft));
+    if (error == 0 && is_named(draft, name)) return std::unique_ptr<FileUpdate>(new FileUpdate(real, draft));
     ::close(draft);
     if (error != 0 && error != EWOULDBLOCK) return cannot_write(name, error);
     std::this_thread::sleep_for(kLockPoll);
   }
-  return cannot_write(*real, "another process is still changing it. Wait for that process, then rerun the command");
+  return cannot_write(real, "another process is still changing it. Wait for that process, then rerun the command");
 }
 
 FileUpdate::~FileUpdate() {

@@ -117,23 +117,20 @@ class Daemon {
     warn_about_tokens();
     const rlim_t descriptors = raise_descriptors();
     connections_ = std::make_shared<transport::Connections>();
-    auto store = store::open_store(config_.store);
-    if (!store) return std::unexpected(std::move(store.error()));
-    store_ = *std::move(store);
-    if (auto here = refuse_if_moved(*store_); !here) return here;
+    store_ = SYZYGY_TRY(store::open_store(config_.store));
+    SYZYGY_TRY(refuse_if_moved(*store_));
     for (const std::string& text : store_->warnings()) log::warning(text, {{"part", "store"}});
 
-    const auto format = engine::settle_format(*store_);
-    if (!format) return std::unexpected(format.error());
-    if (*format < round::kRecordVersion) {
+    const auto format = SYZYGY_TRY(engine::settle_format(*store_));
+    if (format < round::kRecordVersion) {
       log::warning("the store keeps an older format, so that older daemons can read it",
-                   {{"format", std::to_string(*format)},
+                   {{"format", std::to_string(format)},
                     {"hint", "once every syzygyd of this store is upgraded, run syzygyd store upgrade --store URL"}});
     }
 
     engine::Options options;
     options.rounds = config_.rounds;
-    options.rounds.format = *format;
+    options.rounds.format = format;
     options.barriers = config_.barriers;
     options.boot = random_id();
     options.waiters_max = config_.waiters_max;
@@ -143,7 +140,7 @@ class Daemon {
     // The embedded store has a single writer; a server accepts concurrent commits.
     options.lanes = store_->shared() ? kLanesOfSharedStore : 1;
     engine_ = engine::make_engine(*store_, std::move(options));
-    if (auto ok = engine_->start(); !ok) return ok;
+    SYZYGY_TRY(engine_->start());
     audit_ = std::make_unique<AuditLog>(*store_);
     notifier_ = std::make_unique<notify::Notifier>(
         *store_, config_.receivers,
@@ -161,12 +158,10 @@ class Daemon {
         })) {
       watching_ = *std::move(watching);
     }
-    if (auto known = know_targets(); !known) return known;
+    SYZYGY_TRY(know_targets());
 
-    auto grpc = transport::GrpcServer::start(
-        *service_, {.address = config_.grpc, .tls = config_.tls, .token = config_.token, .connections = connections_});
-    if (!grpc) return std::unexpected(std::move(grpc.error()));
-    grpc_ = *std::move(grpc);
+    grpc_ = SYZYGY_TRY(transport::GrpcServer::start(
+        *service_, {.address = config_.grpc, .tls = config_.tls, .token = config_.token, .connections = connections_}));
 
     http::Options web;
     web.address = config_.http;
@@ -176,9 +171,7 @@ class Daemon {
     web.connections = connections_;
     web.collectables = {make_metrics(*grpc_, connections_, gauges_, *activity_, certificate_ends_at_, *notifier_)};
     web.log = [](const std::string& text) { log::info(text, {{"part", "http"}}); };
-    auto served = http::Server::start(*service_, std::move(web));
-    if (!served) return std::unexpected(std::move(served.error()));
-    http_ = *std::move(served);
+    http_ = SYZYGY_TRY(http::Server::start(*service_, std::move(web)));
 
     const std::string http = with_port(config_.http, http_->port());
     const std::string rpc = with_port(config_.grpc, grpc_->port());
@@ -191,7 +184,7 @@ class Daemon {
                           {"connections_max", std::to_string(connections_->max())},
                           {"descriptors", std::to_string(descriptors)}});
     if (!config_.port_file.empty()) {
-      if (auto ok = write_port_file(config_.port_file, fmt::format("http={}\ngrpc={}\n", http, rpc)); !ok) return ok;
+      SYZYGY_TRY(write_port_file(config_.port_file, fmt::format("http={}\ngrpc={}\n", http, rpc)));
       wrote_port_file_ = true;
     }
     check_certificate_expiry();
@@ -257,8 +250,8 @@ class Daemon {
       if (asked) log::info("reloaded the certificate and tokens: nothing has changed");
       return {};
     }
-    if (auto renewed = http_->renew(for_http(fresh.tls), fresh.token); !renewed) return renewed;
-    if (auto renewed = grpc_->renew(fresh.tls, fresh.token); !renewed) return renewed;
+    SYZYGY_TRY(http_->renew(for_http(fresh.tls), fresh.token));
+    SYZYGY_TRY(grpc_->renew(fresh.tls, fresh.token));
     const char* certificate = tls_changed ? "new" : "as before";
     log::info("reloaded the certificate and tokens",
               {{"certificate", fresh.tls ? certificate : "none"},
@@ -315,15 +308,14 @@ class Daemon {
   Result<void> know_targets() {
     std::string after;
     for (;;) {
-      const auto page = engine_->list("", after, api::kPageSizeMax);
-      if (!page) return std::unexpected(page.error());
-      for (const engine::TargetStatePtr& state : *page) {
+      const auto page = SYZYGY_TRY(engine_->list("", after, api::kPageSizeMax));
+      for (const engine::TargetStatePtr& state : page) {
         round_log_.know(*state);
         gauges_.see(*state);
         notifier_->see(state);
       }
-      if (page->size() < api::kPageSizeMax) return {};
-      after = page->back()->record.target.value;
+      if (page.size() < api::kPageSizeMax) return {};
+      after = page.back()->record.target.value;
     }
   }
 

@@ -75,27 +75,24 @@ std::optional<Mark> mark_of(const std::string& bytes) {
 }
 
 Result<std::optional<Mark>> mark_at(store::Store& store, const char* key) {
-  const auto loaded = store.load(key);
-  if (!loaded) return std::unexpected(loaded.error());
-  if (!*loaded) return std::nullopt;
-  return mark_of((*loaded)->bytes);
+  const auto loaded = SYZYGY_TRY(store.load(key));
+  if (!loaded) return std::nullopt;
+  return mark_of(loaded->bytes);
 }
 
 // Overwrites the record. Only this file writes these keys.
 Result<void> put(store::Store& store, const std::string& key, const std::string& bytes, bool hint = false) {
   constexpr int kTries = 5;
   for (int i = 0; i < kTries; ++i) {
-    const auto loaded = store.load(key);
-    if (!loaded) return std::unexpected(loaded.error());
-    if (*loaded && (*loaded)->bytes == bytes) return {};
+    const auto loaded = SYZYGY_TRY(store.load(key));
+    if (loaded && loaded->bytes == bytes) return {};
     std::vector<store::Change> changes(1);
     changes[0].key = key;
-    if (*loaded) changes[0].expected = (*loaded)->version;
+    if (loaded) changes[0].expected = loaded->version;
     changes[0].bytes = bytes;
     changes[0].hint = hint;
-    const auto done = store.commit(changes);
-    if (!done) return std::unexpected(done.error());
-    if (done->front().outcome == store::CommitOutcome::kCommitted) return {};
+    const auto done = SYZYGY_TRY(store.commit(changes));
+    if (done.front().outcome == store::CommitOutcome::kCommitted) return {};
   }
   return failure(
       ErrorCode::kUnavailable, "STORE_BUSY",
@@ -137,21 +134,18 @@ Result<store::StoreFinding> check_round_trip(store::Store& store) {
   for (int i = 0; i < kProbes; ++i) {
     const auto began = Steady::now();
     const std::string bytes = store::mint_commit();
-    const auto loaded = store.load(kProbeKey);
-    if (!loaded) return std::unexpected(loaded.error());
+    const auto loaded = SYZYGY_TRY(store.load(kProbeKey));
     const auto read = Steady::now();
     std::vector<store::Change> changes(1);
     changes[0].key = kProbeKey;
-    if (*loaded) changes[0].expected = (*loaded)->version;
+    if (loaded) changes[0].expected = loaded->version;
     changes[0].bytes = bytes;
-    const auto done = store.commit(changes);
-    if (!done) return std::unexpected(done.error());
+    const auto done = SYZYGY_TRY(store.commit(changes));
     const auto written = Steady::now();
-    if (done->front().outcome == store::CommitOutcome::kConflict) continue;  // another check runs
-    const auto again = store.load(kProbeKey);
-    if (!again) return std::unexpected(again.error());
-    const bool kept = *again && (*again)->bytes == bytes && (*again)->version == done->front().version;
-    if (done->front().outcome == store::CommitOutcome::kCommitted && !kept && i + 1 == kProbes) {
+    if (done.front().outcome == store::CommitOutcome::kConflict) continue;  // another check runs
+    const auto again = SYZYGY_TRY(store.load(kProbeKey));
+    const bool kept = again && again->bytes == bytes && again->version == done.front().version;
+    if (done.front().outcome == store::CommitOutcome::kCommitted && !kept && i + 1 == kProbes) {
       return store::StoreFinding{
           Verdict::kBad, "round trip",
           "a read did not return the committed value. A proxy or replica may be serving stale data, or "
@@ -174,24 +168,22 @@ Result<store::StoreFinding> check_round_trip(store::Store& store) {
 // Measures whether, and how quickly, another connection is notified of a commit.
 Result<std::optional<store::StoreFinding>> check_hints(store::Store& store, const std::string& url) {
   if (!store.shared()) return std::nullopt;
-  auto second = store::open_store(url);
-  if (!second) return std::unexpected(second.error());
+  auto second = SYZYGY_TRY(store::open_store(url));
   std::mutex mutex;
   std::condition_variable notified;
   std::optional<Steady::time_point> notified_at;
-  (*second)->watch([&](const std::string& key, const store::Version&) {
+  second->watch([&](const std::string& key, const store::Version&) {
     const std::lock_guard lock(mutex);
     if (key == kProbeKey && !notified_at) notified_at = Steady::now();
     notified.notify_all();
   });
-  const auto loaded = store.load(kProbeKey);
-  if (!loaded) return std::unexpected(loaded.error());
+  SYZYGY_TRY(store.load(kProbeKey));
   {
     const std::lock_guard lock(mutex);
     notified_at.reset();
   }
   const auto sent = Steady::now();
-  if (auto ok = put(store, kProbeKey, store::mint_commit(), true); !ok) return std::unexpected(ok.error());
+  SYZYGY_TRY(put(store, kProbeKey, store::mint_commit(), true));
   std::unique_lock lock(mutex);
   notified.wait_for(lock, kHintMax, [&] { return notified_at.has_value(); });
   std::optional<store::StoreFinding> found;
@@ -206,33 +198,30 @@ Result<std::optional<store::StoreFinding>> check_hints(store::Store& store, cons
                             "Check for a connection pooler or a missing privilege to subscribe"};
   }
   lock.unlock();
-  (*second)->watch({});
+  second->watch({});
   return found;
 }
 
 Result<std::vector<store::StoreFinding>> findings_of(store::Store& store, const std::string& url) {
-  auto others = store.others();
-  if (!others) return std::unexpected(others.error());
-  auto found = store.examine();
-  if (!found) return found;
+  auto others = SYZYGY_TRY(store.others());
+  auto found = SYZYGY_TRY(store.examine());
   for (const auto& check : {check_clock(store), check_round_trip(store)}) {
     if (!check) return std::unexpected(check.error());
-    found->push_back(*check);
+    found.push_back(*check);
   }
-  auto hints = check_hints(store, url);
-  if (!hints) return std::unexpected(hints.error());
-  if (*hints) {
-    std::erase_if(*found,
+  auto hints = SYZYGY_TRY(check_hints(store, url));
+  if (hints) {
+    std::erase_if(found,
                   [](const store::StoreFinding& f) { return f.about == "hints" && f.verdict == Verdict::kGood; });
-    if (std::ranges::none_of(*found, [](const store::StoreFinding& f) { return f.about == "hints"; }))
-      found->push_back(**hints);
+    if (std::ranges::none_of(found, [](const store::StoreFinding& f) { return f.about == "hints"; }))
+      found.push_back(*hints);
   }
   std::string names;
-  for (const std::string& other : *others) names += (names.empty() ? ": " : ", ") + other;
+  for (const std::string& other : others) names += (names.empty() ? ": " : ", ") + other;
   if (store.shared()) {
-    found->push_back({Verdict::kGood, "users", fmt::format("{} connected{}", others->size(), names)});
+    found.push_back({Verdict::kGood, "users", fmt::format("{} connected{}", others.size(), names)});
   }
-  if (auto moved = refuse_if_moved(store); !moved) found->push_back({Verdict::kBad, "moved", moved.error().message});
+  if (auto moved = refuse_if_moved(store); !moved) found.push_back({Verdict::kBad, "moved", moved.error().message});
   return found;
 }
 
@@ -297,15 +286,14 @@ Result<std::size_t> for_each(store::Store& store, Each each) {
   std::size_t count = 0;
   std::string after;
   for (;;) {
-    const auto page = store.scan("", after, kPage);
-    if (!page) return std::unexpected(page.error());
-    for (const store::Listed& listed : *page) {
+    const auto page = SYZYGY_TRY(store.scan("", after, kPage));
+    for (const store::Listed& listed : page) {
       after = listed.key;
       if (listed.key.starts_with(kOwnPrefix)) continue;
       ++count;
       if (Result<void> ok = each(listed.key); !ok) return std::unexpected(ok.error());
     }
-    if (page->size() < kPage) return count;
+    if (page.size() < kPage) return count;
   }
 }
 
@@ -317,9 +305,7 @@ class Rows {
   Result<const store::HistoryRow*> next() {
     if (at_ == page_.size()) {
       if (ended_) return nullptr;
-      auto page = store_.history(key_, after_, kPage);
-      if (!page) return std::unexpected(page.error());
-      page_ = *std::move(page);
+      page_ = SYZYGY_TRY(store_.history(key_, after_, kPage));
       at_ = 0;
       ended_ = page_.size() < kPage;
       if (page_.empty()) return nullptr;
@@ -349,34 +335,30 @@ class RecordCopy {
       : to_(to), key_(key), theirs_(from, key), ours_(to, key), from_(from), copied_(copied) {}
 
   Result<void> run() {
-    const auto source = from_.load(key_);
-    if (!source) return std::unexpected(source.error());
-    if (!*source) return {};
-    const auto there = to_.load(key_);
-    if (!there) return std::unexpected(there.error());
-    if (*there) expected_ = (*there)->version;
-    change_.bytes = (*source)->bytes;
-    const bool same_bytes = *there && (*there)->bytes == change_.bytes;
+    const auto source = SYZYGY_TRY(from_.load(key_));
+    if (!source) return {};
+    const auto there = SYZYGY_TRY(to_.load(key_));
+    if (there) expected_ = there->version;
+    change_.bytes = source->bytes;
+    const bool same_bytes = there && there->bytes == change_.bytes;
     bool wrote = false;
     for (;;) {
-      const auto row = theirs_.next();
-      if (!row) return std::unexpected(row.error());
-      if (*row == nullptr) break;
+      const auto row = SYZYGY_TRY(theirs_.next());
+      if (row == nullptr) break;
       ++copied_.rows;
-      const auto known = find((*row)->revision);
-      if (!known) return std::unexpected(known.error());
-      if (*known != nullptr) {
-        if ((*known)->bytes != (*row)->bytes) return differs();
+      const auto known = SYZYGY_TRY(find(row->revision));
+      if (known != nullptr) {
+        if (known->bytes != row->bytes) return differs();
         continue;
       }
-      bytes_ += (*row)->bytes.size();
-      change_.history.push_back(**row);
+      bytes_ += row->bytes.size();
+      change_.history.push_back(*row);
       if (bytes_ < kChunkBytes && change_.history.size() < kPage) continue;
-      if (auto ok = flush(); !ok) return ok;
+      SYZYGY_TRY(flush());
       wrote = true;
     }
     if (!change_.history.empty() || (!same_bytes && !wrote)) {
-      if (auto ok = flush(); !ok) return ok;
+      SYZYGY_TRY(flush());
       wrote = true;
     }
     copied_.written += wrote ? 1 : 0;
@@ -396,9 +378,7 @@ class RecordCopy {
     for (;;) {
       if (ours_done_) return nullptr;
       if (held_ == nullptr) {
-        const auto row = ours_.next();
-        if (!row) return std::unexpected(row.error());
-        held_ = *row;
+        held_ = SYZYGY_TRY(ours_.next());
         ours_done_ = held_ == nullptr;
         continue;
       }
@@ -412,14 +392,13 @@ class RecordCopy {
     change_.key = key_;
     change_.expected = expected_;
     change_.hint = false;
-    const auto done = to_.commit({&change_, 1});
-    if (!done) return std::unexpected(done.error());
-    if (done->front().outcome != store::CommitOutcome::kCommitted) {
+    const auto done = SYZYGY_TRY(to_.commit({&change_, 1}));
+    if (done.front().outcome != store::CommitOutcome::kCommitted) {
       return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                      fmt::format("{} did not confirm that '{}' is stored. Rerun the command to resume.", to_.describe(),
                                  printable(key_)));
     }
-    expected_ = done->front().version;
+    expected_ = done.front().version;
     change_.history.clear();
     bytes_ = 0;
     return {};
@@ -448,24 +427,21 @@ std::unexpected<Error> not_verified(const store::Store& from, const store::Store
 // Rereads and compares both stores.
 Result<void> verify(store::Store& from, store::Store& to) {
   const auto mine = for_each(from, [&](const std::string& key) -> Result<void> {
-    const auto left = from.load(key);
-    if (!left) return std::unexpected(left.error());
-    const auto right = to.load(key);
-    if (!right) return std::unexpected(right.error());
-    if (!*left || !*right || (*left)->bytes != (*right)->bytes) return not_verified(from, to, key);
+    const auto left = SYZYGY_TRY(from.load(key));
+    const auto right = SYZYGY_TRY(to.load(key));
+    if (!left || !right || left->bytes != right->bytes) return not_verified(from, to, key);
     Rows theirs(from, key);
     Rows ours(to, key);
     bool begun = false;
     for (;;) {
-      const auto a = theirs.next();
-      if (!a) return std::unexpected(a.error());
+      const auto a = SYZYGY_TRY(theirs.next());
       auto b = ours.next();
       // Rows that the source has dropped since an earlier run may still be in the copy.
-      while (b && *b != nullptr && *a != nullptr && !begun && (*b)->revision < (*a)->revision) b = ours.next();
+      while (b && *b != nullptr && a != nullptr && !begun && (*b)->revision < a->revision) b = ours.next();
       if (!b) return std::unexpected(b.error());
       begun = true;
-      if (*a == nullptr && *b == nullptr) return {};
-      if (*a == nullptr || *b == nullptr || **a != **b) return not_verified(from, to, key);
+      if (a == nullptr && *b == nullptr) return {};
+      if (a == nullptr || *b == nullptr || *a != **b) return not_verified(from, to, key);
     }
   });
   if (!mine) return std::unexpected(mine.error());
@@ -478,20 +454,18 @@ Result<void> verify(store::Store& from, store::Store& to) {
 // Two URLs may lead to one store.
 Result<bool> are_the_same(store::Store& from, store::Store& to) {
   const std::string token = store::mint_commit();
-  if (auto ok = put(to, kProbeKey, token); !ok) return std::unexpected(ok.error());
-  const auto seen = from.load(kProbeKey);
-  if (!seen) return std::unexpected(seen.error());
-  return *seen && (*seen)->bytes == token;
+  SYZYGY_TRY(put(to, kProbeKey, token));
+  const auto seen = SYZYGY_TRY(from.load(kProbeKey));
+  return seen && seen->bytes == token;
 }
 
 // Whether `to` may be filled from `from`: it is empty, or an earlier run began to fill it.
 Result<void> may_be_filled(store::Store& from, store::Store& to) {
-  const auto origin = mark_at(to, kOriginKey);
-  if (!origin) return std::unexpected(origin.error());
-  if (*origin && (*origin)->state == "filling" && (*origin)->epoch == from.epoch()) return {};
+  const auto origin = SYZYGY_TRY(mark_at(to, kOriginKey));
+  if (origin && origin->state == "filling" && origin->epoch == from.epoch()) return {};
   const auto records = for_each(to, [](const std::string&) -> Result<void> { return {}; });
   if (!records) return std::unexpected(records.error());
-  if (*records > 0 && *origin && (*origin)->state == "complete" && (*origin)->epoch == from.epoch()) {
+  if (*records > 0 && origin && origin->state == "complete" && origin->epoch == from.epoch()) {
     return failure(ErrorCode::kFailedPrecondition, "STORE_MOVED",
                    fmt::format("{} has already been moved to {}. Start every syzygyd with the new store.",
                                from.describe(), to.describe()));
@@ -511,25 +485,20 @@ struct Moved {
 };
 
 Result<Moved> move(store::Store& from, store::Store& to) {
-  const auto same = are_the_same(from, to);
-  if (!same) return std::unexpected(same.error());
-  if (*same) {
+  const auto same = SYZYGY_TRY(are_the_same(from, to));
+  if (same) {
     return failure(ErrorCode::kInvalidArgument, reasons::kStoreAddressInvalid,
                    fmt::format("--from and --to are the same store, {}. Set --to to the new store.", from.describe()));
   }
-  for (store::Store* store : {&from, &to}) {
-    if (auto free = require_unused(*store); !free) return std::unexpected(free.error());
-  }
-  const auto successor = mark_at(from, kSuccessorKey);
-  if (!successor) return std::unexpected(successor.error());
-  if (*successor && (*successor)->place != to.describe()) return std::unexpected(refuse_if_moved(from).error());
-  if (auto ok = may_be_filled(from, to); !ok) return std::unexpected(ok.error());
+  for (store::Store* store : {&from, &to}) SYZYGY_TRY(require_unused(*store));
+  const auto successor = SYZYGY_TRY(mark_at(from, kSuccessorKey));
+  if (successor && successor->place != to.describe()) return std::unexpected(refuse_if_moved(from).error());
+  SYZYGY_TRY(may_be_filled(from, to));
 
   const std::string epoch = from.epoch();
-  if (auto ok = put_mark(to, kOriginKey, {"filling", epoch, from.describe()}); !ok) return std::unexpected(ok.error());
-  if (auto ok = put_mark(from, kSuccessorKey, {"moving", epoch, to.describe()}); !ok)
-    return std::unexpected(ok.error());
-  if (auto ok = to.live_as(epoch); !ok) return std::unexpected(ok.error());
+  SYZYGY_TRY(put_mark(to, kOriginKey, {"filling", epoch, from.describe()}));
+  SYZYGY_TRY(put_mark(from, kSuccessorKey, {"moving", epoch, to.describe()}));
+  SYZYGY_TRY(to.live_as(epoch));
   Moved moved;
   const auto copied = for_each(from, [&](const std::string& key) -> Result<void> {
     auto done = RecordCopy(from, to, key, moved.copied).run();
@@ -538,15 +507,12 @@ Result<Moved> move(store::Store& from, store::Store& to) {
   });
   if (!copied) return std::unexpected(copied.error());
   moved.records = *copied;
-  const auto format = engine::settle_format(from);
-  if (!format) return std::unexpected(format.error());
-  if (auto ok = engine::raise_format(to, *format); !ok) return std::unexpected(ok.error());
-  if (auto ok = verify(from, to); !ok) return std::unexpected(ok.error());
-  for (store::Store* store : {&from, &to}) {
-    if (auto free = require_unused(*store); !free) return std::unexpected(free.error());
-  }
-  if (auto ok = put_mark(from, kSuccessorKey, {"moved", epoch, to.describe()}); !ok) return std::unexpected(ok.error());
-  if (auto ok = put_mark(to, kOriginKey, {"complete", epoch, from.describe()}); !ok) return std::unexpected(ok.error());
+  const auto format = SYZYGY_TRY(engine::settle_format(from));
+  SYZYGY_TRY(engine::raise_format(to, format));
+  SYZYGY_TRY(verify(from, to));
+  for (store::Store* store : {&from, &to}) SYZYGY_TRY(require_unused(*store));
+  SYZYGY_TRY(put_mark(from, kSuccessorKey, {"moved", epoch, to.describe()}));
+  SYZYGY_TRY(put_mark(to, kOriginKey, {"complete", epoch, from.describe()}));
   return moved;
 }
 
@@ -629,24 +595,22 @@ int upgrade(const StoreCommand& command) {
 }  // namespace
 
 Result<void> refuse_if_moved(store::Store& store) {
-  const auto successor = mark_at(store, kSuccessorKey);
-  if (!successor) return std::unexpected(successor.error());
-  if (*successor) {
-    const bool done = (*successor)->state == "moved";
+  const auto successor = SYZYGY_TRY(mark_at(store, kSuccessorKey));
+  if (successor) {
+    const bool done = successor->state == "moved";
     return failure(ErrorCode::kFailedPrecondition, "STORE_MOVED",
                    fmt::format("{} {} moved to {}. {}, or undo the move with syzygyd store reopen.", store.describe(),
-                               done ? "was" : "is being", (*successor)->place,
+                               done ? "was" : "is being", successor->place,
                                done ? "Specify the new store with --store"
                                     : "Wait for syzygyd store migrate to finish (rerun it if it was interrupted)"));
   }
-  const auto origin = mark_at(store, kOriginKey);
-  if (!origin) return std::unexpected(origin.error());
-  if (*origin && (*origin)->state == "filling") {
+  const auto origin = SYZYGY_TRY(mark_at(store, kOriginKey));
+  if (origin && origin->state == "filling") {
     return failure(
         ErrorCode::kFailedPrecondition, "STORE_INCOMPLETE",
         fmt::format("{} is incomplete: syzygyd store migrate has not finished copying from {}. Rerun it with "
                     "the same --from and --to.",
-                    store.describe(), (*origin)->place));
+                    store.describe(), origin->place));
   }
   return {};
 }

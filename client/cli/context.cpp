@@ -23,13 +23,12 @@ Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Cli
   v1::ListTargetsRequest request;
   request.set_page_size(1'000);
   while (true) {
-    const auto page = client.list_targets(request, context.call_bound());
-    if (!page) return std::unexpected(page.error());
-    for (const v1::TargetSummary& target : page->targets()) {
+    const auto page = SYZYGY_TRY(client.list_targets(request, context.call_bound()));
+    for (const v1::TargetSummary& target : page.targets()) {
       if (with_archived || !target.archived()) targets.push_back(target);
     }
-    if (page->next_page_token().empty()) return targets;
-    request.set_page_token(page->next_page_token());
+    if (page.next_page_token().empty()) return targets;
+    request.set_page_token(page.next_page_token());
   }
 }
 

@@ -303,18 +303,15 @@ Result<std::shared_ptr<Client>> Client::open(ClientOptions options) {
               " unencrypted. Use TLS (--tls or --ca-file), or pass --insecure-token if the network is trusted.",
           {{"endpoint", away->text()}});
     }
-    auto read = read_token(options.token_file);
-    if (!read) return std::unexpected(std::move(read.error()));
-    token = *std::move(read);
+    token = SYZYGY_TRY(read_token(options.token_file));
   }
   if (options.cert_file.empty() != options.key_file.empty() || (!options.tls && !options.cert_file.empty())) {
     return failure(ErrorCode::kInvalidArgument, "CERT_FILE",
                    "A client certificate needs --cert-file, --key-file and TLS (--ca-file or --tls).");
   }
-  auto tls = read_tls(options);
-  if (!tls) return std::unexpected(std::move(tls.error()));
+  auto tls = SYZYGY_TRY(read_tls(options));
   return std::shared_ptr<Client>(
-      new Client(std::make_unique<Impl>(std::move(options), *std::move(tls), std::move(token))));
+      new Client(std::make_unique<Impl>(std::move(options), std::move(tls), std::move(token))));
 }
 
 Result<v1::JoinResponse> Client::join(const v1::JoinRequest& request, const Bound& bound) {

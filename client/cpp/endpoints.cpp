@@ -91,9 +91,8 @@ Result<std::vector<Endpoint>> parse_endpoints(std::string_view list) {
   std::vector<Endpoint> endpoints;
   while (true) {
     const auto comma = list.find(',');
-    auto one = parse_one(trim(list.substr(0, comma)));
-    if (!one) return std::unexpected(std::move(one.error()));
-    if (std::ranges::find(endpoints, *one) == endpoints.end()) endpoints.push_back(std::move(*one));
+    auto one = SYZYGY_TRY(parse_one(trim(list.substr(0, comma))));
+    if (std::ranges::find(endpoints, one) == endpoints.end()) endpoints.push_back(std::move(one));
     if (endpoints.size() > kEndpointsMax) {
       return failure(ErrorCode::kInvalidArgument, "ENDPOINT_INVALID",
                      "More than " + std::to_string(kEndpointsMax) + " daemon addresses were given; name fewer.");

@@ -83,15 +83,11 @@ double chance() {
 Result<grpc::SslCredentialsOptions> read_tls(const ClientOptions& options) {
   grpc::SslCredentialsOptions tls;
   if (!options.tls) return tls;
-  auto ca = read_ca(options.ca_file);
-  if (!ca) return std::unexpected(std::move(ca.error()));
-  tls.pem_root_certs = *std::move(ca);
+  tls.pem_root_certs = SYZYGY_TRY(read_ca(options.ca_file));
   for (const auto& [file, into] :
        {std::pair{&options.cert_file, &tls.pem_cert_chain}, std::pair{&options.key_file, &tls.pem_private_key}}) {
     if (file->empty()) continue;
-    auto read = read_pem(*file);
-    if (!read) return std::unexpected(std::move(read.error()));
-    *into = *std::move(read);
+    *into = SYZYGY_TRY(read_pem(*file));
   }
   return tls;
 }

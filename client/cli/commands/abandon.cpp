@@ -28,9 +28,8 @@ Result<migration::MigrationPlan> plan_abandonment(const Settings& settings, cons
     }
     abandonment.begun.push_back(mark.id);
   }
-  const auto audit = migrations.target().audit();
-  if (!audit) return std::unexpected(audit.error());
-  abandonment.undos = history::undos_in(*audit);
+  const auto audit = SYZYGY_TRY(migrations.target().audit());
+  abandonment.undos = history::undos_in(audit);
   return migration::make_abandon_plan(migrations.directory(), history::applied_steps(snapshot), abandonment, request);
 }
 

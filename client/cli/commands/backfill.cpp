@@ -86,14 +86,13 @@ class BackfillCommand {
  private:
   // Those that the command names. The report to the daemon lists all.
   Result<Backfills> read() {
-    auto backfills = target_.backfills();
-    if (!backfills) return backfills;
+    auto backfills = SYZYGY_TRY(target_.backfills());
     std::vector<activity::Backfill> all;
-    for (const auto& backfill : *backfills) all.push_back(workflow::to_activity(backfill));
+    for (const auto& backfill : backfills) all.push_back(workflow::to_activity(backfill));
     activity_.all_backfills(std::move(all));
     if (args_.step.empty()) return backfills;
-    std::erase_if(*backfills, [&](const auto& one) { return !same_id(one.step.id, StepId{args_.step}); });
-    if (!backfills->empty()) return backfills;
+    std::erase_if(backfills, [&](const auto& one) { return !same_id(one.step.id, StepId{args_.step}); });
+    if (!backfills.empty()) return backfills;
     return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
                    target_.describe() + " has no backfill " + printable(args_.step) + ". To list the backfills, run: " +
                        migration::suggest(migration::suggested::kBackfillStatus, command_flags(s_)));

@@ -25,23 +25,18 @@ namespace {
 Result<capture::CaptureOptions> capture_options(const Context& context, const CaptureArgs& args) {
   const Settings& s = context.settings;
   migration::SourceOptions source = source_options(s);
-  auto listing = migration::list_or_empty(s.dir, source);
-  const auto format = listing ? migration::choose_format(*listing, s.format) : std::unexpected(listing.error());
-  if (!format) return std::unexpected(format.error());
-  if (*format != &migration::kPlain) {
+  auto listing = SYZYGY_TRY(migration::list_or_empty(s.dir, source));
+  const auto format = SYZYGY_TRY(migration::choose_format(listing, s.format));
+  if (format != &migration::kPlain) {
     return failure(
         ErrorCode::kInvalidArgument, "MIGRATIONS_FORMAT",
         fmt::format("capture writes plain files, but {} is read as {}; give it a directory of its own with --dir",
-                    shown(s.dir), (*format)->name));
+                    shown(s.dir), format->name));
   }
   workflow::ProjectFiles project;
-  if (!s.setup_file.empty()) {
-    auto setup = workflow::read_sql_file("--setup-file", s.setup_file);
-    if (!setup) return std::unexpected(setup.error());
-    project.setup = std::move(*setup);
-  }
+  if (!s.setup_file.empty()) project.setup = SYZYGY_TRY(workflow::read_sql_file("--setup-file", s.setup_file));
   return capture::CaptureOptions{s.tool,
-                                 std::move(*listing),
+                                 std::move(listing),
                                  replay_request(context),
                                  replay_options(context, project),
                                  args.time_limit,
@@ -51,10 +46,9 @@ Result<capture::CaptureOptions> capture_options(const Context& context, const Ca
 Result<std::vector<capture::CapturedFile>> baseline_from(const capture::CaptureOptions& options,
                                                          const std::string& path) {
   auto bytes = migration::read_bytes(path);
-  const auto dump = bytes ? migration::clean_text(std::move(*bytes), path) : bytes;
-  auto file = dump ? capture::capture_baseline(options, *dump) : std::unexpected(dump.error());
-  if (!file) return std::unexpected(file.error());
-  return std::vector{std::move(*file)};
+  const auto dump = SYZYGY_TRY(bytes ? migration::clean_text(std::move(*bytes), path) : bytes);
+  auto file = SYZYGY_TRY(capture::capture_baseline(options, dump));
+  return std::vector{std::move(file)};
 }
 
 void show_captured(const Settings& settings, const std::vector<capture::CapturedFile>& files, bool baseline) {

@@ -50,8 +50,7 @@ bool is_migration(std::string_view name) { return name.ends_with(".sql"); }
 // The directory after the merge: the work tree plus the files added to the base since the branch point.
 Result<migration::Listing> as_merged(const Settings& settings, const std::string& base,
                                      const workflow::BranchFiles& files, std::vector<CheckProblem>& problems) {
-  auto listing = migration::list_directory(settings.dir, source_options(settings));
-  if (!listing) return listing;
+  auto listing = SYZYGY_TRY(migration::list_directory(settings.dir, source_options(settings)));
   for (const auto& [name, bytes] : files.merged) {
     if (files.added.contains(name)) {
       const std::string path = (fs::path(settings.dir) / name).string();
@@ -62,17 +61,17 @@ Result<migration::Listing> as_merged(const Settings& settings, const std::string
       }
       continue;
     }
-    if (migration::may_be_steps_file(name)) listing->others[name] = bytes;
+    if (migration::may_be_steps_file(name)) listing.others[name] = bytes;
     if (!is_migration(name)) continue;
     auto text = migration::clean_text(bytes, name);
     if (!text) continue;  // not this branch's problem
     migration::SourceFile file{name, fs::path(settings.dir) / name, std::move(*text), {}};
     if (file.text != bytes) file.bytes = bytes;
-    listing->files.push_back(std::move(file));
+    listing.files.push_back(std::move(file));
   }
-  std::ranges::sort(listing->files, {}, &migration::SourceFile::name);
-  if (!files.merged.empty() && listing->others.contains("atlas.sum")) {
-    listing->others["atlas.sum"] = migration::atlas_sum(*listing);  // git reports the conflict in that file
+  std::ranges::sort(listing.files, {}, &migration::SourceFile::name);
+  if (!files.merged.empty() && listing.others.contains("atlas.sum")) {
+    listing.others["atlas.sum"] = migration::atlas_sum(listing);  // git reports the conflict in that file
   }
   return listing;
 }
@@ -221,13 +220,9 @@ Result<migration::LintOptions> lint_options(const Settings& settings, const Chec
   options.dialect = dialect_of(settings);
   options.stages = settings.stages;
   options.one_plan = true;
-  auto severities = chosen_severities(settings, {});
-  if (!severities) return std::unexpected(severities.error());
-  options.severities = std::move(*severities);
+  options.severities = SYZYGY_TRY(chosen_severities(settings, {}));
   if (args.database.empty() || options.dialect != migration::Dialect::kPostgres) return options;
-  auto read = workflow::read_live_schema(args.database, settings.password_command);
-  if (!read) return std::unexpected(read.error());
-  live = std::move(*read);
+  live = SYZYGY_TRY(workflow::read_live_schema(args.database, settings.password_command));
   options.catalogue = &live.schema;
   options.server = live.server;
   options.server_known = true;

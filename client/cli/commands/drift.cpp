@@ -12,21 +12,16 @@ namespace syzygy::cli {
 namespace {
 
 Result<DriftReport> drift_report(const Context& context, const DriftArgs& args) {
-  auto files = read_project(context);
-  auto database = files ? open_for_inspection(context, *files) : std::unexpected(files.error());
-  if (!database) return std::unexpected(database.error());
-  auto inspection = schema::inspect(*database->target, context.settings.database, database->options);
-  if (!inspection) return std::unexpected(inspection.error());
-  const auto applied = workflow::applied_in(*database, inspection->snapshot, files->directory);
-  if (!applied) return std::unexpected(applied.error());
-  DriftReport report{database->target->describe(), inspection->snapshot.applied.size(),
-                     inspection->description.invalid_indexes};
-  database->target.reset();  // the replay may take long
+  auto files = SYZYGY_TRY(read_project(context));
+  auto database = SYZYGY_TRY(open_for_inspection(context, files));
+  auto inspection = SYZYGY_TRY(schema::inspect(*database.target, context.settings.database, database.options));
+  const auto applied = SYZYGY_TRY(workflow::applied_in(database, inspection.snapshot, files.directory));
+  DriftReport report{database.target->describe(), inspection.snapshot.applied.size(),
+                     inspection.description.invalid_indexes};
+  database.target.reset();  // the replay may take long
 
-  auto drift = schema::find_drift(std::move(*inspection), files->directory, *applied, replay_request(context),
-                                  replay_options(context, *files));
-  if (!drift) return std::unexpected(drift.error());
-  report.drift = std::move(*drift);
+  report.drift = SYZYGY_TRY(schema::find_drift(std::move(inspection), files.directory, applied, replay_request(context),
+                                               replay_options(context, files)));
   report.ignored = std::erase_if(report.drift.differences, [&](const schema::Difference& difference) {
     return schema::is_ignored(difference, args.ignore);
   });

@@ -131,8 +131,7 @@ Result<bool> record_interrupted(const Settings& settings, workflow::Migrations& 
   run.token = mark->token;
   run.who = actor_of(settings);
   run.directory = migrations.known();
-  const auto recorded = migrations.target().record_begun(run, *step, false, settings.reason);
-  if (!recorded) return std::unexpected(recorded.error());
+  SYZYGY_TRY(migrations.target().record_begun(run, *step, false, settings.reason));
   return true;
 }
 
@@ -197,9 +196,8 @@ Result<void> check_unambiguous(workflow::Migrations& migrations, const migration
     return &one != &edited && !one.number.empty() && same_id(StepId{one.number}, edited.id);
   };
   if (std::ranges::none_of(migrations.directory(), shares)) return {};
-  const auto snapshot = migrations.target().snapshot();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  const std::vector<migration::AppliedStep> applied = history::applied_steps(*snapshot);
+  const auto snapshot = SYZYGY_TRY(migrations.target().snapshot());
+  const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   const auto row_of = [&](const StepId& id) {
     return std::ranges::find_if(applied, [&](const migration::AppliedStep& step) { return same_id(step.id, id); });
   };

@@ -91,13 +91,11 @@ Result<Scope> scope_of(const Settings& settings, const LintArgs& args) {
 
 // The migrations that the database's history lists as applied.
 Result<std::vector<migration::AppliedStep>> applied_in(const Context& context) {
-  auto target = applier::open_target(context.settings.database, target_options(context));
-  if (!target) return std::unexpected(target.error());
-  const auto snapshot = (*target)->snapshot();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  if (const auto refusal = applier::refuses_unadopted(*snapshot, {}, command_flags(context.settings)))
+  auto target = SYZYGY_TRY(applier::open_target(context.settings.database, target_options(context)));
+  const auto snapshot = SYZYGY_TRY(target->snapshot());
+  if (const auto refusal = applier::refuses_unadopted(snapshot, {}, command_flags(context.settings)))
     return std::unexpected(*refusal);
-  return history::applied_steps(*snapshot);
+  return history::applied_steps(snapshot);
 }
 
 // The parser allocates and frees blocks for every statement; do not return them to the system each time.
@@ -122,9 +120,7 @@ Result<migration::LintOptions> lint_options_of(const Settings& settings, const L
     options.server = *args.server_version;
     options.server_known = true;
   }
-  auto chosen = chosen_severities(settings, args.severity);
-  if (!chosen) return std::unexpected(chosen.error());
-  options.severities = std::move(*chosen);
+  options.severities = SYZYGY_TRY(chosen_severities(settings, args.severity));
   return options;
 }
 
@@ -146,9 +142,7 @@ Result<std::vector<migration::AppliedStep>> consult_database(const Context& cont
                                                              migration::LintOptions& options) {
   auto applied = applied_in(context);
   if (!applied || options.dialect != migration::Dialect::kPostgres) return applied;
-  auto read = workflow::read_live_schema(context.settings.database, context.settings.password_command);
-  if (!read) return std::unexpected(read.error());
-  live = std::move(*read);
+  live = SYZYGY_TRY(workflow::read_live_schema(context.settings.database, context.settings.password_command));
   options.catalogue = &live.schema;
   options.server = live.server;
   options.server_known = true;

@@ -33,10 +33,9 @@ Result<std::map<std::string, Stage>> pending_stages(const workflow::Migrations& 
   request.allow_out_of_order = true;
   std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   for (migration::AppliedStep& step : applied) step.content.clear();
-  const auto plan = migration::make_plan(migrations.directory(), applied, request);
-  if (!plan) return std::unexpected(plan.error());
+  const auto plan = SYZYGY_TRY(migration::make_plan(migrations.directory(), applied, request));
   std::map<std::string, Stage> stages;
-  for (const Step& step : plan->plan.steps) stages.emplace(history::step_key(step.id), step.stage);
+  for (const Step& step : plan.plan.steps) stages.emplace(history::step_key(step.id), step.stage);
   return stages;
 }
 

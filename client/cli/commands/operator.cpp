@@ -32,9 +32,8 @@ const v1::Round* indeterminate(const v1::Target& target, const std::string& id) 
 
 // Checks that this is the database bound to the target. No other database can show the round's outcome.
 Result<void> check_binding(const Context& context, applier::Target& target, const v1::Target& seen) {
-  const auto identity = target.identity();
-  if (!identity) return std::unexpected(identity.error());
-  const v1::Binding own = workflow::binding_of(*identity, context.settings.application);
+  const auto identity = SYZYGY_TRY(target.identity());
+  const v1::Binding own = workflow::binding_of(identity, context.settings.application);
   if (own.minted_id().empty()) {
     return failure(ErrorCode::kFailedPrecondition, "TARGET_NOT_BOUND",
                    target.describe() +
@@ -104,9 +103,8 @@ Result<void> settle_begun(const Context& context, applier::Target& target, const
   std::vector<StepId> steps;
   steps.reserve(plan.steps.size());
   for (const Step& step : plan.steps) steps.push_back(step.id);
-  const auto settled = target.settle_begun(run_of(finish), steps, finish.reason());
-  if (!settled) return std::unexpected(settled.error());
-  for (const history::BegunStep& mark : *settled) {
+  const auto settled = SYZYGY_TRY(target.settle_begun(run_of(finish), steps, finish.reason()));
+  for (const history::BegunStep& mark : settled) {
     context.reporter.info("step " + mark.id.value + " is not in the history, and will run again");
   }
   return {};
@@ -123,11 +121,10 @@ Result<std::vector<history::KnownStep>> directory_for(const Settings& settings, 
                        "; rerun this command with --dir and the directory that contains that migration");
   };
   if (settings.dir.empty()) return needs_directory();
-  auto directory = migration::read_directory(settings.dir, source_options(settings));
-  if (!directory) return std::unexpected(directory.error());
-  migration::match_history(*directory, history::applied_steps(snapshot));
-  if (migration::find_migration(*directory, step.id) == nullptr) return needs_directory();
-  return history::known_steps(*directory);
+  auto directory = SYZYGY_TRY(migration::read_directory(settings.dir, source_options(settings)));
+  migration::match_history(directory, history::applied_steps(snapshot));
+  if (migration::find_migration(directory, step.id) == nullptr) return needs_directory();
+  return history::known_steps(directory);
 }
 
 // Django reads only its own table, so it would run a step again that is recorded here. Its IDs are APP.NAME.
@@ -151,12 +148,10 @@ Result<void> record_interrupted(const Context& context, applier::Target& target,
     if (!snapshot) break;
     const history::BegunStep* mark = applier::unfinished(*snapshot, step.id);
     if (mark == nullptr || mark->direction != step.direction) continue;
-    if (auto own = check_not_of_django(*snapshot, step); !own) return own;
-    auto directory = directory_for(context.settings, *snapshot, step);
-    if (!directory) return std::unexpected(directory.error());
-    run.directory = std::move(*directory);
+    SYZYGY_TRY(check_not_of_django(*snapshot, step));
+    run.directory = SYZYGY_TRY(directory_for(context.settings, *snapshot, step));
     const bool last = &step == &plan.steps.back();
-    if (auto recorded = target.record_begun(run, step, last, finish.reason()); !recorded) return recorded;
+    SYZYGY_TRY(target.record_begun(run, step, last, finish.reason()));
     context.reporter.info("recorded step " + step.id.value +
                           (step.direction == Direction::kUp ? " as applied" : " as reverted"));
     snapshot = target.snapshot();

@@ -56,10 +56,10 @@ Result<std::vector<migration::AppliedStep>> assumed_applied(const Settings& sett
                                                             const std::vector<migration::Migration>& migrations) {
   std::vector<migration::AppliedStep> applied;
   if (args.since.empty() && settings.revert_to.empty()) return applied;
-  const auto changed = args.since.empty() ? std::set<std::string>{} : workflow::changed_since(settings.dir, args.since);
-  if (!changed) return std::unexpected(changed.error());
+  const auto changed =
+      SYZYGY_TRY(args.since.empty() ? std::set<std::string>{} : workflow::changed_since(settings.dir, args.since));
   const auto is_changed = [&](const std::string& path) {
-    return changed->contains(fs::path(path).lexically_relative(settings.dir).string());
+    return changed.contains(fs::path(path).lexically_relative(settings.dir).string());
   };
   for (const migration::Migration& migration : migrations) {
     if (std::ranges::none_of(files_of(migration), is_changed))

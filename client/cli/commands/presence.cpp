@@ -22,11 +22,10 @@ Result<void> each_instance(const Context& context, Client& client, const std::fu
   request.set_target(context.settings.target);
   request.set_page_size(1'000);
   while (true) {
-    const auto page = client.list_presences(request, context.call_bound());
-    if (!page) return std::unexpected(page.error());
-    for (const v1::Instance& instance : page->instances()) on(instance);
-    if (page->next_after().empty()) return {};
-    request.set_after(page->next_after());
+    const auto page = SYZYGY_TRY(client.list_presences(request, context.call_bound()));
+    for (const v1::Instance& instance : page.instances()) on(instance);
+    if (page.next_after().empty()) return {};
+    request.set_after(page.next_after());
   }
 }
 

@@ -26,14 +26,11 @@ int run_command(const Context& context, const RedoArgs&) {
     }
     const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
     const migration::AppliedStep* last = migration::last_applied(applied);
-    const auto then = last != nullptr ? opened->target().local_step(*last) : std::nullopt;
-    if (!then) return std::unexpected(then.error());
+    const auto then = SYZYGY_TRY(last != nullptr ? opened->target().local_step(*last) : std::nullopt);
     auto plan =
-        migration::make_redo_plan(opened->directory(), applied, *then, just_reverted, plan_request(context.settings));
+        migration::make_redo_plan(opened->directory(), applied, then, just_reverted, plan_request(context.settings));
     if (!plan) plan.error().message = opened->in_tool_syntax(plan.error().message);
-    if (auto runs = plan ? opened->default_schema().check(*plan) : Result<void>{}; !runs) {
-      return std::unexpected(runs.error());
-    }
+    if (plan) SYZYGY_TRY(opened->default_schema().check(*plan));
     return plan;
   };
   return finish_direct(context, run_direct(context, *opened, {}, planner));

@@ -83,7 +83,7 @@ Result<migration::SplitOptions> options_of(const Settings& settings, const Split
   options.allow_published = args.allow_published;
   options.drop_defaults = args.drop_defaults;
   options.stages = settings.stages;
-  if (auto read = migration::read_answers(args.answers, options); !read) return std::unexpected(read.error());
+  SYZYGY_TRY(migration::read_answers(args.answers, options));
   for (const std::string& given : args.bridging_defaults) {
     // COLUMN=EXPRESSION or "A Column"=EXPRESSION. In a bare expression, an = does not follow a plain name.
     const bool quoted = given.starts_with('"') && given.find("\"=") != std::string::npos;
@@ -165,11 +165,9 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
   Before before;
   std::set<std::string> applied;  // the files
   if (!settings.database.empty()) {
-    auto target = applier::open_target(settings.database, target_options(context));
-    if (!target) return std::unexpected(target.error());
-    const auto snapshot = (*target)->snapshot();
-    if (!snapshot) return std::unexpected(snapshot.error());
-    const std::vector<migration::AppliedStep> history = history::applied_steps(*snapshot);
+    auto target = SYZYGY_TRY(applier::open_target(settings.database, target_options(context)));
+    const auto snapshot = SYZYGY_TRY(target->snapshot());
+    const std::vector<migration::AppliedStep> history = history::applied_steps(snapshot);
     std::vector<migration::Migration> matched = migrations;
     migration::match_history(matched, history);
     matched = migration::as_written(std::move(matched));
@@ -178,10 +176,9 @@ Result<Before> schema_before(const Context& context, const std::vector<migration
       if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
     }
     if (dialect == migration::Dialect::kPostgres) {
-      auto live = workflow::read_live_schema(settings.database, settings.password_command);
-      if (!live) return std::unexpected(live.error());
-      before.database = std::move(live->schema);
-      for (const std::string& definition : live->definitions)
+      auto live = SYZYGY_TRY(workflow::read_live_schema(settings.database, settings.password_command));
+      before.database = std::move(live.schema);
+      for (const std::string& definition : live.definitions)
         before.database->add_definition(migration::analyze_statement(dialect, definition).actions.front());
     }
   }
@@ -338,19 +335,17 @@ class Splits {
     const auto attempt = [&](const migration::SplitOptions& assumed) {
       return verdict_on(format, migrations, migration, before, assumed);
     };
-    auto scoped = migration::with_scoped_answers(migration, options, attempt);
-    if (!scoped) return std::unexpected(scoped.error());
-    auto split = split_asking(migration, before, *scoped);
-    options.defaults = scoped->defaults;
+    auto scoped = SYZYGY_TRY(migration::with_scoped_answers(migration, options, attempt));
+    auto split = split_asking(migration, before, scoped);
+    options.defaults = scoped.defaults;
     if (split) {
-      if (auto note = migration::note_on_shared_answer(migration, options, *scoped)) split->notes.push_back(*note);
-      return laid_out(format, migrations, migration, std::move(*split), *scoped);
+      if (auto note = migration::note_on_shared_answer(migration, options, scoped)) split->notes.push_back(*note);
+      return laid_out(format, migrations, migration, std::move(*split), scoped);
     }
     const auto as_typed = [&](const migration::SplitOptions& typed) -> Result<migration::SplitVerdict> {
       if (!typed.unclear) return attempt(typed);
-      const auto assumed = migration::with_scoped_answers(migration, typed, attempt);
-      if (!assumed) return std::unexpected(assumed.error());
-      return attempt(*assumed);
+      const auto assumed = SYZYGY_TRY(migration::with_scoped_answers(migration, typed, attempt));
+      return attempt(assumed);
     };
     return std::unexpected(migration::with_later_refusals(
         migration::with_unsplit_stages(split.error(), migration, migrations, options), options, as_typed));
@@ -362,11 +357,9 @@ class Splits {
                                                            const migration::Schema& before,
                                                            migration::SplitOptions options) const {
     options.record_stage = true;
-    auto split = migration::split_migration(migration, before, options);
-    if (!split) return std::unexpected(split.error());
-    auto draft = laid_out(format, migrations, migration, std::move(*split), options);
-    if (!draft) return std::unexpected(draft.error());
-    return std::move(draft->verdict);
+    auto split = SYZYGY_TRY(migration::split_migration(migration, before, options));
+    auto draft = SYZYGY_TRY(laid_out(format, migrations, migration, std::move(split), options));
+    return std::move(draft.verdict);
   }
 
   [[nodiscard]] Result<Draft> laid_out(const migration::Format& format,
@@ -377,20 +370,17 @@ class Splits {
     const std::vector<migration::SplitSource> sources = std::move(split.sources);
     if (split.parts.empty())
       return Draft{std::move(split), {}, migration::judge_split(migration, migrations, paths, sources, options)};
-    auto laid = writes_steps_
-                    ? steps_file_of(format, migration, split, options)
-                    : migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split);
-    if (!laid) return std::unexpected(laid.error());
-    if (laid->empty() && writes_steps_) return Draft{std::move(split), {}, {}};
+    auto laid = SYZYGY_TRY(
+        writes_steps_ ? steps_file_of(format, migration, split, options)
+                      : migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split));
+    if (laid.empty() && writes_steps_) return Draft{std::move(split), {}, {}};
     migration::Listing listing = listing_;
-    for (const migration::LaidFile& one : *laid) {
+    for (const migration::LaidFile& one : laid) {
       add_to_listing(one, listing);
       paths.insert((listing.path / one.name).string());
     }
-    const auto after = migration::read_listing(listing, source_options(settings_));
-    if (!after) return std::unexpected(after.error());
-    return Draft{std::move(split), std::move(*laid),
-                 migration::judge_split(migration, *after, paths, sources, options)};
+    const auto after = SYZYGY_TRY(migration::read_listing(listing, source_options(settings_)));
+    return Draft{std::move(split), std::move(laid), migration::judge_split(migration, after, paths, sources, options)};
   }
 
   // None if the file is there already.
@@ -398,10 +388,9 @@ class Splits {
                                                                        const migration::Migration& migration,
                                                                        const migration::SplitResult& split,
                                                                        const migration::SplitOptions& options) const {
-    auto file = migration::lay_out_steps(listing_, format, migration, split, answers_of(options));
-    if (!file) return std::unexpected(file.error());
-    if (file->bytes == file->was) return std::vector<migration::LaidFile>{};
-    return std::vector{std::move(*file)};
+    auto file = SYZYGY_TRY(migration::lay_out_steps(listing_, format, migration, split, answers_of(options)));
+    if (file.bytes == file.was) return std::vector<migration::LaidFile>{};
+    return std::vector{std::move(file)};
   }
 
   void warn_about_tool(const migration::Format& format) const {
@@ -450,10 +439,9 @@ class Splits {
 // split.
 Result<std::vector<fs::path>> unmarked_files(const Settings& settings, const migration::Listing& listing,
                                              const workflow::BranchFiles& branch) {
-  const auto migrations = migration::read_listing(listing, source_options(settings));
-  if (!migrations) return std::unexpected(migrations.error());
+  const auto migrations = SYZYGY_TRY(migration::read_listing(listing, source_options(settings)));
   std::vector<fs::path> files;
-  for (const migration::Migration& migration : migration::as_written(*migrations)) {
+  for (const migration::Migration& migration : migration::as_written(migrations)) {
     const fs::path path(migration.up.path);
     const bool is_open = migration.steps_file ? !has_current_steps(migration) : !migration.up.stage;
     if (is_open && branch.added.contains(path.lexically_relative(settings.dir).string())) files.push_back(path);

@@ -67,22 +67,10 @@ Result<std::vector<std::string>> applied_for_verification(const Settings& settin
 
 Result<VerificationInput> read_verification_input(const Context& context, const VerifyArgs& args) {
   VerificationInput input;
-  if (!args.workload.empty()) {
-    auto workload = workload::read_workload(args.workload);
-    if (!workload) return std::unexpected(workload.error());
-    input.workload = std::move(*workload);
-  }
-  auto files = read_project(context);
-  if (!files) return std::unexpected(files.error());
-  input.files = std::move(*files);
-  auto applied = applied_for_verification(context.settings, args, input);
-  if (!applied) return std::unexpected(applied.error());
-  input.applied = std::move(*applied);
-  if (!args.schema.empty()) {
-    auto dump = workflow::read_sql_file("--schema", args.schema);
-    if (!dump) return std::unexpected(dump.error());
-    input.dump = std::move(*dump);
-  }
+  if (!args.workload.empty()) input.workload = SYZYGY_TRY(workload::read_workload(args.workload));
+  input.files = SYZYGY_TRY(read_project(context));
+  input.applied = SYZYGY_TRY(applied_for_verification(context.settings, args, input));
+  if (!args.schema.empty()) input.dump = SYZYGY_TRY(workflow::read_sql_file("--schema", args.schema));
   return input;
 }
 
@@ -171,19 +159,19 @@ schema::ReplayOptions verification_options(const Context& context, const Verific
 Result<void> add_workload(const Context& context, const VerifyArgs& args, VerificationInput& input,
                           VerifyResult& result) {
   workload::Workload& workload = *input.workload;
-  auto steps = verify::choose_steps(input.files.directory, input.applied, input.dump, replay_request(context));
-  if (!steps) return std::unexpected(steps.error());
-  if (input.files.setup && !input.dump) steps->applied.insert(steps->applied.begin(), *input.files.setup);
-  if (const std::size_t left_out = verify::leave_out_migrations(*steps, workload); left_out > 0) {
+  auto steps =
+      SYZYGY_TRY(verify::choose_steps(input.files.directory, input.applied, input.dump, replay_request(context)));
+  if (input.files.setup && !input.dump) steps.applied.insert(steps.applied.begin(), *input.files.setup);
+  if (const std::size_t left_out = verify::leave_out_migrations(steps, workload); left_out > 0) {
     context.reporter.info(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
   }
-  const auto verification = verify::verify_workload(*steps, workload, verification_options(context, input).scratch);
-  if (!verification) return std::unexpected(verification.error());
-  result.report = verify::report_of(*verification, *steps, workload, args.workload);
-  result.presentation = presentation_of(*verification, workload, result.report);
-  result.call_coverage = call_coverage(*verification, workload);
-  print_unchecked(context, *verification, workload);
-  if (verification->checked > 0) return {};
+  const auto verification =
+      SYZYGY_TRY(verify::verify_workload(steps, workload, verification_options(context, input).scratch));
+  result.report = verify::report_of(verification, steps, workload, args.workload);
+  result.presentation = presentation_of(verification, workload, result.report);
+  result.call_coverage = call_coverage(verification, workload);
+  print_unchecked(context, verification, workload);
+  if (verification.checked > 0) return {};
   return std::unexpected(
       plain_error("nothing was verified: " + result.presentation.coverage +
                   ". Check that the workload comes from this application's database, that --from names the last "
@@ -199,21 +187,19 @@ Result<void> add_downs(const Context& context, VerificationInput& input, VerifyR
   directory = migration::as_written(std::move(directory));
   std::erase_if(history, [](const migration::AppliedStep& row) { return migration::is_later_step(row.id); });
   const migration::PlanRequest request = replay_request(context);
-  const auto current = input.dump ? schema::Steps{} : schema::steps_of_history(directory, history, request);
-  const auto pending = current ? schema::pending_steps(directory, history, request) : std::unexpected(current.error());
-  if (!pending) return std::unexpected(pending.error());
+  const auto current = SYZYGY_TRY(input.dump ? schema::Steps{} : schema::steps_of_history(directory, history, request));
+  const auto pending = SYZYGY_TRY(schema::pending_steps(directory, history, request));
   schema::ReplayOptions options = verification_options(context, input);
   options.dump = input.dump;
-  const auto proof = schema::prove_downs(directory, *current, *pending, request, options);
-  if (!proof) return std::unexpected(proof.error());
+  const auto proof = SYZYGY_TRY(schema::prove_downs(directory, current, pending, request, options));
 
-  for (const schema::DownProblem& problem : proof->problems) result.report.findings.push_back(finding_of(problem));
-  result.report.migrations = pending->size();
+  for (const schema::DownProblem& problem : proof.problems) result.report.findings.push_back(finding_of(problem));
+  result.report.migrations = pending.size();
   Presentation& presentation = result.presentation;
   presentation.coverage += fmt::format("{}{} down migration{} checked, {} without one", input.workload ? ", " : "",
-                                       proof->checked, proof->checked == 1 ? "" : "s", proof->without_down);
-  presentation.fields["downsChecked"] = proof->checked;
-  presentation.fields["withoutDown"] = proof->without_down;
+                                       proof.checked, proof.checked == 1 ? "" : "s", proof.without_down);
+  presentation.fields["downsChecked"] = proof.checked;
+  presentation.fields["withoutDown"] = proof.without_down;
   presentation.finding_fields.resize(result.report.findings.size());
   return {};
 }

@@ -39,14 +39,12 @@ struct MergedState {
 };
 
 Result<MergedState> read_merged(const Settings& settings, const WithdrawArgs& args, const migration::Listing& listing) {
-  auto base = args.base.empty() ? workflow::default_base(settings.dir) : args.base;
-  auto files = base ? workflow::branch_files(settings.dir, *base) : std::unexpected(base.error());
-  auto earlier = files ? listing_at_merge_base(settings, *base, *files, listing) : std::unexpected(files.error());
-  if (!earlier) return std::unexpected(earlier.error());
-  const auto format = migration::choose_format(*earlier, settings.format);
-  auto migrations = format ? read_edited(settings, *earlier) : std::unexpected(format.error());
-  if (!migrations) return std::unexpected(migrations.error());
-  return MergedState{std::move(*base), std::move(*files), std::move(*earlier), *format, std::move(*migrations)};
+  auto base = SYZYGY_TRY(args.base.empty() ? workflow::default_base(settings.dir) : args.base);
+  auto files = SYZYGY_TRY(workflow::branch_files(settings.dir, base));
+  auto earlier = SYZYGY_TRY(listing_at_merge_base(settings, base, files, listing));
+  const auto format = SYZYGY_TRY(migration::choose_format(earlier, settings.format));
+  auto migrations = SYZYGY_TRY(read_edited(settings, earlier));
+  return MergedState{std::move(base), std::move(files), std::move(earlier), format, std::move(migrations)};
 }
 
 // Edits a copy of the listing, so that nothing is written unless the result can be read.
@@ -66,10 +64,9 @@ class Amender {
     if (before->repeatable) return cannot_amend(*before, "a repeatable migration can simply be edited or deleted");
     if (!before->up.path.ends_with(".sql")) return cannot_amend(*before, "this is not an SQL file; edit it yourself");
     if (migration::is_withdrawn(before->up)) return cannot_amend(*before, "it is already withdrawn");
-    if (auto done = corrected ? correct(*before) : withdraw(*before); !done) return std::unexpected(done.error());
-    const auto read = read_edited(settings_, listing_, merged_.files.removed);
-    if (!read) return std::unexpected(read.error());
-    const Migration* now = workflow::with_same_file(*read, *before);
+    SYZYGY_TRY(corrected ? correct(*before) : withdraw(*before));
+    const auto read = SYZYGY_TRY(read_edited(settings_, listing_, merged_.files.removed));
+    const Migration* now = workflow::with_same_file(read, *before);
     if (now != nullptr && now->up.cannot_run) return std::unexpected(*now->up.cannot_run);
     if (now != nullptr && migration::find_amendment(now->up, before->up.content)) return before;
     return cannot_amend(*before, "its tool would read the reason as a directive; reword --reason");
@@ -126,12 +123,11 @@ class Amender {
                           "this branch has edited the file. Pass --corrected to keep the edit, or delete the file and "
                           "rerun this command");
     }
-    const auto sources = emptied_sources(before);
-    if (!sources) return std::unexpected(sources.error());
+    const auto sources = SYZYGY_TRY(emptied_sources(before));
     // The releases that have a post-deploy version must be able to start until the release gate lets this one pass.
     const Stage stage = stage_in(settings_, merged_.migrations, before).value_or(Stage::kPostDeploy);
     const Amendment amendment = migration::amendment_of(before.up, Amendment::Kind::kWithdrawn, reason_);
-    for (const auto& one : migration::withdrawn_files(listing_, *merged_.format, before, amendment, stage, *sources))
+    for (const auto& one : migration::withdrawn_files(listing_, *merged_.format, before, amendment, stage, sources))
       put(one);
     return merged_.format == &migration::kDrizzle ? keep_in_journal(before) : Result<void>{};
   }
@@ -143,10 +139,9 @@ class Amender {
 
   Result<void> keep_in_journal(const Migration& before) {
     const std::string name(migration::kDrizzleJournal);
-    auto journal =
-        migration::journal_keeping(listing_, merged_.listing, before.script.substr(0, before.script.rfind('.')));
-    if (!journal) return std::unexpected(journal.error());
-    if (*journal != listing_.others.at(name)) written_[name] = listing_.others[name] = std::move(*journal);
+    auto journal = SYZYGY_TRY(
+        migration::journal_keeping(listing_, merged_.listing, before.script.substr(0, before.script.rfind('.'))));
+    if (journal != listing_.others.at(name)) written_[name] = listing_.others[name] = std::move(journal);
     return {};
   }
 

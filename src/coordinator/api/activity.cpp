@@ -110,9 +110,7 @@ void put_hold(ActivityRecord& record, const activity::Report& report, Instant no
 }  // namespace
 
 Result<void> check_activity(activity::Report& report) {
-  if (!report.party.empty()) {
-    if (auto ok = check_activity_name("party", "party", report.party); !ok) return ok;
-  }
+  if (!report.party.empty()) SYZYGY_TRY(check_activity_name("party", "party", report.party));
   if (report.backfills.size() > activity::kBackfillsMax) {
     return failure(ErrorCode::kInvalidArgument, "FIELD_INVALID",
                    "a report can have at most " + std::to_string(activity::kBackfillsMax) +
@@ -125,7 +123,7 @@ Result<void> check_activity(activity::Report& report) {
   }
   clean_label(report.host);
   for (activity::Backfill& backfill : report.backfills) {
-    if (auto ok = check_activity_name("backfills.id", "migration", backfill.id); !ok) return ok;
+    SYZYGY_TRY(check_activity_name("backfills.id", "migration", backfill.id));
     clean_backfill(backfill);
   }
   if (!report.hold) return {};

@@ -172,7 +172,7 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
 
 Result<Auditor::Page> Service::audit_entries(const Caller& caller, std::uint64_t after, std::size_t limit) {
   // The hash chain can be verified only as a whole, so the caller needs access to every target.
-  if (auto ok = authorise(caller, access::Call::kReadAudit, "*"); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(authorise(caller, access::Call::kReadAudit, "*"));
   if (auditor_ == nullptr)
     return failure(ErrorCode::kNotFound, "AUDIT_MISSING",
                    "this daemon has no audit log; send the request to a syzygyd that keeps one");
@@ -221,15 +221,15 @@ engine::WaitId Service::get(const Caller& caller, const std::string& target, con
 Result<engine::SubscriptionPtr> Service::watch(const Caller& caller, const std::string& target,
                                                const std::string& epoch, Revision after,
                                                engine::Engine::OnUpdate sink) {
-  if (auto ok = authorise(caller, access::Call::kRead, target); !ok) return std::unexpected(std::move(ok.error()));
-  if (auto ok = check_target(target); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(authorise(caller, access::Call::kRead, target));
+  SYZYGY_TRY(check_target(target));
   return engine_.watch(TargetName{target}, epoch, after, std::move(sink));
 }
 
 Result<engine::SubscriptionPtr> Service::watch_all(const Caller& caller, const std::string& prefix,
                                                    engine::Engine::OnUpdate sink) {
-  if (auto ok = authorise(caller, access::Call::kRead); !ok) return std::unexpected(std::move(ok.error()));
-  if (auto ok = check_prefix(prefix); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(authorise(caller, access::Call::kRead));
+  SYZYGY_TRY(check_prefix(prefix));
   if (!caller.identity) return engine_.watch_all(prefix, std::move(sink));
   return engine_.watch_all(prefix, [caller, sink = std::move(sink)](const engine::Update& update) {
     if (sees(caller, update.state->record.target.value)) sink(update);
@@ -238,8 +238,8 @@ Result<engine::SubscriptionPtr> Service::watch_all(const Caller& caller, const s
 
 Result<std::vector<engine::TargetStatePtr>> Service::list(const Caller& caller, const std::string& prefix,
                                                           const std::string& after, std::size_t limit) {
-  if (auto ok = authorise(caller, access::Call::kRead); !ok) return std::unexpected(std::move(ok.error()));
-  if (auto ok = check_prefix(prefix); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(authorise(caller, access::Call::kRead));
+  SYZYGY_TRY(check_prefix(prefix));
   if (!after.empty()) {
     if (auto ok = check_target(after); !ok) {
       ok.error().metadata["field"] = "page_token";
@@ -253,21 +253,20 @@ Result<std::vector<engine::TargetStatePtr>> Service::list(const Caller& caller, 
   const std::size_t at_once = std::max(limit, kAtOnceMin);
   std::vector<engine::TargetStatePtr> seen;
   for (std::string from = after;;) {
-    const auto some = engine_.list(prefix, from, at_once);
-    if (!some) return std::unexpected(some.error());
-    for (const engine::TargetStatePtr& state : *some) {
+    const auto some = SYZYGY_TRY(engine_.list(prefix, from, at_once));
+    for (const engine::TargetStatePtr& state : some) {
       if (sees(caller, state->record.target.value)) seen.push_back(state);
       if (seen.size() == limit) return seen;
     }
-    if (some->size() < at_once) return seen;
-    from = some->back()->record.target.value;
+    if (some.size() < at_once) return seen;
+    from = some.back()->record.target.value;
   }
 }
 
 Result<std::vector<round::Event>> Service::events(const Caller& caller, const std::string& target, Revision after,
                                                   std::size_t limit) {
-  if (auto ok = authorise(caller, access::Call::kRead, target); !ok) return std::unexpected(std::move(ok.error()));
-  if (auto ok = check_target(target); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(authorise(caller, access::Call::kRead, target));
+  SYZYGY_TRY(check_target(target));
   auto events = engine_.events(TargetName{target}, after, page(limit));
   if (!events || !events->empty()) return events;
   const auto known = engine_.list(target, "", 1);  // the exact name sorts first among those with this prefix
@@ -280,8 +279,8 @@ Result<std::vector<round::Event>> Service::events(const Caller& caller, const st
 
 Result<engine::Engine::Barriers> Service::barriers(const Caller& caller, const std::string& prefix,
                                                    const std::string& after, std::size_t limit) {
-  if (auto ok = authorise(caller, access::Call::kRead); !ok) return std::unexpected(std::move(ok.error()));
-  if (auto ok = check_prefix(prefix); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(authorise(caller, access::Call::kRead));
+  SYZYGY_TRY(check_prefix(prefix));
   if (auto ok = after.empty() ? Result<void>{} : check_target(after); !ok) {
     ok.error().metadata["field"] = "page_token";
     return std::unexpected(std::move(ok.error()));

@@ -32,7 +32,7 @@ Checked optional_name(const std::string& field, std::string_view word, std::stri
 }
 
 Checked request(const round::RequestId& id) {
-  if (auto ok = name("request.incarnation", "incarnation", id.incarnation.value); !ok) return ok;
+  SYZYGY_TRY(name("request.incarnation", "incarnation", id.incarnation.value));
   if (id.sequence == 0) {
     return refuse(
         "FIELD_INVALID", "request.sequence",
@@ -55,9 +55,7 @@ Checked lease(Duration value, Duration usual, Duration most) {
 
 Checked quorum(const std::string& field, const round::Quorum& value, std::size_t most) {
   const auto no = [&](std::string why) { return refuse("QUORUM_INVALID", field, std::move(why)); };
-  for (const PartyName& party : value.roster) {
-    if (auto ok = name(field + ".roster", "party", party.value); !ok) return ok;
-  }
+  for (const PartyName& party : value.roster) SYZYGY_TRY(name(field + ".roster", "party", party.value));
   if (!value.roster.empty() && value.parties != value.roster.size()) {
     return no(field + " names " + std::to_string(value.roster.size()) + " parties but asks for " +
               std::to_string(value.parties) + "; give either a roster or a number");
@@ -78,7 +76,7 @@ Checked steps_done(const std::string& field, std::uint64_t value) {
 
 Checked outcome(const std::string& field, const std::optional<round::TargetOutcome>& value) {
   if (!value) return {};
-  if (auto ok = name(field + ".round_id", "round", value->round.value); !ok) return ok;
+  SYZYGY_TRY(name(field + ".round_id", "round", value->round.value));
   if (value->state != round::State::kSucceeded && value->state != round::State::kFailed) {
     return refuse("FIELD_INVALID", field + ".state", field + ".state must be SUCCEEDED or FAILED");
   }
@@ -100,9 +98,9 @@ Checked plan(const TargetName& target, Plan& value) {
 // These values are compared exactly, so invalid ones are refused instead of cleaned.
 Checked binding(const std::string& field, round::Binding& value) {
   if (value.application.empty()) value.application = "default";
-  if (auto ok = optional_name(field + ".minted_id", "database id", value.minted_id); !ok) return ok;
-  if (auto ok = optional_name(field + ".system_id", "database system id", value.system_id); !ok) return ok;
-  if (auto ok = name(field + ".application", "application", value.application); !ok) return ok;
+  SYZYGY_TRY(optional_name(field + ".minted_id", "database id", value.minted_id));
+  SYZYGY_TRY(optional_name(field + ".system_id", "database system id", value.system_id));
+  SYZYGY_TRY(name(field + ".application", "application", value.application));
   // A database name can be anything that its server allows, including an SQLite path.
   if (value.database.size() > kTextBytesMax || !is_utf8(value.database)) {
     return refuse("FIELD_INVALID", field + ".database",
@@ -113,7 +111,7 @@ Checked binding(const std::string& field, round::Binding& value) {
 
 Checked listed_steps(const std::string& field, const std::vector<round::ListedStep>& steps) {
   for (const round::ListedStep& step : steps) {
-    if (auto ok = name(field, "step", step.id.value); !ok) return ok;
+    SYZYGY_TRY(name(field, "step", step.id.value));
     const bool hexadecimal = step.checksum.find_first_not_of("0123456789abcdef") == std::string::npos;
     if (!step.checksum.empty() && (!hexadecimal || step.checksum.size() < round::kChecksumDigits)) {
       return refuse("FIELD_INVALID", field,
@@ -126,21 +124,19 @@ Checked listed_steps(const std::string& field, const std::vector<round::ListedSt
 }
 
 Checked manifest(const round::Manifest& value) {
-  if (auto ok = optional_name("manifest.floor", "step", value.floor.value); !ok) return ok;
+  SYZYGY_TRY(optional_name("manifest.floor", "step", value.floor.value));
   return listed_steps("manifest.steps", value.steps);
 }
 
 Checked snapshot(round::Snapshot& value) {
-  if (value.applied) {
-    if (auto ok = listed_steps("snapshot.applied.steps", *value.applied); !ok) return ok;
-  }
+  if (value.applied) SYZYGY_TRY(listed_steps("snapshot.applied.steps", *value.applied));
   if (value.recent.size() > kSnapshotStepsMax) {
     return refuse("FIELD_INVALID", "snapshot.recent",
                   "snapshot.recent has " + std::to_string(value.recent.size()) + " steps; send the newest " +
                       std::to_string(kSnapshotStepsMax));
   }
   for (const Step& step : value.recent) {
-    if (auto ok = name("snapshot.recent", "step", step.id.value); !ok) return ok;
+    SYZYGY_TRY(name("snapshot.recent", "step", step.id.value));
     if (step.content.size() > kLabelBytesMax || !is_utf8(step.content)) {
       return refuse("FIELD_INVALID", "snapshot.recent",
                     "the content of step " + printable(step.id.value) +
@@ -151,37 +147,31 @@ Checked snapshot(round::Snapshot& value) {
     value.standing.erase(value.standing.begin(), value.standing.end() - round::kKnownStepsMax);
     value.standing_all = false;
   }
-  for (const StepId& step : value.standing) {
-    if (auto ok = name("snapshot.standing", "step", step.value); !ok) return ok;
-  }
+  for (const StepId& step : value.standing) SYZYGY_TRY(name("snapshot.standing", "step", step.value));
   value.last_step = clean_text(value.last_step, kLabelBytesMax);
   return outcome("snapshot.last_outcome", value.last_outcome);
 }
 
 Checked memory(const TargetName& target, std::optional<round::Memory>& value) {
   if (!value) return {};
-  if (auto ok = optional_name("memory.epoch", "epoch", value->epoch); !ok) return ok;
+  SYZYGY_TRY(optional_name("memory.epoch", "epoch", value->epoch));
   if (!value->round) return {};
   round::RememberedRound& was = *value->round;
-  if (auto ok = name("memory.round.id", "round", was.id.value); !ok) return ok;
+  SYZYGY_TRY(name("memory.round.id", "round", was.id.value));
   if (auto ok = plan(target, was.plan); !ok) {
     ok.error().metadata["field"] = "memory.round.plan";
     return ok;
   }
-  for (const PartyName& party : was.quorum.roster) {
-    if (auto ok = name("memory.round.quorum.roster", "party", party.value); !ok) return ok;
-  }
-  if (auto ok = optional_name("memory.round.applier", "incarnation", was.applier.value); !ok) return ok;
+  for (const PartyName& party : was.quorum.roster) SYZYGY_TRY(name("memory.round.quorum.roster", "party", party.value));
+  SYZYGY_TRY(optional_name("memory.round.applier", "incarnation", was.applier.value));
   return optional_name("memory.round.applier_party", "party", was.applier_party.value);
 }
 
 Checked finding(round::Finding& value) {
-  if (auto ok = steps_done("finding.from_step", value.from_step); !ok) return ok;
-  if (auto ok = optional_name("finding.step_id", "step", value.step.value); !ok) return ok;
-  if (auto ok = steps_done("finding.committed", value.committed.size()); !ok) return ok;
-  for (const StepId& step : value.committed) {
-    if (auto ok = name("finding.committed", "step", step.value); !ok) return ok;
-  }
+  SYZYGY_TRY(steps_done("finding.from_step", value.from_step));
+  SYZYGY_TRY(optional_name("finding.step_id", "step", value.step.value));
+  SYZYGY_TRY(steps_done("finding.committed", value.committed.size()));
+  for (const StepId& step : value.committed) SYZYGY_TRY(name("finding.committed", "step", step.value));
   return outcome("finding.outcome", value.outcome);
 }
 
@@ -209,35 +199,25 @@ struct Checker {
   const round::Settings& settings;
 
   Checked operator()(round::Join& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = name("party", "party", c.party.value); !ok) return ok;
-    if (c.plan) {
-      if (auto ok = plan(target, *c.plan); !ok) return ok;
-    }
-    if (c.quorum) {
-      if (auto ok = quorum("quorum", *c.quorum, settings.parties_max); !ok) return ok;
-    }
-    if (auto ok = duration("timeout", c.timeout, Duration{0}, kTimeoutMax); !ok) return ok;
-    if (auto ok = lease(c.lease, settings.lease, settings.lease_max); !ok) return ok;
-    if (c.binding) {
-      if (auto ok = binding("binding", *c.binding); !ok) return ok;
-    }
-    if (c.snapshot) {
-      if (auto ok = snapshot(*c.snapshot); !ok) return ok;
-    }
-    if (c.manifest) {
-      if (auto ok = manifest(*c.manifest); !ok) return ok;
-    }
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(name("party", "party", c.party.value));
+    if (c.plan) SYZYGY_TRY(plan(target, *c.plan));
+    if (c.quorum) SYZYGY_TRY(quorum("quorum", *c.quorum, settings.parties_max));
+    SYZYGY_TRY(duration("timeout", c.timeout, Duration{0}, kTimeoutMax));
+    SYZYGY_TRY(lease(c.lease, settings.lease, settings.lease_max));
+    if (c.binding) SYZYGY_TRY(binding("binding", *c.binding));
+    if (c.snapshot) SYZYGY_TRY(snapshot(*c.snapshot));
+    if (c.manifest) SYZYGY_TRY(manifest(*c.manifest));
     c.host = clean_text(c.host, kLabelBytesMax);
     c.client_version = clean_text(c.client_version, kLabelBytesMax);
-    if (auto ok = memory(target, c.memory); !ok) return ok;
-    if (auto ok = duration("vote_for", c.vote_for, Duration{0}, kVoteMax); !ok) return ok;
-    if (auto ok = duration("hold", c.hold, Duration{0}, kVoteMax); !ok) return ok;
+    SYZYGY_TRY(memory(target, c.memory));
+    SYZYGY_TRY(duration("vote_for", c.vote_for, Duration{0}, kVoteMax));
+    SYZYGY_TRY(duration("hold", c.hold, Duration{0}, kVoteMax));
     return optional_name("release", "release", c.release.value);
   }
   Checked operator()(round::Vote& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = name("party", "party", c.party.value); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(name("party", "party", c.party.value));
     constexpr std::size_t kDigitsMin = 8;
     const bool hash = c.plan.value.size() >= kDigitsMin && c.plan.value.size() <= 64 &&
                       c.plan.value.find_first_not_of("0123456789abcdef") == std::string::npos;
@@ -246,24 +226,22 @@ struct Checker {
                     "plan_hash must be a plan's hash, or at least its first " + std::to_string(kDigitsMin) +
                         " digits; syzygy status shows it");
     }
-    if (auto ok = duration("vote_for", c.vote_for, Duration{0}, kVoteMax); !ok) return ok;
+    SYZYGY_TRY(duration("vote_for", c.vote_for, Duration{0}, kVoteMax));
     c.reason = clean_text(c.reason, kLabelBytesMax);
     c.host = clean_text(c.host, kLabelBytesMax);
     return {};
   }
   Checked operator()(round::Attend& c) const {
-    if (auto ok = instance("instance", c.instance); !ok) return ok;
-    if (!c.replaces.empty()) {
-      if (auto ok = instance("replaces", c.replaces); !ok) return ok;
-    }
-    if (auto ok = name("party", "party", c.party.value); !ok) return ok;
-    if (auto ok = name("release", "release", c.release.value); !ok) return ok;
+    SYZYGY_TRY(instance("instance", c.instance));
+    if (!c.replaces.empty()) SYZYGY_TRY(instance("replaces", c.replaces));
+    SYZYGY_TRY(name("party", "party", c.party.value));
+    SYZYGY_TRY(name("release", "release", c.release.value));
     c.host = clean_text(c.host, kLabelBytesMax);
     c.heard.clear();
     return {};
   }
   Checked operator()(round::SetGate& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
     const bool names_one = !c.confirm_gone.empty() || !c.forget.empty() || !c.exempt.empty() || !c.compatible.empty() ||
                            !c.confirm_backfill.empty();
     if (!c.mode && !c.open && !c.close && !c.pause && !c.expire_after && !c.confirm_unreported && !names_one) {
@@ -271,24 +249,22 @@ struct Checker {
                     "nothing to set: give one of mode, open, close, pause, resume, expire_after, compatible, "
                     "confirm_gone, confirm_unreported, forget and exempt");
     }
-    if (auto ok = optional_name("compatible", "release", c.compatible); !ok) return ok;
-    if (auto ok = optional_name("confirm_backfill", "step", c.confirm_backfill.value); !ok) return ok;
+    SYZYGY_TRY(optional_name("compatible", "release", c.compatible));
+    SYZYGY_TRY(optional_name("confirm_backfill", "step", c.confirm_backfill.value));
     if (c.compatible == "*") {
       return refuse("FIELD_INVALID", "compatible",
                     "the pattern * would match every release; give a name, or a prefix such as 'report-*'");
     }
-    if (c.expire_after) {
-      if (auto ok = duration("expire_after", *c.expire_after, Duration{0}, kExcuseMax); !ok) return ok;
-    }
-    if (auto ok = optional_name("confirm_gone", "instance", c.confirm_gone); !ok) return ok;
-    if (auto ok = optional_name("forget", "party", c.forget.value); !ok) return ok;
-    if (auto ok = optional_name("exempt", "party", c.exempt.value); !ok) return ok;
-    if (auto ok = duration("exempt_for", c.exempt_for, Duration{0}, kExcuseMax); !ok) return ok;
+    if (c.expire_after) SYZYGY_TRY(duration("expire_after", *c.expire_after, Duration{0}, kExcuseMax));
+    SYZYGY_TRY(optional_name("confirm_gone", "instance", c.confirm_gone));
+    SYZYGY_TRY(optional_name("forget", "party", c.forget.value));
+    SYZYGY_TRY(optional_name("exempt", "party", c.exempt.value));
+    SYZYGY_TRY(duration("exempt_for", c.exempt_for, Duration{0}, kExcuseMax));
     actor_given(c.actor);
     return reason_given(c.reason, "change the release gate");
   }
   Checked operator()(round::RegisterRelease& c) const {
-    if (auto ok = name("release", "release", c.release.value); !ok) return ok;
+    SYZYGY_TRY(name("release", "release", c.release.value));
     return manifest(c.manifest);
   }
   static Checked instance(const std::string& field, const std::string& id) {
@@ -300,94 +276,86 @@ struct Checker {
     return name(field, "instance", id);
   }
   Checked operator()(round::Renew& c) const {
-    if (auto ok = name("incarnation", "incarnation", c.incarnation.value); !ok) return ok;
+    SYZYGY_TRY(name("incarnation", "incarnation", c.incarnation.value));
     return memory(target, c.memory);
   }
   Checked operator()(round::Confirm& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
-    if (auto ok = token_given(c.token); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(name("round_id", "round", c.round.value));
+    SYZYGY_TRY(token_given(c.token));
     c.reason = clean_text(c.reason, kTextBytesMax);
     if (c.description) c.description = clean_text(*c.description, kTextBytesMax);
     return finding(c.finding);
   }
   Checked operator()(round::BeginStep& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(name("round_id", "round", c.round.value));
     if (c.after_backfills.size() > round::kBackfillsMax) {
       return refuse("FIELD_INVALID", "after_backfills",
                     "after_backfills has more than " + std::to_string(round::kBackfillsMax) + " IDs; send the newest");
     }
-    for (const StepId& id : c.after_backfills) {
-      if (auto ok = name("after_backfills", "step", id.value); !ok) return ok;
-    }
+    for (const StepId& id : c.after_backfills) SYZYGY_TRY(name("after_backfills", "step", id.value));
     return token_given(c.token);
   }
   Checked operator()(round::Progressed& c) const {
-    if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
-    if (auto ok = name("incarnation", "incarnation", c.incarnation.value); !ok) return ok;
-    if (auto ok = steps_done("progress.step_index", c.step_index); !ok) return ok;
-    if (auto ok = optional_name("progress.step_id", "step", c.step.value); !ok) return ok;
+    SYZYGY_TRY(name("round_id", "round", c.round.value));
+    SYZYGY_TRY(name("incarnation", "incarnation", c.incarnation.value));
+    SYZYGY_TRY(steps_done("progress.step_index", c.step_index));
+    SYZYGY_TRY(optional_name("progress.step_id", "step", c.step.value));
     c.note = clean_text(c.note, kTextBytesMax);
     if (c.description) c.description = clean_text(*c.description, kTextBytesMax);
     if (c.activity) c.activity->blocker = clean_text(c.activity->blocker, kBlockerBytesMax);
     return {};
   }
   Checked operator()(round::Report& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
-    if (auto ok = token_given(c.token); !ok) return ok;
-    if (auto ok = optional_name("failed_step", "step", c.failed_step.value); !ok) return ok;
-    if (auto ok = steps_done("steps_done", c.steps_done); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(name("round_id", "round", c.round.value));
+    SYZYGY_TRY(token_given(c.token));
+    SYZYGY_TRY(optional_name("failed_step", "step", c.failed_step.value));
+    SYZYGY_TRY(steps_done("steps_done", c.steps_done));
     c.message = clean_lines(c.message, kTextBytesMax);
     if (c.description) c.description = clean_lines(*c.description, kTextBytesMax);
     return memory(target, c.memory);
   }
   Checked operator()(round::Leave& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = optional_name("party", "party", c.party.value); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(optional_name("party", "party", c.party.value));
     c.reason = clean_text(c.reason, kTextBytesMax);
     return c.finding ? finding(*c.finding) : Checked{};
   }
   Checked operator()(round::SeverRound& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = optional_name("round_id", "round", c.round.value); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(optional_name("round_id", "round", c.round.value));
     actor_given(c.actor);
     return reason_given(c.reason, "abort a round");
   }
   Checked operator()(round::ResolveBegin& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(name("round_id", "round", c.round.value));
     actor_given(c.actor);
     return reason_given(c.reason, "resolve a round");
   }
   Checked operator()(round::ResolveFinish& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
-    if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
-    if (auto ok = token_given(c.token); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
+    SYZYGY_TRY(name("round_id", "round", c.round.value));
+    SYZYGY_TRY(token_given(c.token));
     if (c.verdict != round::State::kSucceeded && c.verdict != round::State::kFailed) {
       return refuse("FIELD_INVALID", "verdict", "verdict must be SUCCEEDED or FAILED");
     }
-    if (auto ok = outcome("found", c.found); !ok) return ok;
+    SYZYGY_TRY(outcome("found", c.found));
     actor_given(c.actor);
     return reason_given(c.reason, "resolve a round");
   }
   Checked operator()(round::SetTarget& c) const {
-    if (auto ok = request(c.request); !ok) return ok;
+    SYZYGY_TRY(request(c.request));
     if (!c.change_pin && !c.excuse && !c.rebind && !c.archive) {
       return refuse("FIELD_MISSING", "pin",
                     "nothing to set: give a pin, an excuse, a database to rebind to, or archive");
     }
-    if (c.pin) {
-      if (auto ok = quorum("pin.quorum", *c.pin, settings.parties_max); !ok) return ok;
-    }
-    if (c.excuse) {
-      if (auto ok = name("excuse.party", "party", c.excuse->value); !ok) return ok;
-    }
-    if (auto ok = duration("excuse_for", c.excuse_for, Duration{0}, kExcuseMax); !ok) return ok;
-    if (c.rebind) {
-      if (auto ok = binding("rebind", *c.rebind); !ok) return ok;
-    }
+    if (c.pin) SYZYGY_TRY(quorum("pin.quorum", *c.pin, settings.parties_max));
+    if (c.excuse) SYZYGY_TRY(name("excuse.party", "party", c.excuse->value));
+    SYZYGY_TRY(duration("excuse_for", c.excuse_for, Duration{0}, kExcuseMax));
+    if (c.rebind) SYZYGY_TRY(binding("rebind", *c.rebind));
     actor_given(c.actor);
     const bool audited = c.rebind || (c.excuse && c.excuse_for.count() > 0);
     if (audited) return reason_given(c.reason, c.rebind ? "rebind a target" : "excuse a party");
@@ -465,19 +433,19 @@ Result<void> check_applied(bool has_manifest, const std::vector<round::ListedSte
 Result<void> check_manifest(const round::Manifest& value) { return manifest(value); }
 
 Result<void> check(const TargetName& target, round::Command& command, const round::Settings& settings) {
-  if (auto ok = check_target(target.value); !ok) return ok;
+  SYZYGY_TRY(check_target(target.value));
   return std::visit(Checker{target, settings}, command);
 }
 
 Result<void> check(std::string_view barrier_name, barrier::Command& command, Duration wait,
                    const barrier::Settings& settings) {
-  if (auto ok = name("namespace", "barrier", barrier_name); !ok) return ok;
+  SYZYGY_TRY(name("namespace", "barrier", barrier_name));
   if (wait.count() < 0) return duration("wait", wait, Duration{0}, kWaitMax);
   if (auto* enter = std::get_if<barrier::Enter>(&command)) {
-    if (auto ok = barrier_quorum(enter->quorum, settings); !ok) return ok;
-    if (auto ok = name("party", "party", enter->party.value); !ok) return ok;
-    if (auto ok = name("incarnation", "incarnation", enter->incarnation.value); !ok) return ok;
-    if (auto ok = lease(enter->lease, settings.lease, settings.lease_max); !ok) return ok;
+    SYZYGY_TRY(barrier_quorum(enter->quorum, settings));
+    SYZYGY_TRY(name("party", "party", enter->party.value));
+    SYZYGY_TRY(name("incarnation", "incarnation", enter->incarnation.value));
+    SYZYGY_TRY(lease(enter->lease, settings.lease, settings.lease_max));
     if (enter->lease.count() == 0 && wait.count() > 0) {
       // The engine answers a wait after two thirds of the lease at the latest.
       enter->lease = std::min(settings.lease_max, std::max(settings.lease, std::min(wait, kWaitMax) * 3 / 2));
@@ -495,9 +463,9 @@ Result<void> check(std::string_view barrier_name, barrier::Command& command, Dur
     return name("incarnation", "incarnation", leave->incarnation.value);
   }
   if (auto* sever = std::get_if<barrier::Sever>(&command)) {
-    if (auto ok = barrier_quorum(sever->quorum, settings); !ok) return ok;
-    if (auto ok = name("party", "party", sever->party.value); !ok) return ok;
-    if (auto ok = name("incarnation", "incarnation", sever->incarnation.value); !ok) return ok;
+    SYZYGY_TRY(barrier_quorum(sever->quorum, settings));
+    SYZYGY_TRY(name("party", "party", sever->party.value));
+    SYZYGY_TRY(name("incarnation", "incarnation", sever->incarnation.value));
     sever->reason = clean_text(sever->reason, kTextBytesMax);
     if (sever->reason.empty()) sever->reason = "aborted by " + sever->party.value;
     return {};

@@ -294,16 +294,14 @@ Result<SubscriptionPtr> EngineOfLanes::watch_all(const std::string& prefix, OnUp
 Result<std::vector<TargetStatePtr>> EngineOfLanes::list(std::string_view prefix, std::string_view after,
                                                         std::size_t limit) {
   const std::string begin = after.empty() ? std::string{} : std::string(kTargetPrefix).append(after);
-  const auto page = store_.scan(std::string(kTargetPrefix).append(prefix), begin, limit);
-  if (!page) return std::unexpected(page.error());
+  const auto page = SYZYGY_TRY(store_.scan(std::string(kTargetPrefix).append(prefix), begin, limit));
   std::vector<TargetStatePtr> states;
-  states.reserve(page->size());
-  for (const store::Listed& listed : *page) {
-    auto loaded = store_.load(listed.key);
-    if (!loaded) return std::unexpected(std::move(loaded.error()));
-    if (!*loaded) continue;
+  states.reserve(page.size());
+  for (const store::Listed& listed : page) {
+    auto loaded = SYZYGY_TRY(store_.load(listed.key));
+    if (!loaded) continue;
     auto state = std::make_shared<TargetState>();
-    auto record = round::decode((*loaded)->bytes);
+    auto record = round::decode(loaded->bytes);
     if (record) {
       state->record = *std::move(record);
     } else {
@@ -319,33 +317,28 @@ Result<std::vector<TargetStatePtr>> EngineOfLanes::list(std::string_view prefix,
 }
 
 Result<std::vector<round::Event>> EngineOfLanes::events(const TargetName& target, Revision after, std::size_t limit) {
-  const auto rows = store_.history(std::string(kTargetPrefix) + target.value, after.value, limit);
-  if (!rows) return std::unexpected(rows.error());
+  const auto rows = SYZYGY_TRY(store_.history(std::string(kTargetPrefix) + target.value, after.value, limit));
   std::vector<round::Event> events;
-  events.reserve(rows->size());
-  for (const store::HistoryRow& row : *rows) {
-    auto event = round::decode_event(row.bytes);
-    if (!event) return std::unexpected(std::move(event.error()));
-    events.push_back(*std::move(event));
+  events.reserve(rows.size());
+  for (const store::HistoryRow& row : rows) {
+    auto event = SYZYGY_TRY(round::decode_event(row.bytes));
+    events.push_back(std::move(event));
   }
   return events;
 }
 
 Result<Engine::Barriers> EngineOfLanes::barriers(std::string_view prefix, std::string_view after, std::size_t limit) {
   const std::string begin = after.empty() ? std::string{} : std::string(kBarrierPrefix).append(after);
-  const auto page = store_.scan(std::string(kBarrierPrefix).append(prefix), begin, limit);
-  if (!page) return std::unexpected(page.error());
-  const auto now = store_.now();
-  if (!now) return std::unexpected(now.error());
+  const auto page = SYZYGY_TRY(store_.scan(std::string(kBarrierPrefix).append(prefix), begin, limit));
+  const auto now = SYZYGY_TRY(store_.now());
   Barriers out;
-  for (const store::Listed& listed : *page) {
-    const auto loaded = store_.load(listed.key);
-    if (!loaded) return std::unexpected(loaded.error());
-    if (!*loaded) continue;
-    auto record = barrier::decode((*loaded)->bytes);
-    if (record && barrier::is_live(*record, *now, options_.barriers)) out.live.push_back(*std::move(record));
+  for (const store::Listed& listed : page) {
+    const auto loaded = SYZYGY_TRY(store_.load(listed.key));
+    if (!loaded) continue;
+    auto record = barrier::decode(loaded->bytes);
+    if (record && barrier::is_live(*record, now, options_.barriers)) out.live.push_back(*std::move(record));
   }
-  if (page->size() == limit) out.last = page->back().key.substr(kBarrierPrefix.size());
+  if (page.size() == limit) out.last = page.back().key.substr(kBarrierPrefix.size());
   return out;
 }
 

@@ -474,9 +474,8 @@ Result<std::optional<store::Loaded>> Lane::read(const std::string& key) {
 // Fails if the store does, or if the record cannot be decoded. Only the latter freezes the slot.
 Result<void> Lane::load(Slot& slot, Slot::LoadCause cause) {
   touched_.add(slot);
-  auto loaded = read(slot.key());
-  if (!loaded) return std::unexpected(std::move(loaded.error()));
-  return slot.take(*std::move(loaded), cause);
+  auto loaded = SYZYGY_TRY(read(slot.key()));
+  return slot.take(std::move(loaded), cause);
 }
 
 // Loads the records that another user of the store changed or, at startup, all records.

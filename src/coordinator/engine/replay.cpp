@@ -71,10 +71,9 @@ template <class Command, class Decode>
 Result<std::vector<Command>> commands_of(const Replay& replay, Decode decode, std::string& text) {
   std::vector<Command> commands;
   for (const std::string& bytes : replay.commands) {
-    auto command = decode(bytes);
-    if (!command) return std::unexpected(std::move(command.error()));
-    text += "  " + std::string(name_of(*command)) + "\n";
-    commands.push_back(*std::move(command));
+    auto command = SYZYGY_TRY(decode(bytes));
+    text += "  " + std::string(name_of(command)) + "\n";
+    commands.push_back(std::move(command));
   }
   return commands;
 }
@@ -161,29 +160,24 @@ Result<Replayed> replay(const std::string& path) {
     return failure(ErrorCode::kNotFound, "REPLAY_NOT_FOUND", "cannot read " + path + ": " + std::strerror(errno));
   }
   const std::string bytes{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-  auto found = decode_replay(bytes);
-  if (!found) return std::unexpected(std::move(found.error()));
+  auto found = SYZYGY_TRY(decode_replay(bytes));
 
   Replayed out;
   std::string commands_text;
   std::string what;
-  if (found->is_barrier) {
-    auto record = barrier::decode(found->record);
-    if (!record) return std::unexpected(std::move(record.error()));
-    auto commands = commands_of<barrier::Command>(*found, barrier::decode_command, commands_text);
-    if (!commands) return std::unexpected(std::move(commands.error()));
-    what = "barrier " + printable(record->name, 200) + " at revision " + std::to_string(record->revision.value);
-    out.broken = barrier::step(*std::move(record), *commands, found->now, found->barrier_settings).broken;
+  if (found.is_barrier) {
+    auto record = SYZYGY_TRY(barrier::decode(found.record));
+    auto commands = SYZYGY_TRY(commands_of<barrier::Command>(found, barrier::decode_command, commands_text));
+    what = "barrier " + printable(record.name, 200) + " at revision " + std::to_string(record.revision.value);
+    out.broken = barrier::step(std::move(record), commands, found.now, found.barrier_settings).broken;
   } else {
-    auto record = round::decode(found->record);
-    if (!record) return std::unexpected(std::move(record.error()));
-    auto commands = commands_of<round::Command>(*found, round::decode_command, commands_text);
-    if (!commands) return std::unexpected(std::move(commands.error()));
-    what = "target " + printable(record->target.value, 200) + " at revision " + std::to_string(record->revision.value);
-    out.broken = round::step(*std::move(record), *commands, found->now, found->round_settings).broken;
+    auto record = SYZYGY_TRY(round::decode(found.record));
+    auto commands = SYZYGY_TRY(commands_of<round::Command>(found, round::decode_command, commands_text));
+    what = "target " + printable(record.target.value, 200) + " at revision " + std::to_string(record.revision.value);
+    out.broken = round::step(std::move(record), commands, found.now, found.round_settings).broken;
   }
-  out.text = what + ", " + std::to_string(found->commands.size()) + " commands at " + std::to_string(found->now.ms) +
-             ":\n" + commands_text + "found then: " + found->broken + "\n" +
+  out.text = what + ", " + std::to_string(found.commands.size()) + " commands at " + std::to_string(found.now.ms) +
+             ":\n" + commands_text + "found then: " + found.broken + "\n" +
              (out.broken.empty() ? "found now: nothing" : "found now: " + out.broken) + "\n";
   return out;
 }

@@ -20,17 +20,15 @@ std::size_t known_format(std::size_t format) {
 Result<std::optional<std::size_t>> highest_format_held(store::Store& store) {
   std::optional<std::size_t> highest;
   for (std::string after;;) {
-    const auto page = store.scan(kTargetPrefix, after, kScanPage);
-    if (!page) return std::unexpected(page.error());
-    for (const store::Listed& listed : *page) {
-      const auto loaded = store.load(listed.key);
-      if (!loaded) return std::unexpected(loaded.error());
-      const bool readable = *loaded && round::decode((*loaded)->bytes);  // a damaged one may begin with any number
-      highest = std::max(highest.value_or(0), known_format(readable ? round::format_of((*loaded)->bytes) : 0));
+    const auto page = SYZYGY_TRY(store.scan(kTargetPrefix, after, kScanPage));
+    for (const store::Listed& listed : page) {
+      const auto loaded = SYZYGY_TRY(store.load(listed.key));
+      const bool readable = loaded && round::decode(loaded->bytes);  // a damaged one may begin with any number
+      highest = std::max(highest.value_or(0), known_format(readable ? round::format_of(loaded->bytes) : 0));
       if (highest == round::kRecordVersion) return highest;
     }
-    if (page->size() < kScanPage) return highest;
-    after = page->back().key;
+    if (page.size() < kScanPage) return highest;
+    after = page.back().key;
   }
 }
 
@@ -45,12 +43,10 @@ std::size_t parse_format(std::string_view bytes) {
 Result<std::size_t> settle_format(store::Store& store) {
   if (!store.shared()) return round::kRecordVersion;
   // The records come first: a daemon that finds the store new writes the key before it creates any.
-  const auto held = highest_format_held(store);
-  if (!held) return std::unexpected(held.error());
-  const auto recorded = store.load(std::string(kFormatKey));
-  if (!recorded) return std::unexpected(recorded.error());
+  const auto held = SYZYGY_TRY(highest_format_held(store));
+  const auto recorded = SYZYGY_TRY(store.load(std::string(kFormatKey)));
   const std::size_t format =
-      *recorded ? std::max(parse_format((*recorded)->bytes), held->value_or(0)) : held->value_or(round::kRecordVersion);
+      recorded ? std::max(parse_format(recorded->bytes), held.value_or(0)) : held.value_or(round::kRecordVersion);
   // A daemon must also start on a store that is read-only for now.
   if (const auto raised = raise_format(store, format); !raised && !store::takes_no_writes(raised.error())) {
     return std::unexpected(raised.error());
@@ -61,15 +57,13 @@ Result<std::size_t> settle_format(store::Store& store) {
 Result<void> raise_format(store::Store& store, std::size_t format) {
   constexpr int kTries = 5;
   for (int i = 0; i < kTries; ++i) {
-    const auto loaded = store.load(std::string(kFormatKey));
-    if (!loaded) return std::unexpected(loaded.error());
-    if (*loaded && parse_format((*loaded)->bytes) >= format) return {};
+    const auto loaded = SYZYGY_TRY(store.load(std::string(kFormatKey)));
+    if (loaded && parse_format(loaded->bytes) >= format) return {};
     const store::Change change{.key = std::string(kFormatKey),
-                               .expected = *loaded ? std::optional((*loaded)->version) : std::nullopt,
+                               .expected = loaded ? std::optional(loaded->version) : std::nullopt,
                                .bytes = std::to_string(format)};
-    const auto done = store.commit({&change, 1});
-    if (!done) return std::unexpected(done.error());
-    if (done->front().outcome == store::CommitOutcome::kCommitted) return {};
+    const auto done = SYZYGY_TRY(store.commit({&change, 1}));
+    if (done.front().outcome == store::CommitOutcome::kCommitted) return {};
   }
   return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                  store.describe() + " did not confirm that its format is recorded; try again");

@@ -55,36 +55,32 @@ std::vector<Claimed> decoded(const std::string& bytes) {
 Result<Claims::Claim> Claims::claim(const std::string& id, Duration time) { return put(id, time, false); }
 
 Result<void> Claims::settle(const std::string& id) {
-  const auto done = put(id, Duration{0}, true);
-  if (!done) return std::unexpected(done.error());
+  SYZYGY_TRY(put(id, Duration{0}, true));
   return {};
 }
 
 Result<Claims::Claim> Claims::put(const std::string& id, Duration time, bool settled) {
   for (int i = 0; i < kClaimTries; ++i) {
-    const auto loaded = store_.load(key_);
-    if (!loaded) return std::unexpected(loaded.error());
-    const auto now = store_.now();
-    if (!now) return std::unexpected(now.error());
-    std::vector<Claimed> all = *loaded ? decoded((*loaded)->bytes) : std::vector<Claimed>();
+    const auto loaded = SYZYGY_TRY(store_.load(key_));
+    const auto now = SYZYGY_TRY(store_.now());
+    std::vector<Claimed> all = loaded ? decoded(loaded->bytes) : std::vector<Claimed>();
     const auto found = std::ranges::find(all, id, &Claimed::id);
     if (found != all.end()) {
       if (found->settled) return Claim::kSent;
-      if (found->by != mine_ && found->until > *now && !settled) return Claim::kTheirs;
-      *found = Claimed{id, mine_, *now + time, settled};
+      if (found->by != mine_ && found->until > now && !settled) return Claim::kTheirs;
+      *found = Claimed{id, mine_, now + time, settled};
     } else {
       if (all.size() >= kClaimsKept) all.erase(all.begin());
-      all.push_back(Claimed{id, mine_, *now + time, settled});
+      all.push_back(Claimed{id, mine_, now + time, settled});
     }
     store::Change change;
     change.key = key_;
-    if (*loaded) change.expected = (*loaded)->version;
+    if (loaded) change.expected = loaded->version;
     change.bytes = encoded(all);
     change.hint = false;
-    const auto done = store_.commit({&change, 1});
-    if (!done) return std::unexpected(done.error());
+    const auto done = SYZYGY_TRY(store_.commit({&change, 1}));
     // After an unknown commit, the next iteration reloads the record and finds the claim or not.
-    if (done->front().outcome == store::CommitOutcome::kCommitted) return Claim::kMine;
+    if (done.front().outcome == store::CommitOutcome::kCommitted) return Claim::kMine;
   }
   return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                  "too many concurrent writes to the notification claims; retrying");

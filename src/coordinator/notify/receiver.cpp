@@ -41,26 +41,20 @@ Result<std::string> read_text(const std::string& key, const std::string& path) {
 
 Result<Receiver> with_files_read(Receiver receiver) {
   if (!receiver.url_file.empty()) {
-    const auto text = read_text("url_file", receiver.url_file);
-    if (!text) return std::unexpected(text.error());
-    receiver.address = only_line(*text);
+    const auto text = SYZYGY_TRY(read_text("url_file", receiver.url_file));
+    receiver.address = only_line(text);
     auto url = read_url(receiver.address);
     if (!url) return unusable("url_file", receiver.url_file, "has a URL that " + url.error().message);
     receiver.url = *std::move(url);
   }
   if (!receiver.secret_file.empty()) {
-    const auto text = read_text("secret_file", receiver.secret_file);
-    if (!text) return std::unexpected(text.error());
-    receiver.secret = only_line(*text);
+    const auto text = SYZYGY_TRY(read_text("secret_file", receiver.secret_file));
+    receiver.secret = only_line(text);
     if (receiver.secret.size() < 16) {
       return unusable("secret_file", receiver.secret_file, "must hold one line of at least 16 characters");
     }
   }
-  if (!receiver.ca_file.empty()) {
-    auto text = read_text("ca_file", receiver.ca_file);
-    if (!text) return std::unexpected(text.error());
-    receiver.ca = *std::move(text);
-  }
+  if (!receiver.ca_file.empty()) receiver.ca = SYZYGY_TRY(read_text("ca_file", receiver.ca_file));
   return receiver;
 }
 

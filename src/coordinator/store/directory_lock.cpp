@@ -31,7 +31,7 @@ Result<void> make_directory(const std::filesystem::path& directory) {
   }
   if (errno != ENOENT) return std::unexpected(storage_error(errno, "access the state directory", directory));
   const auto parent = directory.parent_path();
-  if (auto made = make_directory(parent); !made) return made;
+  SYZYGY_TRY(make_directory(parent));
   if (mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST)
     return std::unexpected(storage_error(errno, "create the state directory", directory));
   const int descriptor = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -88,7 +88,7 @@ Error storage_error(int error_number, const std::string& doing, const std::files
 }
 
 Result<DirectoryLock> DirectoryLock::acquire(const std::filesystem::path& directory) {
-  if (auto made = make_directory(directory); !made) return std::unexpected(std::move(made.error()));
+  SYZYGY_TRY(make_directory(directory));
   const auto file = directory / "lock";
   const int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (descriptor < 0) return std::unexpected(storage_error(errno, "open the lock file", file));

@@ -77,7 +77,7 @@ Result<std::vector<HistoryRow>> MemoryStore::history(const std::string& key, std
 }
 
 Result<std::vector<CommitResult>> MemoryStore::commit(std::span<const Change> changes) {
-  if (auto checked = check_changes(changes); !checked) return std::unexpected(std::move(checked.error()));
+  SYZYGY_TRY(check_changes(changes));
   std::vector<CommitResult> results(changes.size());
   std::vector<std::shared_ptr<Listener>> listeners;
   {
@@ -91,8 +91,7 @@ Result<std::vector<CommitResult>> MemoryStore::commit(std::span<const Change> ch
       results[i].outcome = expected ? CommitOutcome::kCommitted : CommitOutcome::kConflict;
       if (!expected && exists) results[i].held = Loaded{found->second.version, found->second.bytes};
       if (!expected) continue;
-      if (auto rises = check_history_rises(change, exists ? found->second.last_revision : 0); !rises)
-        return std::unexpected(std::move(rises.error()));
+      SYZYGY_TRY(check_history_rises(change, exists ? found->second.last_revision : 0));
     }
     for (std::size_t i = 0; i < changes.size(); ++i) {
       if (results[i].outcome != CommitOutcome::kCommitted) continue;

@@ -45,15 +45,13 @@ Result<std::unique_ptr<Store>> open_sqlite(std::string_view address) {
 }
 
 Result<void> check_redis(std::string_view address) {
-  auto url = parse_redis_url(address);
-  if (!url) return std::unexpected(std::move(url.error()));
+  SYZYGY_TRY(parse_redis_url(address));
   return {};
 }
 
 Result<std::unique_ptr<Store>> open_redis(std::string_view address) {
-  auto url = parse_redis_url(address);
-  if (!url) return std::unexpected(std::move(url.error()));
-  return RedisStore::open(*url);
+  auto url = SYZYGY_TRY(parse_redis_url(address));
+  return RedisStore::open(url);
 }
 
 Result<std::unique_ptr<Store>> open_memory(std::string_view) { return std::make_unique<MemoryStore>(); }
@@ -95,7 +93,7 @@ Result<void> check_store(std::string_view address) {
 }
 
 Result<std::unique_ptr<Store>> open_store(std::string_view address) {
-  if (auto ok = check_store(address); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(check_store(address));
   address = trim(address);
   return kind_of(address)->open(address);
 }

@@ -339,10 +339,9 @@ PostgresStore::Inside::~Inside() {
 
 Result<void> PostgresStore::Inside::open() {
   {
-    auto session = pool_.take();
-    if (!session) return std::unexpected(session.error());
-    if (auto migrated = pg::migrate(**session, address_); !migrated) return migrated;
-    const auto known = (*session)->run(statements_.now, {});
+    auto session = SYZYGY_TRY(pool_.take());
+    SYZYGY_TRY(pg::migrate(*session, address_));
+    const auto known = session->run(statements_.now, {});
     if (!known) return std::unexpected(pg::error_of(known.error(), address_));
     const std::lock_guard lock(known_);
     epoch_ = (*known)[0][1];
@@ -352,9 +351,7 @@ Result<void> PostgresStore::Inside::open() {
     return failure(ErrorCode::kResourceExhausted, "STORE_FULL",
                    "Cannot create the store's listener: out of file descriptors. Raise the limit (ulimit -n).");
   // Listen before any record is read, so that no later change is missed.
-  auto listening = listening_session();
-  if (!listening) return std::unexpected(listening.error());
-  first_listener_ = std::move(*listening);
+  first_listener_ = SYZYGY_TRY(listening_session());
   listener_ = std::thread([this] { listen(); });
   return {};
 }
@@ -372,44 +369,40 @@ Result<void> PostgresStore::Inside::learn(const pg::Row& row, Duration sent, Dur
 // For read-only statements: retries once if an idle connection turns out to be dead.
 Result<pg::Rows> PostgresStore::Inside::ask(const pg::Statement& statement, const std::vector<std::string>& texts) {
   for (;;) {
-    auto session = pool_.take();
-    if (!session) return std::unexpected(session.error());
+    auto session = SYZYGY_TRY(pool_.take());
     const Duration sent = ServerClock::boot();
-    auto rows = (*session)->run(statement, texts);
+    auto rows = session->run(statement, texts);
     if (rows) {
       if (rows->empty())
         return std::unexpected(pg::error_of({pg::Failure::Kind::kRefused, "42P01", "meta is empty"}, address_));
-      if (auto known = learn(rows->front(), sent, ServerClock::boot()); !known) return std::unexpected(known.error());
+      SYZYGY_TRY(learn(rows->front(), sent, ServerClock::boot()));
       return *std::move(rows);
     }
-    const bool again = rows.error().kind == pg::Failure::Kind::kLost && !rows.error().late && !session->fresh();
+    const bool again = rows.error().kind == pg::Failure::Kind::kLost && !rows.error().late && !session.fresh();
     // Close the connection if its prepared statements are for an older definition of the schema.
     const bool keep = rows.error().kind == pg::Failure::Kind::kRefused && rows.error().state != "25006" &&
                       rows.error().state != "0A000";
-    if (!keep) session->lost();
+    if (!keep) session.lost();
     if (!again) return std::unexpected(pg::error_of(rows.error(), address_));
   }
 }
 
 Result<pg::Rows> PostgresStore::Inside::ask_plainly(const std::string& sql, const std::vector<std::string>& texts) {
-  auto session = pool_.take();
-  if (!session) return std::unexpected(session.error());
-  auto rows = (*session)->run({"", sql}, texts);
+  auto session = SYZYGY_TRY(pool_.take());
+  auto rows = session->run({"", sql}, texts);
   if (rows) return *std::move(rows);
-  if (rows.error().kind == pg::Failure::Kind::kLost) session->lost();
+  if (rows.error().kind == pg::Failure::Kind::kLost) session.lost();
   return std::unexpected(pg::error_of(rows.error(), address_));
 }
 
 Result<Instant> PostgresStore::Inside::now() {
   if (const auto known = clock_.now()) return *known;
-  const auto rows = ask(statements_.now, {});
-  if (!rows) return std::unexpected(rows.error());
-  return Instant{static_cast<std::int64_t>(number(rows->front()[2]))};
+  const auto rows = SYZYGY_TRY(ask(statements_.now, {}));
+  return Instant{static_cast<std::int64_t>(number(rows.front()[2]))};
 }
 
 Result<void> PostgresStore::Inside::now_at_once() {
-  const auto rows = ask(statements_.now, {});
-  if (!rows) return std::unexpected(rows.error());
+  SYZYGY_TRY(ask(statements_.now, {}));
   return {};
 }
 
@@ -425,10 +418,9 @@ Result<PostgresStore::Inside::Step> PostgresStore::Inside::commit_once(std::span
     parameters.add(changes[i], address_.schema, commits.back());
   }
   const std::string epoch = this->epoch();
-  auto session = pool_.take();
-  if (!session) return std::unexpected(session.error());
+  auto session = SYZYGY_TRY(pool_.take());
   const Duration sent = ServerClock::boot();
-  const auto rows = (*session)->run(statements_.commit, parameters.texts(epoch, address_.handle), &parameters.blob);
+  const auto rows = session->run(statements_.commit, parameters.texts(epoch, address_.handle), &parameters.blob);
   const Duration received = ServerClock::boot();
 
   Step step;
@@ -436,11 +428,11 @@ Result<PostgresStore::Inside::Step> PostgresStore::Inside::commit_once(std::span
   if (!rows) {
     const pg::Failure& said = rows.error();
     if (said.kind == pg::Failure::Kind::kLost) {
-      session->lost();
+      session.lost();
       step.unknown = true;
       return step;
     }
-    if (said.state == "25006" || said.state == "0A000") session->lost();
+    if (said.state == "25006" || said.state == "0A000") session.lost();
     // A concurrent commit won. Possible if a setting forces an isolation level above READ COMMITTED.
     if (said.state == "40001" || said.state == "40P01" || said.state == "23505") {
       for (CommitResult& result : step.results) result.outcome = CommitOutcome::kConflict;
@@ -451,15 +443,14 @@ Result<PostgresStore::Inside::Step> PostgresStore::Inside::commit_once(std::span
       const auto change = said.message.rfind(' ', last - 1);
       const std::size_t index = number(std::string_view(said.message).substr(change + 1, last - change - 1));
       if (index >= 1 && index <= which.size()) {
-        auto rises = check_history_rises(changes[which[index - 1]], number(said.message.substr(last + 1)));
-        if (!rises) return std::unexpected(std::move(rises.error()));
+        SYZYGY_TRY(check_history_rises(changes[which[index - 1]], number(said.message.substr(last + 1))));
       }
     }
     return std::unexpected(pg::error_of(said, address_));
   }
 
   const pg::Row& row = rows->front();
-  if (auto known = learn(row, sent, received); !known) return std::unexpected(known.error());
+  SYZYGY_TRY(learn(row, sent, received));
   std::string_view counters = row[5];
   std::string_view held = row[6];
   for (std::size_t i = 0; i < which.size(); ++i) {
@@ -628,31 +619,28 @@ PostgresStore::PostgresStore(std::unique_ptr<Inside> inside) : inside_(std::move
 PostgresStore::~PostgresStore() = default;
 
 Result<void> PostgresStore::check(std::string_view url) {
-  const auto address = pg::read_address(url);
-  if (!address) return std::unexpected(address.error());
+  SYZYGY_TRY(pg::read_address(url));
   return {};
 }
 
 Result<std::unique_ptr<PostgresStore>> PostgresStore::open(std::string_view url) {
-  auto address = pg::read_address(url);
-  if (!address) return std::unexpected(std::move(address.error()));
+  auto address = SYZYGY_TRY(pg::read_address(url));
   std::string tried;
   for (;;) {
-    if (auto chosen = pg::choose_schema(*address); !chosen) return std::unexpected(std::move(chosen.error()));
-    auto inside = std::make_unique<Inside>(*address);
+    SYZYGY_TRY(pg::choose_schema(address));
+    auto inside = std::make_unique<Inside>(address);
     auto opened = inside->open();
     if (opened) return std::unique_ptr<PostgresStore>(new PostgresStore(std::move(inside)));
     // The first `syzygy migrate` in this database may have taken the schema since we chose it.
-    if (opened.error().reason != reasons::kStoreForeign || tried == address->schema)
+    if (opened.error().reason != reasons::kStoreForeign || tried == address.schema)
       return std::unexpected(opened.error());
-    tried = address->schema;
+    tried = address.schema;
   }
 }
 
 Result<std::optional<Loaded>> PostgresStore::load(const std::string& key) {
-  const auto rows = inside_->ask(inside_->statements().load, {hex(key)});
-  if (!rows) return std::unexpected(rows.error());
-  const pg::Row& row = rows->front();
+  const auto rows = SYZYGY_TRY(inside_->ask(inside_->statements().load, {hex(key)}));
+  const pg::Row& row = rows.front();
   if (row[4].empty()) return std::nullopt;
   return Loaded{{row[4], number(row[5]), row[6]}, unhex(row[7])};
 }
@@ -660,31 +648,29 @@ Result<std::optional<Loaded>> PostgresStore::load(const std::string& key) {
 Result<std::vector<Listed>> PostgresStore::scan(std::string_view prefix, std::string_view after, std::size_t limit) {
   // The least key after `after` is `after` and a zero byte.
   const std::string from = std::max(std::string(prefix), std::string(after) + '\0');
-  const auto rows =
+  const auto rows = SYZYGY_TRY(
       inside_->ask(inside_->statements().scan,
-                   {hex(from), hex(prefix_end(prefix)), std::to_string(std::min<std::uint64_t>(limit, kColumnMax))});
-  if (!rows) return std::unexpected(rows.error());
+                   {hex(from), hex(prefix_end(prefix)), std::to_string(std::min<std::uint64_t>(limit, kColumnMax))}));
   std::vector<Listed> page;
-  for (const pg::Row& row : *rows) {
+  for (const pg::Row& row : rows) {
     if (!row[4].empty()) page.push_back({unhex(row[4]), {row[5], number(row[6]), row[7]}});
   }
   return page;
 }
 
 Result<std::vector<HistoryRow>> PostgresStore::history(const std::string& key, std::uint64_t after, std::size_t limit) {
-  const auto rows =
+  const auto rows = SYZYGY_TRY(
       inside_->ask(inside_->statements().history, {hex(key), std::to_string(std::min(after, kColumnMax)),
-                                                   std::to_string(std::min<std::uint64_t>(limit, kColumnMax))});
-  if (!rows) return std::unexpected(rows.error());
+                                                   std::to_string(std::min<std::uint64_t>(limit, kColumnMax))}));
   std::vector<HistoryRow> page;
-  for (const pg::Row& row : *rows) {
+  for (const pg::Row& row : rows) {
     if (!row[4].empty()) page.push_back({number(row[4]), unhex(row[5])});
   }
   return page;
 }
 
 Result<std::vector<CommitResult>> PostgresStore::commit(std::span<const Change> changes) {
-  if (auto checked = check_changes(changes); !checked) return std::unexpected(std::move(checked.error()));
+  SYZYGY_TRY(check_changes(changes));
   auto results = inside_->commit(changes);
   refusal_.note(results);
   return results;
@@ -705,15 +691,14 @@ Result<std::vector<std::string>> PostgresStore::others() {
   // A daemon queries every few seconds. A session that is idle for longer belongs to a pooler and has kept its last
   // client's name. PostgreSQL shows a session's activity and address only to the same role and to pg_read_all_stats; a
   // session whose activity is hidden counts as active.
-  const auto rows = inside_->ask_plainly(
+  const auto rows = SYZYGY_TRY(inside_->ask_plainly(
       "SELECT DISTINCT coalesce(usename, ''), coalesce(host(client_addr), ''), state_change IS NULL, current_user FROM "
       "pg_stat_activity WHERE datname = current_database() AND left(application_name, length($1::text)) = $1::text AND "
       "application_name <> $2 AND coalesce(state_change > clock_timestamp() - interval '15 s', true) ORDER BY 1, 2",
-      {pg::name_prefix(inside_->address().schema), inside_->address().name()});
-  if (!rows) return std::unexpected(rows.error());
+      {pg::name_prefix(inside_->address().schema), inside_->address().name()}));
   std::vector<std::string> others;
-  others.reserve(rows->size());
-  for (const pg::Row& row : *rows) {
+  others.reserve(rows.size());
+  for (const pg::Row& row : rows) {
     const bool hidden = row[2] == "t";
     others.push_back(hidden ? "a syzygyd as role " + printable(row[0], 63) + ", whose details are hidden from role " +
                                   printable(row[3], 63) + " (GRANT pg_read_all_stats TO " + printable(row[3], 63) +
@@ -725,16 +710,15 @@ Result<std::vector<std::string>> PostgresStore::others() {
 
 Result<std::vector<StoreFinding>> PostgresStore::examine() {
   using Verdict = StoreFinding::Verdict;
-  const auto rows = inside_->ask_plainly(
+  const auto rows = SYZYGY_TRY(inside_->ask_plainly(
       "SELECT current_setting('server_version'), current_setting('server_version_num'), current_setting('fsync'), "
       "current_setting('synchronous_commit'), current_setting('synchronous_standby_names'), "
       "current_setting('max_connections')::int - (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client "
       "backend'), coalesce((SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()), false), "
       "coalesce(host(inet_client_"
       "addr()), ''), (SELECT count(*) FROM pg_stat_replication), current_setting('full_page_writes')",
-      {});
-  if (!rows) return std::unexpected(rows.error());
-  const pg::Row& row = rows->front();
+      {}));
+  const pg::Row& row = rows.front();
   std::vector<StoreFinding> found;
   const auto say = [&](Verdict verdict, std::string about, std::string text) {
     found.push_back({verdict, std::move(about), std::move(text)});
@@ -778,9 +762,7 @@ Result<std::vector<StoreFinding>> PostgresStore::examine() {
 
 Result<void> PostgresStore::live_as(const std::string& epoch) {
   // read_address() has validated the schema name, so it needs no escaping.
-  const auto updated =
-      inside_->ask_plainly("UPDATE \"" + inside_->address().schema + "\".meta SET epoch = $1", {epoch});
-  if (!updated) return std::unexpected(updated.error());
+  SYZYGY_TRY(inside_->ask_plainly("UPDATE \"" + inside_->address().schema + "\".meta SET epoch = $1", {epoch}));
   return inside_->now_at_once();
 }
 

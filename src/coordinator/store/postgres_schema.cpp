@@ -251,14 +251,13 @@ std::int64_t lock_of(const std::string& schema, std::string_view key) {
 Result<void> migrate(Session& session, const Address& address) {
   const auto until = std::chrono::steady_clock::now() + kMigrateMax;
   for (;;) {
-    const auto version = version_in(session, address);
-    if (!version) return std::unexpected(version.error());
-    if (*version > kSchemaVersion) return std::unexpected(store_newer(address, std::to_string(*version)));
-    if (*version == kSchemaVersion) return {};
+    const auto version = SYZYGY_TRY(version_in(session, address));
+    if (version > kSchemaVersion) return std::unexpected(store_newer(address, std::to_string(version)));
+    if (version == kSchemaVersion) return {};
     const std::string script =
         fmt::format(kGuard, fmt::arg("s", quoted(address.schema)), fmt::arg("lock", lock_of(address.schema, {})),
-                    fmt::arg("from", *version)) +
-        fmt::format(fmt::runtime(kMigrations.at(static_cast<std::size_t>(*version))),
+                    fmt::arg("from", version)) +
+        fmt::format(fmt::runtime(kMigrations.at(static_cast<std::size_t>(version))),
                     fmt::arg("s", quoted(address.schema)), fmt::arg("epoch", mint_epoch()),
                     fmt::arg("channel", channel_of(address.schema)), fmt::arg("held_max", kHeldMax));
     const auto done = session.script(script, kMigrateMax);

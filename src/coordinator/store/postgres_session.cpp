@@ -139,16 +139,15 @@ class Listener final : public pqxx::notification_receiver {
 
 Result<Address> read_address(std::string_view url) {
   if (address::kind_of(url) != address::Kind::kPostgres) return bad("The store's URL must begin with postgresql://.");
-  auto read = address::read_postgres(url, {.flag = "--store",
-                                           .reason = reasons::kStoreAddressInvalid,
-                                           .own = {"schema", "timeout"},
-                                           .schema_is = "schema=NAME"});
-  if (!read) return std::unexpected(read.error());
+  auto read = SYZYGY_TRY(address::read_postgres(url, {.flag = "--store",
+                                                      .reason = reasons::kStoreAddressInvalid,
+                                                      .own = {"schema", "timeout"},
+                                                      .schema_is = "schema=NAME"}));
   Address address;
-  if (auto taken = take_own_parameters(read->own, address); !taken) return std::unexpected(taken.error());
-  address.secrets = std::move(read->secrets);
-  address.place = "postgresql://" + printable(read->host, 300) +
-                  (read->port.empty() ? "" : ":" + printable(read->port, 100)) + "/" + printable(read->database, 100) +
+  SYZYGY_TRY(take_own_parameters(read.own, address));
+  address.secrets = std::move(read.secrets);
+  address.place = "postgresql://" + printable(read.host, 300) +
+                  (read.port.empty() ? "" : ":" + printable(read.port, 100)) + "/" + printable(read.database, 100) +
                   "?schema=" + address.schema;
   const std::pair<const char*, std::string> unless_given[] = {
       {"connect_timeout", std::to_string(std::max<std::int64_t>(2, address.timeout.count()))},
@@ -160,15 +159,15 @@ Result<Address> read_address(std::string_view url) {
       {"tcp_user_timeout", "30000"},
   };
   for (const auto& [keyword, value] : unless_given) {
-    if (!read->has(keyword)) read->keywords.emplace_back(keyword, value);
+    if (!read.has(keyword)) read.keywords.emplace_back(keyword, value);
   }
-  if (!read->settings.empty()) {
-    const auto given = std::ranges::find(read->keywords, "options", &address::Pairs::value_type::first);
-    const std::string before = given == read->keywords.end() ? "" : given->second + " ";
-    read->keywords.emplace_back("options", before + address::as_options(read->settings));
+  if (!read.settings.empty()) {
+    const auto given = std::ranges::find(read.keywords, "options", &address::Pairs::value_type::first);
+    const std::string before = given == read.keywords.end() ? "" : given->second + " ";
+    read.keywords.emplace_back("options", before + address::as_options(read.settings));
   }
   address.handle = mint_commit();
-  address.keywords = std::move(read->keywords);
+  address.keywords = std::move(read.keywords);
   address.keywords.emplace_back("client_encoding", "UTF8");
   return address;
 }
@@ -304,9 +303,8 @@ Answer<std::unique_ptr<Session>> Session::open(const Address& address, Deadlines
   inside->socket = ::fcntl(inside->connection->sock(), F_DUPFD_CLOEXEC, 0);
   if (inside->socket < 0) return std::unexpected(inside->lose("out of file descriptors"));
   std::unique_ptr<Session> session(new Session(std::move(inside)));
-  const auto backend = session->run({"", "select pg_catalog.pg_backend_pid()"}, {});
-  if (!backend) return std::unexpected(backend.error());
-  session->inside_->pooled = std::atoi((*backend)[0][0].c_str()) != session->inside_->connection->backendpid();
+  const auto backend = SYZYGY_TRY(session->run({"", "select pg_catalog.pg_backend_pid()"}, {}));
+  session->inside_->pooled = std::atoi(backend[0][0].c_str()) != session->inside_->connection->backendpid();
   return session;
 }
 
@@ -353,8 +351,7 @@ Answer<void> Session::wait(int interrupt, std::chrono::milliseconds at_most) {
   if (!heard) return std::unexpected(heard.error());
   if (*heard > 0) return {};
   // libpqxx also reports no notifications on a dead connection.
-  const auto there = run({"", "select 1"}, {});
-  if (!there) return std::unexpected(there.error());
+  SYZYGY_TRY(run({"", "select 1"}, {}));
   return {};
 }
 

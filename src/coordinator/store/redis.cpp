@@ -112,19 +112,14 @@ RedisStore::RedisStore(std::unique_ptr<RedisRoute> route) : route_(std::move(rou
 RedisStore::~RedisStore() = default;
 
 Result<std::unique_ptr<RedisStore>> RedisStore::open(const RedisUrl& url) {
-  auto route = RedisRoute::make(url);
-  if (!route) return std::unexpected(std::move(route.error()));
-  std::unique_ptr<RedisStore> store(new RedisStore(*std::move(route)));
+  auto route = SYZYGY_TRY(RedisRoute::make(url));
+  std::unique_ptr<RedisStore> store(new RedisStore(std::move(route)));
   const std::string epoch_key = store->key_of("epoch");
   const std::vector<RedisCommand> commands = {{"GET", epoch_key}};
-  auto epoch = store->read(commands);
-  if (!epoch) return std::unexpected(std::move(epoch.error()));
-  auto checked_server = store->check_server();
-  if (!checked_server) return std::unexpected(std::move(checked_server.error()));
-  store->findings_ = *std::move(checked_server);
-  if (auto checked = store->check_permissions(); !checked) return std::unexpected(std::move(checked.error()));
-  if (auto learned = store->learn_epoch(text_of(*epoch->front())); !learned)
-    return std::unexpected(std::move(learned.error()));
+  auto epoch = SYZYGY_TRY(store->read(commands));
+  store->findings_ = SYZYGY_TRY(store->check_server());
+  SYZYGY_TRY(store->check_permissions());
+  SYZYGY_TRY(store->learn_epoch(text_of(*epoch.front())));
   return store;
 }
 
@@ -299,9 +294,7 @@ Error RedisStore::foreign(std::string_view key) const {
 
 // Runs repeatable commands. Fails if any reply is an error.
 Result<RedisStore::Replies> RedisStore::read(std::span<const RedisCommand> commands) {
-  if (unconfirmed_) {
-    if (auto confirmed = confirm_replicas(); !confirmed) return std::unexpected(std::move(confirmed.error()));
-  }
+  if (unconfirmed_) SYZYGY_TRY(confirm_replicas());
   auto replies = route_->ask(commands, true);
   if (!replies) return std::unexpected(replies.error().error);
   if (const redisReply* error = first_error(*replies))
@@ -320,9 +313,8 @@ std::expected<RedisReply, RedisRoute::Failed> RedisStore::run(const char* script
   command.insert(command.end(), keys.begin(), keys.end());
   command.insert(command.end(), arguments.begin(), arguments.end());
   for (int attempt = 0;; ++attempt) {
-    auto replies = route_->ask({&command, 1}, repeatable);
-    if (!replies) return std::unexpected(std::move(replies.error()));
-    if (attempt > 0 || !text_of(*replies->front()).starts_with("NOSCRIPT")) return std::move(replies->front());
+    auto replies = SYZYGY_TRY(route_->ask({&command, 1}, repeatable));
+    if (attempt > 0 || !text_of(*replies.front()).starts_with("NOSCRIPT")) return std::move(replies.front());
     command[0] = "EVAL";
     command[1] = script;
   }
@@ -558,7 +550,7 @@ std::string RedisStore::refuses_writes() const {
 }
 
 Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> changes) {
-  if (auto checked = check_changes(changes); !checked) return std::unexpected(std::move(checked.error()));
+  SYZYGY_TRY(check_changes(changes));
   if (changes.empty()) return std::vector<CommitResult>();
   if (unconfirmed_) {
     if (auto confirmed = confirm_replicas(); !confirmed) return failed(std::move(confirmed.error()));

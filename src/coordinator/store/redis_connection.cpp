@@ -337,7 +337,7 @@ std::expected<void, RedisConnection::Lost> RedisConnection::send(std::span<const
 
 std::expected<std::vector<RedisReply>, RedisConnection::Lost> RedisConnection::ask(
     std::span<const RedisCommand> commands, RedisDeadline deadline) {
-  if (auto sent = send(commands, deadline); !sent) return std::unexpected(std::move(sent.error()));
+  SYZYGY_TRY(send(commands, deadline));
   std::vector<RedisReply> replies;
   replies.reserve(commands.size());
   while (replies.size() < commands.size()) {

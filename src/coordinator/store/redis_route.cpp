@@ -49,7 +49,7 @@ Result<void> read_password(RedisLogin& login) {
 
 // With the password that its file holds now, so that a rotated one is used for the next connection.
 Result<RedisLogin> current_login(RedisLogin login) {
-  if (auto read = read_password(login); !read) return std::unexpected(std::move(read.error()));
+  SYZYGY_TRY(read_password(login));
   return login;
 }
 
@@ -77,12 +77,9 @@ bool is_elsewhere(const redisReply& reply) {
 }
 
 Result<std::unique_ptr<RedisRoute>> RedisRoute::make(RedisUrl url) {
-  for (const RedisLogin* login : {&url.login, &url.sentinel_login}) {
-    if (auto read = current_login(*login); !read) return std::unexpected(std::move(read.error()));
-  }
-  auto tls = RedisTls::make(url);
-  if (!tls) return std::unexpected(std::move(tls.error()));
-  return std::unique_ptr<RedisRoute>(new RedisRoute(std::move(url), *std::move(tls)));
+  for (const RedisLogin* login : {&url.login, &url.sentinel_login}) SYZYGY_TRY(current_login(*login));
+  auto tls = SYZYGY_TRY(RedisTls::make(url));
+  return std::unique_ptr<RedisRoute>(new RedisRoute(std::move(url), std::move(tls)));
 }
 
 RedisServer RedisRoute::server() const {
@@ -103,7 +100,7 @@ Result<std::unique_ptr<RedisConnection>> RedisRoute::open(const RedisEndpoint& e
   auto tls = has_files ? RedisTls::make(url_) : Result<std::shared_ptr<RedisTls>>(tls_);
   if (!tls) return as_outage(tls.error());
   auto connection = std::make_unique<RedisConnection>(endpoint, *std::move(tls), url_.tls_name);
-  if (auto connected = connection->connect(deadline); !connected) return std::unexpected(std::move(connected.error()));
+  SYZYGY_TRY(connection->connect(deadline));
   return connection;
 }
 
@@ -209,15 +206,14 @@ RedisRoute::Connected RedisRoute::find_by_sentinel(RedisDeadline deadline) {
 }
 
 Result<RedisEndpoint> RedisRoute::master_by(const RedisEndpoint& sentinel, RedisDeadline deadline) {
-  auto connection = open(sentinel, deadline);
-  if (!connection) return std::unexpected(std::move(connection.error()));
+  auto connection = SYZYGY_TRY(open(sentinel, deadline));
   const std::string where = to_string(sentinel);
   const auto login = current_login(url_.sentinel_login);
   if (!login) return as_outage(login.error());
   std::vector<RedisCommand> commands = login_of(*login);
   const std::size_t logins = commands.size();
   commands.push_back({"SENTINEL", "get-master-addr-by-name", url_.master});
-  auto replies = (*connection)->ask(commands, deadline);
+  auto replies = connection->ask(commands, deadline);
   if (!replies) return std::unexpected(std::move(replies.error().error));
   if (logins > 0 && is_error(*replies->front()))
     return std::unexpected(redis_login_error(text_of(*replies->front()), where));
@@ -240,8 +236,7 @@ Result<RedisEndpoint> RedisRoute::master_by(const RedisEndpoint& sentinel, Redis
 }
 
 RedisRoute::Connected RedisRoute::greet(const RedisEndpoint& endpoint, RedisDeadline deadline) {
-  auto connection = open(endpoint, deadline);
-  if (!connection) return connection;
+  auto connection = SYZYGY_TRY(open(endpoint, deadline));
   const std::string where = to_string(endpoint);
   const auto login = current_login(url_.login);
   if (!login) return as_outage(login.error());
@@ -253,7 +248,7 @@ RedisRoute::Connected RedisRoute::greet(const RedisEndpoint& endpoint, RedisDead
   commands.push_back({"CLIENT", "SETNAME", name});
   commands.push_back({"CLUSTER", "SLOTS"});  // fails harmlessly outside a cluster
   commands.push_back({"INFO"});
-  auto replies = (*connection)->ask(commands, deadline);
+  auto replies = connection->ask(commands, deadline);
   if (!replies) return std::unexpected(std::move(replies.error().error));
   if (logins > 0 && is_error(*replies->front()))
     return std::unexpected(redis_login_error(text_of(*replies->front()), where));
@@ -363,11 +358,10 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask(std::
       away.push_back(i);
       asked.push_back(commands[i]);
     }
-    auto answers = ask_once_there(redirect->to, asked, until);
-    if (!answers) return answers;
-    const redisReply* refusal = first_error(*answers);
+    auto answers = SYZYGY_TRY(ask_once_there(redirect->to, asked, until));
+    const redisReply* refusal = first_error(answers);
     if (refusal != nullptr && redirect_of(*refusal, redirect->to)) continue;  // the migration finished meanwhile
-    for (std::size_t i = 0; i < away.size(); ++i) (*replies)[away[i]] = std::move((*answers)[i]);
+    for (std::size_t i = 0; i < away.size(); ++i) (*replies)[away[i]] = std::move(answers[i]);
     return replies;
   }
 }
@@ -385,10 +379,9 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask_once_
     asking.push_back({"ASKING"});
     asking.push_back(command);
   }
-  auto replies = (*connection)->ask(asking, deadline);
-  if (!replies) return replies;
+  auto replies = SYZYGY_TRY((*connection)->ask(asking, deadline));
   std::vector<RedisReply> answers;
-  for (std::size_t i = logins + 1; i < replies->size(); i += 2) answers.push_back(std::move((*replies)[i]));
+  for (std::size_t i = logins + 1; i < replies.size(); i += 2) answers.push_back(std::move(replies[i]));
   return answers;
 }
 

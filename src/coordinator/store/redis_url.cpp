@@ -186,9 +186,8 @@ Result<void> take_login(std::string_view login, RedisUrl& url) {
 Result<void> take_hosts(std::string_view list, RedisUrl& url) {
   while (true) {
     const auto comma = list.find(',');
-    auto endpoint = endpoint_of(list.substr(0, comma), url.sentinel ? kSentinelPort : kRedisPort);
-    if (!endpoint) return std::unexpected(std::move(endpoint.error()));
-    url.hosts.push_back(*std::move(endpoint));
+    auto endpoint = SYZYGY_TRY(endpoint_of(list.substr(0, comma), url.sentinel ? kSentinelPort : kRedisPort));
+    url.hosts.push_back(std::move(endpoint));
     if (url.hosts.size() > kHostsMax) return bad_url(fmt::format("the URL lists more than {} hosts", kHostsMax));
     if (comma == std::string_view::npos) return {};
     list = list.substr(comma + 1);
@@ -242,17 +241,17 @@ Result<RedisUrl> parse_redis_url(std::string_view text) {
       return bad_url("the URL has an '@' after a '/'; percent-encode both in a password");
   }
   if (const auto at = rest.rfind('@'); at != std::string_view::npos) {
-    if (auto taken = take_login(rest.substr(0, at), url); !taken) return std::unexpected(std::move(taken.error()));
+    SYZYGY_TRY(take_login(rest.substr(0, at), url));
     rest = rest.substr(at + 1);
   }
-  if (auto taken = take_hosts(rest, url); !taken) return std::unexpected(std::move(taken.error()));
+  SYZYGY_TRY(take_hosts(rest, url));
   if (!path.empty()) {
     const auto database = number_of<unsigned>(path, 10'000);
     if (!database) return bad_url("the text after '/' must be a database number from 0 to 10000");
     url.database = *database;
   }
-  if (auto taken = take_options(query, url); !taken) return std::unexpected(std::move(taken.error()));
-  if (auto checked = check_combination(url); !checked) return std::unexpected(std::move(checked.error()));
+  SYZYGY_TRY(take_options(query, url));
+  SYZYGY_TRY(check_combination(url));
   return url;
 }
 

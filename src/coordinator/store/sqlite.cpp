@@ -217,33 +217,29 @@ Result<void> create_schema(const Connection& connection) {
 
 // Checks the application id and version in the file's header, and initialises an empty file.
 Result<void> claim_file(const Connection& connection, const std::filesystem::path& file) {
-  const auto application = connection.ask("PRAGMA application_id");
-  if (!application) return std::unexpected(application.error());
-  const auto version = connection.ask("PRAGMA user_version");
-  if (!version) return std::unexpected(version.error());
-  const auto things = connection.ask("SELECT count(*) FROM sqlite_schema");
-  if (!things) return std::unexpected(things.error());
+  const auto application = SYZYGY_TRY(connection.ask("PRAGMA application_id"));
+  const auto version = SYZYGY_TRY(connection.ask("PRAGMA user_version"));
+  const auto things = SYZYGY_TRY(connection.ask("SELECT count(*) FROM sqlite_schema"));
   const std::string where = printable(file.native(), 400);
 
-  const bool empty = *application == "0" && *version == "0" && *things == "0";
-  if (!empty && *application != std::to_string(kApplicationId))
+  const bool empty = application == "0" && version == "0" && things == "0";
+  if (!empty && application != std::to_string(kApplicationId))
     return failure(ErrorCode::kDataLoss, reasons::kStoreForeign,
                    fmt::format("{} is another program's database (its application id is {}, Syzygy's is {}). Move it "
                                "elsewhere, or choose another directory with --store sqlite:DIRECTORY.",
-                               where, *application, kApplicationId),
+                               where, application, kApplicationId),
                    {{"path", file.native()}});
-  const auto number = std::strtoll(version->c_str(), nullptr, 10);
+  const auto number = std::strtoll(version.c_str(), nullptr, 10);
   if (!empty && number > static_cast<long long>(kSchemaVersion))
     return failure(ErrorCode::kDataLoss, "STORE_NEWER",
                    fmt::format("The store file {} has version {} and was written by a newer syzygyd; this one supports "
                                "version {}. Run the newer syzygyd, or restore the backup from before the upgrade.",
                                where, number, kSchemaVersion),
-                   {{"path", file.native()}, {"version", *version}});
-  if (!empty && number < 1) return std::unexpected(store_corrupt(file, "is damaged (its version is " + *version + ")"));
+                   {{"path", file.native()}, {"version", version}});
+  if (!empty && number < 1) return std::unexpected(store_corrupt(file, "is damaged (its version is " + version + ")"));
 
-  const auto mode = connection.ask("PRAGMA journal_mode = WAL");
-  if (!mode) return std::unexpected(mode.error());
-  if (*mode != "wal")
+  const auto mode = SYZYGY_TRY(connection.ask("PRAGMA journal_mode = WAL"));
+  if (mode != "wal")
     return failure(ErrorCode::kFailedPrecondition, "STORE_NO_WAL",
                    "The filesystem of " + where +
                        " does not support SQLite's write-ahead log, which needs shared memory; it may be a network "
@@ -253,46 +249,39 @@ Result<void> claim_file(const Connection& connection, const std::filesystem::pat
 }
 
 Result<std::string> epoch_of(const Connection& connection, const std::filesystem::path& file) {
-  auto meta = connection.prepare("SELECT epoch, checksum FROM meta");
-  if (!meta) return std::unexpected(std::move(meta.error()));
-  const auto row = meta->step();
-  if (!row) return std::unexpected(row.error());
-  if (!*row || meta->blob(1) != epoch_checksum(meta->blob(0)))
+  auto meta = SYZYGY_TRY(connection.prepare("SELECT epoch, checksum FROM meta"));
+  const auto row = SYZYGY_TRY(meta.step());
+  if (!row || meta.blob(1) != epoch_checksum(meta.blob(0)))
     return std::unexpected(store_corrupt(file, "is damaged (its epoch does not match its checksum)"));
-  return std::string(meta->blob(0));
+  return std::string(meta.blob(0));
 }
 
 // Verifies the pages and indexes with SQLite's integrity check, and every row against its checksum. Returns the highest
 // counter.
 Result<std::uint64_t> check_file(const Connection& connection, const std::filesystem::path& file) {
-  const auto pages = connection.ask("PRAGMA integrity_check(1)");
-  if (!pages) return std::unexpected(pages.error());
-  if (*pages != "ok") return std::unexpected(store_corrupt(file, "is damaged (" + printable(*pages, 300) + ")"));
+  const auto pages = SYZYGY_TRY(connection.ask("PRAGMA integrity_check(1)"));
+  if (pages != "ok") return std::unexpected(store_corrupt(file, "is damaged (" + printable(pages, 300) + ")"));
 
   std::uint64_t counter = 0;
-  auto records = connection.prepare("SELECT key, epoch, counter, commit_id, revision, bytes, checksum FROM record");
-  if (!records) return std::unexpected(records.error());
+  auto records =
+      SYZYGY_TRY(connection.prepare("SELECT key, epoch, counter, commit_id, revision, bytes, checksum FROM record"));
   for (;;) {
-    const auto row = records->step();
-    if (!row) return std::unexpected(row.error());
-    if (!*row) break;
-    if (!record_holds(*records)) return std::unexpected(row_is_damaged(file, "record", records->blob(0)));
-    counter = std::max(counter, records->number(2));
+    const auto row = SYZYGY_TRY(records.step());
+    if (!row) break;
+    if (!record_holds(records)) return std::unexpected(row_is_damaged(file, "record", records.blob(0)));
+    counter = std::max(counter, records.number(2));
   }
-  auto history = connection.prepare("SELECT key, revision, bytes, checksum FROM history");
-  if (!history) return std::unexpected(history.error());
+  auto history = SYZYGY_TRY(connection.prepare("SELECT key, revision, bytes, checksum FROM history"));
   for (;;) {
-    const auto row = history->step();
-    if (!row) return std::unexpected(row.error());
-    if (!*row) return counter;
-    if (!history_holds(*history)) return std::unexpected(row_is_damaged(file, "history of", history->blob(0)));
+    const auto row = SYZYGY_TRY(history.step());
+    if (!row) return counter;
+    if (!history_holds(history)) return std::unexpected(row_is_damaged(file, "history of", history.blob(0)));
   }
 }
 
 Result<void> run(PreparedStatement& statement) {
   Cursor cursor(statement);
-  const auto done = cursor->step();
-  if (!done) return std::unexpected(done.error());
+  SYZYGY_TRY(cursor->step());
   return {};
 }
 
@@ -323,9 +312,7 @@ struct SqliteStore::Files {
 };
 
 Result<void> SqliteStore::Files::begin_writing() {
-  if (writer->in_transaction()) {
-    if (auto ended = run(rollback); !ended) return ended;
-  }
+  if (writer->in_transaction()) SYZYGY_TRY(run(rollback));
   return run(begin);
 }
 
@@ -336,47 +323,37 @@ void SqliteStore::Files::roll_back() {
 }
 
 Result<void> SqliteStore::Files::open() {
-  const auto held = held_a_store(directory);
-  if (!held) return std::unexpected(held.error());
-  if (auto made = make_file(file, *held); !made) return made;
+  const auto held = SYZYGY_TRY(held_a_store(directory));
+  SYZYGY_TRY(make_file(file, held));
 
   auto opened = Connection::open(file);
   if (!opened) return std::unexpected(std::move(opened.error()));
   writer = std::move(*opened);
-  if (auto ours = claim_file(*writer, file); !ours) return ours;
-  if (auto set = writer->execute(kWriterSettings); !set) return set;
-  auto highest = check_file(*writer, file);
-  if (!highest) return std::unexpected(std::move(highest.error()));
-  counter = *highest;
-  auto life = epoch_of(*writer, file);
-  if (!life) return std::unexpected(std::move(life.error()));
-  epoch = std::move(*life);
+  SYZYGY_TRY(claim_file(*writer, file));
+  SYZYGY_TRY(writer->execute(kWriterSettings));
+  auto highest = SYZYGY_TRY(check_file(*writer, file));
+  counter = highest;
+  epoch = SYZYGY_TRY(epoch_of(*writer, file));
 
   opened = Connection::open(file);
   if (!opened) return std::unexpected(std::move(opened.error()));
   reader = std::move(*opened);
-  if (auto set = reader->execute(kReaderSettings); !set) return set;
+  SYZYGY_TRY(reader->execute(kReaderSettings));
 
   const std::tuple<Connection&, const char*, PreparedStatement&> statements[] = {
       {*writer, "BEGIN IMMEDIATE", begin}, {*writer, "COMMIT", commit},      {*writer, "ROLLBACK", rollback},
       {*writer, kSelectVersion, version},  {*writer, kInsertRecord, insert}, {*writer, kUpdateRecord, update},
       {*writer, kInsertHistory, append},   {*writer, kTrimHistory, trim},    {*writer, kSettle, settle},
       {*reader, kSelectRecord, load},      {*reader, kScan, scan},           {*reader, kSelectHistory, history}};
-  for (const auto& [connection, sql, statement] : statements) {
-    auto prepared = connection.prepare(sql);
-    if (!prepared) return std::unexpected(std::move(prepared.error()));
-    statement = std::move(*prepared);
-  }
+  for (const auto& [connection, sql, statement] : statements) statement = SYZYGY_TRY(connection.prepare(sql));
   return note_epoch(directory, epoch);
 }
 
 Result<std::unique_ptr<SqliteStore>> SqliteStore::open(const std::filesystem::path& directory) {
-  auto path = normal(directory);
-  if (!path) return std::unexpected(std::move(path.error()));
-  auto lock = DirectoryLock::acquire(*path);
-  if (!lock) return std::unexpected(std::move(lock.error()));
-  auto files = std::make_unique<Files>(std::move(*path), std::move(*lock));
-  if (auto opened = files->open(); !opened) return std::unexpected(std::move(opened.error()));
+  auto path = SYZYGY_TRY(normal(directory));
+  auto lock = SYZYGY_TRY(DirectoryLock::acquire(path));
+  auto files = std::make_unique<Files>(std::move(path), std::move(lock));
+  SYZYGY_TRY(files->open());
   return std::unique_ptr<SqliteStore>(new SqliteStore(std::move(files)));
 }
 
@@ -393,18 +370,17 @@ Result<void> SqliteStore::before_reading() {
 }
 
 Result<std::optional<Loaded>> SqliteStore::load(const std::string& key) {
-  if (auto settled = before_reading(); !settled) return std::unexpected(std::move(settled.error()));
+  SYZYGY_TRY(before_reading());
   const std::lock_guard lock(reading_);
   Cursor row(files_->load);
-  const auto found = row->bind_blob(1, key).step();
-  if (!found) return std::unexpected(found.error());
-  if (!*found) return std::nullopt;
+  const auto found = SYZYGY_TRY(row->bind_blob(1, key).step());
+  if (!found) return std::nullopt;
   if (!record_holds(files_->load)) return std::unexpected(row_is_damaged(files_->file, "record", key));
   return Loaded{version_at(files_->load, 1), std::string(row->blob(5))};
 }
 
 Result<std::vector<Listed>> SqliteStore::scan(std::string_view prefix, std::string_view after, std::size_t limit) {
-  if (auto settled = before_reading(); !settled) return std::unexpected(std::move(settled.error()));
+  SYZYGY_TRY(before_reading());
   // The least key after `after` is `after` and a zero byte.
   const std::string from = std::max(std::string(prefix), std::string(after) + '\0');
   const std::string to = prefix_end(prefix);
@@ -413,23 +389,21 @@ Result<std::vector<Listed>> SqliteStore::scan(std::string_view prefix, std::stri
   row->bind_blob(1, from).bind_blob(2, to).bind(3, std::min<std::uint64_t>(limit, kColumnMax));
   std::vector<Listed> page;
   for (;;) {
-    const auto found = row->step();
-    if (!found) return std::unexpected(found.error());
-    if (!*found) return page;
+    const auto found = SYZYGY_TRY(row->step());
+    if (!found) return page;
     page.push_back({std::string(row->blob(0)), version_at(files_->scan, 1)});
   }
 }
 
 Result<std::vector<HistoryRow>> SqliteStore::history(const std::string& key, std::uint64_t after, std::size_t limit) {
-  if (auto settled = before_reading(); !settled) return std::unexpected(std::move(settled.error()));
+  SYZYGY_TRY(before_reading());
   const std::lock_guard lock(reading_);
   Cursor row(files_->history);
   row->bind_blob(1, key).bind(2, std::min(after, kColumnMax)).bind(3, std::min<std::uint64_t>(limit, kColumnMax));
   std::vector<HistoryRow> page;
   for (;;) {
-    const auto found = row->step();
-    if (!found) return std::unexpected(found.error());
-    if (!*found) return page;
+    const auto found = SYZYGY_TRY(row->step());
+    if (!found) return page;
     if (!history_holds(files_->history)) return std::unexpected(row_is_damaged(files_->file, "history of", key));
     page.push_back({row->number(1), std::string(row->blob(2))});
   }
@@ -442,7 +416,7 @@ Result<std::vector<HistoryRow>> SqliteStore::history(const std::string& key, std
 // returns, another transaction overwrites it in the log. REQUIRES: writing_ is held.
 Result<void> SqliteStore::settle() {
   if (!unsettled_) return {};
-  if (auto begun = files_->begin_writing(); !begun) return begun;
+  SYZYGY_TRY(files_->begin_writing());
   for (PreparedStatement* statement : {&files_->settle, &files_->commit}) {
     auto done = run(*statement);
     if (done) continue;
@@ -459,14 +433,13 @@ Result<CommitResult> SqliteStore::apply(const Change& change) {
   std::uint64_t last_revision = 0;
   {
     Cursor row(files_->version);
-    const auto found = row->bind_blob(1, change.key).step();
-    if (!found) return std::unexpected(found.error());
-    exists = *found;
+    const auto found = SYZYGY_TRY(row->bind_blob(1, change.key).step());
+    exists = found;
     if (exists != change.expected.has_value() || (exists && version_at(files_->version, 0) != *change.expected))
       return CommitResult{CommitOutcome::kConflict, {}};
     if (exists) last_revision = row->number(3);
   }
-  if (auto rises = check_history_rises(change, last_revision); !rises) return std::unexpected(std::move(rises.error()));
+  SYZYGY_TRY(check_history_rises(change, last_revision));
   if (!change.history.empty()) last_revision = change.history.back().revision;
 
   CommitResult result{CommitOutcome::kCommitted, {files_->epoch, ++counter_, mint_commit()}};
@@ -474,22 +447,22 @@ Result<CommitResult> SqliteStore::apply(const Change& change) {
   PreparedStatement& write = exists ? files_->update : files_->insert;
   write.bind_blob(1, change.key).bind(2, result.version.epoch).bind(3, result.version.counter);
   write.bind(4, result.version.commit).bind(5, last_revision).bind_blob(6, change.bytes).bind(7, checksum);
-  if (auto written = run(write); !written) return std::unexpected(std::move(written.error()));
+  SYZYGY_TRY(run(write));
 
   for (const HistoryRow& row : change.history) {
     const std::string row_checksum = history_checksum(change.key, row.revision, row.bytes);
     files_->append.bind_blob(1, change.key).bind(2, row.revision).bind_blob(3, row.bytes).bind(4, row_checksum);
-    if (auto appended = run(files_->append); !appended) return std::unexpected(std::move(appended.error()));
+    SYZYGY_TRY(run(files_->append));
   }
   if (change.history_floor > 0) {
     files_->trim.bind_blob(1, change.key).bind(2, change.history_floor);
-    if (auto trimmed = run(files_->trim); !trimmed) return std::unexpected(std::move(trimmed.error()));
+    SYZYGY_TRY(run(files_->trim));
   }
   return result;
 }
 
 Result<std::vector<CommitResult>> SqliteStore::commit(std::span<const Change> changes) {
-  if (auto checked = check_changes(changes); !checked) return std::unexpected(std::move(checked.error()));
+  SYZYGY_TRY(check_changes(changes));
   auto results = write(changes);
   refusal_.note(results);
   return results;
@@ -501,8 +474,8 @@ Result<std::vector<CommitResult>> SqliteStore::write(std::span<const Change> cha
   results.reserve(changes.size());
 
   const std::lock_guard lock(writing_);
-  if (auto settled = settle(); !settled) return std::unexpected(std::move(settled.error()));
-  if (auto begun = files_->begin_writing(); !begun) return std::unexpected(std::move(begun.error()));
+  SYZYGY_TRY(settle());
+  SYZYGY_TRY(files_->begin_writing());
   for (const Change& change : changes) {
     auto result = apply(change);
     if (!result) {
@@ -561,13 +534,13 @@ Result<std::vector<StoreFinding>> SqliteStore::examine() {
 
 Result<void> SqliteStore::live_as(const std::string& epoch) {
   const std::lock_guard lock(writing_);
-  if (auto settled = settle(); !settled) return settled;
+  SYZYGY_TRY(settle());
   const std::string sql = fmt::format("UPDATE meta SET epoch = '{}', checksum = '{}'", epoch, epoch_checksum(epoch));
   if (epoch.find_first_not_of("0123456789abcdef") != std::string::npos)
     return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID",
                    "The epoch was not set, because it is not 32 hexadecimal digits. This is a bug; report it with the "
                    "daemon's version and log.");
-  if (auto set = files_->writer->execute(sql.c_str()); !set) return set;
+  SYZYGY_TRY(files_->writer->execute(sql.c_str()));
   files_->epoch = epoch;
   return note_epoch(files_->directory, epoch);
 }

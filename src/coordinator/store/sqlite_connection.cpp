@@ -89,11 +89,9 @@ Result<PreparedStatement> Connection::prepare(std::string_view sql) const {
 }
 
 Result<std::string> Connection::ask(std::string_view sql) const {
-  auto statement = prepare(sql);
-  if (!statement) return std::unexpected(std::move(statement.error()));
-  const auto row = statement->step();
-  if (!row) return std::unexpected(row.error());
-  return *row ? std::string(statement->blob(0)) : std::string();
+  auto statement = SYZYGY_TRY(prepare(sql));
+  const auto row = SYZYGY_TRY(statement.step());
+  return row ? std::string(statement.blob(0)) : std::string();
 }
 
 // After a failed COMMIT, sqlite3_system_errno() returns a stale value, so get the errno from the log file.

@@ -151,7 +151,7 @@ class GuardedTarget final : public Target {
 
   Result<Adoption> adopt(const std::vector<history::KnownStep>& directory, const std::optional<StepId>& at,
                          std::string_view who) override {
-    if (auto prepared = prepare(); !prepared) return std::unexpected(prepared.error());
+    SYZYGY_TRY(prepare());
     return adopter_.adopt(directory, at, who);
   }
 

@@ -12,15 +12,13 @@ namespace {
 constexpr Duration kReplayPoll{50};
 
 Result<void> check_follows(db::Driver& replica, db::Driver& primary) {
-  if (auto connected = replica.connect(); !connected) return connected;
-  const auto theirs = replica.identity();
-  if (!theirs) return std::unexpected(theirs.error());
-  if (auto connected = primary.connect(); !connected) return connected;
-  const auto ours = primary.identity();
-  if (!ours) return std::unexpected(ours.error());
+  SYZYGY_TRY(replica.connect());
+  const auto theirs = SYZYGY_TRY(replica.identity());
+  SYZYGY_TRY(primary.connect());
+  const auto ours = SYZYGY_TRY(primary.identity());
   // After a failover it may be the primary itself, which is harmless.
-  const bool same = theirs->place == ours->place && theirs->database == ours->database;
-  if (same && primary.replication() != nullptr && (theirs->standby || !theirs->place.empty())) return {};
+  const bool same = theirs.place == ours.place && theirs.database == ours.database;
+  if (same && primary.replication() != nullptr && (theirs.standby || !theirs.place.empty())) return {};
   return failure(ErrorCode::kInvalidArgument, "NOT_A_REPLICA",
                  "--replica names " + replica.describe() + ", which is not a physical standby of " +
                      primary.describe() +
@@ -89,7 +87,7 @@ std::vector<db::LockHolder> Replicas::holders(const std::vector<db::FoundLock>& 
 Result<void> Replicas::await(db::Driver& primary, const db::TargetOptions& options, const OnProgress& progress,
                              const std::stop_token& stop) {
   if (all_.empty() || primary.replication() == nullptr) return {};
-  if (auto connected = primary.connect(); !connected) return connected;
+  SYZYGY_TRY(primary.connect());
   const auto position = primary.replication()->log_position();
   if (!position) return std::unexpected(db::to_error(position.error(), primary, "read the position of the log"));
   const auto began = db::Steady::now();

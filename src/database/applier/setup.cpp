@@ -7,9 +7,8 @@ namespace syzygy::applier {
 Result<db::Identity> TargetSetup::identity() {
   auto fence = session_.with_retries<std::optional<history::Ledger::Fence>>(
       "read the fence", [&]() -> db::Sql<std::optional<history::Ledger::Fence>> {
-        auto version = ledger_.version();
-        if (!version) return std::unexpected(version.error());
-        if (*version == 0) return std::nullopt;
+        auto version = SYZYGY_TRY(ledger_.version());
+        if (version == 0) return std::nullopt;
         return ledger_.fence();
       });
   if (!fence) return std::unexpected(fence.error());
@@ -33,9 +32,8 @@ Result<db::Identity> TargetSetup::identity(const history::Snapshot& seen) {
 Result<void> TargetSetup::prepare() {
   const db::Deadline deadline(options_.connect_timeout + std::chrono::seconds(20));
   for (;;) {
-    auto here = session_.read_identity();
-    if (!here) return std::unexpected(here.error());
-    auto ready = session_.with_retries<bool>("prepare the fence", [&] { return try_prepare(*here); });
+    auto here = SYZYGY_TRY(session_.read_identity());
+    auto ready = session_.with_retries<bool>("prepare the fence", [&] { return try_prepare(here); });
     if (!ready) return std::unexpected(ready.error());
     if (*ready) return {};
     if (deadline.over()) {
@@ -56,15 +54,15 @@ Result<void> TargetSetup::bind() {
     if (fence->has_value() && history::is_copied((*fence)->id, session_.identity()))
       return "";  // this role may not record the copy
     if (!fence->has_value() || !(*fence)->target.empty()) return fence->has_value() ? (*fence)->target : "";
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
+    SYZYGY_TRY(db_.begin_write());
     fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
     if (!fence->has_value() || !(*fence)->target.empty()) {
       db_.rollback();
       return fence->has_value() ? (*fence)->target : "";
     }
-    if (auto written = ledger_.write_target(options_.target); !written) return std::unexpected(written.error());
-    if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(ledger_.write_target(options_.target));
+    SYZYGY_TRY(db_.commit());
     return options_.target;
   });
   if (!recorded) return std::unexpected(recorded.error());
@@ -74,23 +72,22 @@ Result<void> TargetSetup::bind() {
 
 Result<std::string> TargetSetup::rebind(std::string_view who, std::string_view reason) {
   return session_.with_retries<std::string>("record the target name", [&]() -> db::Sql<std::string> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    auto fence = ledger_.lock_fence(false);
-    if (!fence) return std::unexpected(fence.error());
-    if (!fence->has_value()) {
+    SYZYGY_TRY(db_.begin_write());
+    auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
+    if (!fence.has_value()) {
       return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused, "the fence row is missing", "", 0});
     }
-    std::string previous = (*fence)->target;
+    std::string previous = fence->target;
     auto written = ledger_.write_target(options_.target);
     // The last token was granted for another name or database. This target's record does not know it, and would
     // conclude that the store had lost data. Only an unfenced run can still be active.
-    const bool over = (*fence)->claim.fenced || (*fence)->claim.ended;
+    const bool over = fence->claim.fenced || fence->claim.ended;
     if (written && over) written = ledger_.forget_claims();
     if (written) written = ledger_.write_schema(who);
     if (written) {
       written = ledger_.write_audit({"rebind", StepId{},
                                      "from " + (previous.empty() ? "no name" : previous) + " to " + options_.target,
-                                     std::string(who), std::string(reason), Instant{}, (*fence)->claim.token});
+                                     std::string(who), std::string(reason), Instant{}, fence->claim.token});
     }
     if (written) written = db_.commit();
     if (!written) return std::unexpected(written.error());
@@ -100,14 +97,12 @@ Result<std::string> TargetSetup::rebind(std::string_view who, std::string_view r
 
 // False: another process holds the lock; try again.
 db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
-  auto version = ledger_.version();
-  if (!version) return std::unexpected(version.error());
+  auto version = SYZYGY_TRY(ledger_.version());
   bool copied = false;
-  if (*version == history::kLedgerVersion) {
-    auto id = ledger_.id();
-    if (!id) return std::unexpected(id.error());
-    copied = id->has_value() && history::is_copied(**id, here);
-    if (id->has_value() && !copied) return true;
+  if (version == history::kLedgerVersion) {
+    auto id = SYZYGY_TRY(ledger_.id());
+    copied = id.has_value() && history::is_copied(*id, here);
+    if (id.has_value() && !copied) return true;
   }
   auto prepared = ledger_.prepare(here);
   if (prepared) return prepared;

@@ -29,7 +29,7 @@ Result<void> check_options(const db::TargetOptions& options) {
 }
 
 Result<std::unique_ptr<db::Driver>> make_driver(const std::string& url, const db::TargetOptions& options) {
-  if (auto checked = check_options(options); !checked) return std::unexpected(checked.error());
+  SYZYGY_TRY(check_options(options));
   const address::Kind kind = address::kind_of(url);
   if (kind == address::Kind::kPostgres) return db::postgres_driver(url, options);
   if (kind == address::Kind::kSqlite) return db::sqlite_driver(url, options);
@@ -130,13 +130,11 @@ std::string unadopted_message(const history::ForeignHistory& table, const migrat
 }  // namespace
 
 Result<std::unique_ptr<Target>> open_target(const std::string& url, const db::TargetOptions& options) {
-  auto driver = make_driver(url, options);
-  if (!driver) return std::unexpected(driver.error());
-  if (auto connected = reach(**driver, options); !connected) return std::unexpected(connected.error());
-  auto replicas = Replicas::open(options);
-  if (!replicas) return std::unexpected(replicas.error());
-  if (auto checked = replicas->check(**driver); !checked) return std::unexpected(checked.error());
-  return make_guarded_target(std::move(*driver), std::move(*replicas), options);
+  auto driver = SYZYGY_TRY(make_driver(url, options));
+  SYZYGY_TRY(reach(*driver, options));
+  auto replicas = SYZYGY_TRY(Replicas::open(options));
+  SYZYGY_TRY(replicas.check(*driver));
+  return make_guarded_target(std::move(driver), std::move(replicas), options);
 }
 
 std::vector<db::Finding> diagnose_target(const std::string& url, const db::TargetOptions& options) {

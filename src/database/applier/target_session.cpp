@@ -13,7 +13,7 @@ TargetSession::TargetSession(std::unique_ptr<db::Driver> driver, Replicas replic
       backfills_(*db_, options_.application) {}
 
 Result<db::Identity> TargetSession::read_identity() {
-  if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
+  SYZYGY_TRY(db_->connect());
   auto here = db_->identity();
   if (here) identity_ = *here;
   return here;

@@ -58,7 +58,7 @@ Result<T> TargetSession::with_retries(std::string_view doing, const std::functio
   bool fresh = !db_->connected();
   Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
   for (int attempt = 1;; ++attempt) {
-    if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
+    SYZYGY_TRY(db_->connect());
     db::Sql<T> result = call();
     if (result) {
       if constexpr (std::is_void_v<T>) {

@@ -7,7 +7,7 @@ namespace syzygy::applier {
 
 Result<std::vector<std::pair<std::string, std::string>>> ToolSessions::exec_environment(const history::RunInfo& run,
                                                                                         std::string_view pgoptions) {
-  if (auto connected = db_.connect(); !connected) return std::unexpected(connected.error());
+  SYZYGY_TRY(db_.connect());
   if (db_.sessions() == nullptr) return std::vector<std::pair<std::string, std::string>>{};
   return db_.sessions()->exec_environment(run.grant(), pgoptions);
 }

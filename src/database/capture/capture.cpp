@@ -39,11 +39,10 @@ Result<schema::Directory> read_with(const CaptureOptions& options, const std::ve
   std::erase_if(listing.others, [](const auto& other) { return migration::may_be_steps_file(other.first); });
   auto directory = migration::read_listing(listing, {.format = std::string(migration::kPlain.name)});
   if (!directory) return std::unexpected(with_capture_advice(directory.error(), listing));
-  const auto table = history::captured_table_of(*directory);
-  if (!table) return std::unexpected(table.error());
-  if (!*table || **table == options.tool.history) return directory;
+  const auto table = SYZYGY_TRY(history::captured_table_of(*directory));
+  if (!table || *table == options.tool.history) return directory;
   return capture_failure("CAPTURE_REFUSED",
-                         "the files are recorded in " + to_string(**table) +
+                         "the files are recorded in " + to_string(*table) +
                              ", but history under [capture] names another table or column; correct it");
 }
 
@@ -75,23 +74,17 @@ class Recorder {
       : options_(options), tool_(options.tool), bench_(bench), start_(start) {}
 
   Result<Recording> record() {
-    if (auto built = bench_.build(start_, options_.request); !built) return std::unexpected(built.error());
-    const auto status = reach_proxy();
-    if (!status) return std::unexpected(status.error());
+    SYZYGY_TRY(bench_.build(start_, options_.request));
+    const auto status = SYZYGY_TRY(reach_proxy());
     options_.on_progress("running " + shown(tool_.run));
-    const auto first = migrate();
-    if (!first) return std::unexpected(first.error());
+    const auto first = SYZYGY_TRY(migrate());
     const db::Deadline clock_has_moved(kClockTick);
-    auto idle = migrate();
-    if (!idle) return std::unexpected(idle.error());
-    idle_ = std::move(*idle);
-    auto recording = cut_transcript(*first, idle_, true, tool_, bench_.catalog());
-    if (!recording) return recording;
-    add_setup(*status, recording->setup);
-    if (auto read = read_result(*recording); !read) return std::unexpected(read.error());
-    add_sources(tool_, *recording);
-    if (auto found = find_programs(*recording, first->statements.size(), clock_has_moved); !found)
-      return std::unexpected(found.error());
+    idle_ = SYZYGY_TRY(migrate());
+    auto recording = SYZYGY_TRY(cut_transcript(first, idle_, true, tool_, bench_.catalog()));
+    add_setup(status, recording.setup);
+    SYZYGY_TRY(read_result(recording));
+    add_sources(tool_, recording);
+    SYZYGY_TRY(find_programs(recording, first.statements.size(), clock_has_moved));
     return recording;
   }
 
@@ -101,10 +94,9 @@ class Recorder {
  private:
   // Its exit code is ignored, because some tools fail if they have no history table yet.
   Result<Transcript> reach_proxy() {
-    auto status = bench_.run(tool_.status);
-    if (!status) return std::unexpected(status.error());
-    const Transcript& transcript = status->transcript;
-    if (transcript.logins > 0 && transcript.refusal.empty()) return std::move(status->transcript);
+    auto status = SYZYGY_TRY(bench_.run(tool_.status));
+    const Transcript& transcript = status.transcript;
+    if (transcript.logins > 0 && transcript.refusal.empty()) return std::move(status.transcript);
     const std::string what =
         transcript.refusal.empty() ? "did not connect to the scratch database" : transcript.refusal;
     return capture_failure(
@@ -113,15 +105,14 @@ class Recorder {
                                 "DATABASE_URL, or the PG* variables, instead of its own settings. "
                                 "That URL began with {}://; if the tool needs another driver, name it "
                                 "in your own DATABASE_URL, as in DATABASE_URL=postgresql+asyncpg://",
-                                shown(tool_.status), what, status->exit.code, scheme_for_tool()),
-                    status->exit));
+                                shown(tool_.status), what, status.exit.code, scheme_for_tool()),
+                    status.exit));
   }
 
   Result<Transcript> migrate() {
-    auto ran = bench_.run(tool_.run);
-    if (!ran) return std::unexpected(ran.error());
-    if (auto failed = failure_of(*ran)) return std::unexpected(std::move(*failed));
-    return std::move(ran->transcript);
+    auto ran = SYZYGY_TRY(bench_.run(tool_.run));
+    if (auto failed = failure_of(ran)) return std::unexpected(std::move(*failed));
+    return std::move(ran.transcript);
   }
 
   [[nodiscard]] std::optional<Error> failure_of(const ToolRunResult& ran) const {
@@ -150,11 +141,8 @@ class Recorder {
 
   // Completes the records from the history table, and checks that they explain all of it.
   Result<void> read_result(Recording& recording) {
-    auto described = bench_.describe();
-    if (!described) return std::unexpected(described.error());
-    schema_ = std::move(*described);
-    const auto rows = bench_.history_rows();
-    if (!rows) return std::unexpected(rows.error());
+    schema_ = SYZYGY_TRY(bench_.describe());
+    const auto rows = SYZYGY_TRY(bench_.history_rows());
     std::set<std::string> expected;
     const auto add = [&](const migration::ToolRecord& record) {
       for (const std::string& id : record.replaces) expected.erase(id);
@@ -163,11 +151,11 @@ class Recorder {
     for (const migration::Migration& migration : start_) std::ranges::for_each(migration.up.captured.records, add);
     for (RecordedMigration& migration : recording.migrations) {
       add(migration.record);
-      const auto row = std::ranges::find(*rows, migration.record.id, &migration::ToolRecord::id);
-      if (row != rows->end()) migration.record.columns = row->columns;
+      const auto row = std::ranges::find(rows, migration.record.id, &migration::ToolRecord::id);
+      if (row != rows.end()) migration.record.columns = row->columns;
     }
     const auto is_expected = [&](const migration::ToolRecord& row) { return expected.contains(row.id); };
-    if (rows->size() == expected.size() && std::ranges::all_of(*rows, is_expected)) return {};
+    if (rows.size() == expected.size() && std::ranges::all_of(rows, is_expected)) return {};
     return capture_failure("CAPTURE_REFUSED", "the rows of " + to_string(tool_.history) +
                                                   " are not those that the tool was seen to write. Check history under "
                                                   "[capture] in syzygy.toml, including its schema");
@@ -179,7 +167,7 @@ class Recorder {
     if (std::ranges::any_of(recording.migrations, is_sql)) {
       options_.on_progress("running it again with other row counts, to find migrations that are programs");
       static_cast<void>(db::pause(clock_has_moved.left(), options_.replay.scratch.quit));
-      if (auto compared = run_again(recording, statements, WrongCount::kOpposite); !compared) return compared;
+      SYZYGY_TRY(run_again(recording, statements, WrongCount::kOpposite));
     }
     const std::chrono::year_month_day today(std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()));
     mark_doubts(recording, static_cast<int>(today.year()), static_cast<int>(static_cast<unsigned>(today.month())));
@@ -196,19 +184,17 @@ class Recorder {
       if (!recording.migrations[i].program.empty()) spared.insert(i);
     }
     for (;;) {
-      if (auto built = bench_.build(start_, options_.request); !built) return built;
-      auto ran = bench_.run(tool_.run, misreport_row_counts(wrong, tool_, bench_.catalog(), spared),
-                            std::min(10 * statements + 1'000, kTranscriptStatementsMax));
-      if (!ran) return std::unexpected(ran.error());
-      const std::optional<Error> failed = failure_of(*ran);
-      const std::size_t position = records_in(ran->transcript);
+      SYZYGY_TRY(bench_.build(start_, options_.request));
+      auto ran = SYZYGY_TRY(bench_.run(tool_.run, misreport_row_counts(wrong, tool_, bench_.catalog(), spared),
+                                       std::min(10 * statements + 1'000, kTranscriptStatementsMax)));
+      const std::optional<Error> failed = failure_of(ran);
+      const std::size_t position = records_in(ran.transcript);
       if (!failed && position == recording.migrations.size()) {
-        const auto second = cut_transcript(ran->transcript, idle_, false, tool_, bench_.catalog());
-        if (!second) return std::unexpected(second.error());
-        mark_differences(recording, *second);
+        const auto second = SYZYGY_TRY(cut_transcript(ran.transcript, idle_, false, tool_, bench_.catalog()));
+        mark_differences(recording, second);
         return {};
       }
-      if (ran->transcript.logins == 0 || !spared.insert(position).second) {
+      if (ran.transcript.logins == 0 || !spared.insert(position).second) {
         return std::unexpected(failed.value_or(
             capture_failure("CAPTURE_REFUSED", "the tool applied other migrations in its second run").error()));
       }
@@ -233,18 +219,16 @@ class Recorder {
 
 Result<schema::Description> schema_with(const CaptureOptions& options, Workbench& bench,
                                         const std::vector<CapturedFile>& files) {
-  const auto directory = read_with(options, files);
-  if (!directory) return std::unexpected(directory.error());
-  if (auto built = bench.build(*directory, options.request); !built) return std::unexpected(built.error());
+  const auto directory = SYZYGY_TRY(read_with(options, files));
+  SYZYGY_TRY(bench.build(directory, options.request));
   return bench.describe();
 }
 
 // Some tools send CREATE ... IF NOT EXISTS at every start.
 Result<bool> changes_schema(const CaptureOptions& options, Workbench& bench, const CapturedFile& setup) {
   const auto before = schema_with(options, bench, {});
-  const auto after = before ? schema_with(options, bench, {setup}) : before;
-  if (!after) return std::unexpected(after.error());
-  return !schema::compare(*before, *after).empty();
+  const auto after = SYZYGY_TRY(before ? schema_with(options, bench, {setup}) : before);
+  return !schema::compare(*before, after).empty();
 }
 
 bool has_same_sql(const RecordedMigration& migration, const migration::Script& script) {
@@ -312,28 +296,24 @@ void check_migrations(const schema::Directory& directory, std::size_t start, con
 }  // namespace
 
 Result<std::vector<CapturedFile>> capture_new(const CaptureOptions& options) {
-  const auto directory = read_with(options, {});
-  if (!directory) return std::unexpected(directory.error());
-  auto bench = Workbench::open(options.tool, options.replay, options.time_limit);
-  if (!bench) return std::unexpected(bench.error());
-  Recorder recorder(options, *bench, *directory);
-  const auto recording = recorder.record();
-  if (!recording) return std::unexpected(recording.error());
+  const auto directory = SYZYGY_TRY(read_with(options, {}));
+  auto bench = SYZYGY_TRY(Workbench::open(options.tool, options.replay, options.time_limit));
+  Recorder recorder(options, bench, directory);
+  const auto recording = SYZYGY_TRY(recorder.record());
 
   std::vector<CapturedFile> files;
-  FileNumbers numbers(*directory);
-  if (!recording->setup.empty()) {
-    const auto needed = changes_schema(options, *bench, setup_file(recording->setup, FileNumbers(numbers).next()));
-    if (!needed) return std::unexpected(needed.error());
-    if (*needed) files.push_back(setup_file(recording->setup, numbers.next()));
+  FileNumbers numbers(directory);
+  if (!recording.setup.empty()) {
+    const auto needed =
+        SYZYGY_TRY(changes_schema(options, bench, setup_file(recording.setup, FileNumbers(numbers).next())));
+    if (needed) files.push_back(setup_file(recording.setup, numbers.next()));
   }
-  for (const RecordedMigration& migration : recording->migrations) {
+  for (const RecordedMigration& migration : recording.migrations) {
     files.push_back(migration_file(migration, numbers.next()));
   }
   if (files.empty()) return files;
-  const auto built = schema_with(options, *bench, files);
-  if (!built) return std::unexpected(built.error());
-  const std::string differences = differences_text(recorder.schema(), *built);
+  const auto built = SYZYGY_TRY(schema_with(options, bench, files));
+  const std::string differences = differences_text(recorder.schema(), built);
   if (differences.empty()) return files;
   return capture_failure("CAPTURE_REFUSED",
                          "the captured SQL does not build the schema that the tool builds:" + differences +
@@ -347,16 +327,12 @@ Result<CapturedFile> capture_baseline(const CaptureOptions& options, const std::
                                                   " has migrations already; run syzygy capture without --baseline");
   }
   const std::string number = FileNumbers(schema::Directory{}).next();
-  const auto directory = read_with(options, {baseline_file(dump, {}, number)});
-  const auto steps =
-      directory ? schema::pending_steps(*directory, {}, options.request) : std::unexpected(directory.error());
-  if (!steps) return std::unexpected(steps.error());
-  auto bench = Workbench::open(options.tool, options.replay, options.time_limit);
-  if (!bench) return std::unexpected(bench.error());
-  if (auto loaded = bench->load(steps->front()); !loaded) return std::unexpected(loaded.error());
-  auto rows = bench->history_rows();
-  if (!rows) return std::unexpected(rows.error());
-  if (!rows->empty()) return baseline_file(dump, std::move(*rows), number);
+  const auto directory = SYZYGY_TRY(read_with(options, {baseline_file(dump, {}, number)}));
+  const auto steps = SYZYGY_TRY(schema::pending_steps(directory, {}, options.request));
+  auto bench = SYZYGY_TRY(Workbench::open(options.tool, options.replay, options.time_limit));
+  SYZYGY_TRY(bench.load(steps.front()));
+  auto rows = SYZYGY_TRY(bench.history_rows());
+  if (!rows.empty()) return baseline_file(dump, std::move(rows), number);
   const std::string table = to_string(options.tool.history);
   return capture_failure("CAPTURE_REFUSED",
                          "the dump has no rows of " + table +
@@ -366,24 +342,20 @@ Result<CapturedFile> capture_baseline(const CaptureOptions& options, const std::
 }
 
 Result<std::vector<Mismatch>> check_capture(const CaptureOptions& options, const std::set<std::string>& unmerged) {
-  const auto directory = read_with(options, {});
-  if (!directory) return std::unexpected(directory.error());
-  const auto first = std::ranges::find_if(*directory, [&](const migration::Migration& one) {
+  const auto directory = SYZYGY_TRY(read_with(options, {}));
+  const auto first = std::ranges::find_if(directory, [&](const migration::Migration& one) {
     return !one.up.captured.digest.empty() && unmerged.contains(one.script);
   });
-  const schema::Directory start(directory->begin(), first);
-  auto bench = Workbench::open(options.tool, options.replay, options.time_limit);
-  if (!bench) return std::unexpected(bench.error());
-  Recorder recorder(options, *bench, start);
-  const auto recording = recorder.record();
-  if (!recording) return std::unexpected(recording.error());
+  const schema::Directory start(directory.begin(), first);
+  auto bench = SYZYGY_TRY(Workbench::open(options.tool, options.replay, options.time_limit));
+  Recorder recorder(options, bench, start);
+  const auto recording = SYZYGY_TRY(recorder.record());
 
   std::vector<Mismatch> mismatches;
-  check_migrations(*directory, start.size(), *recording, mismatches);
+  check_migrations(directory, start.size(), recording, mismatches);
   if (!mismatches.empty()) return mismatches;
-  const auto built = schema_with(options, *bench, {});
-  if (!built) return std::unexpected(built.error());
-  if (const std::string differences = differences_text(recorder.schema(), *built); !differences.empty()) {
+  const auto built = SYZYGY_TRY(schema_with(options, bench, {}));
+  if (const std::string differences = differences_text(recorder.schema(), built); !differences.empty()) {
     mismatches.push_back({"SCHEMA_DIFFERS", "",
                           "the tool and the files build different schemas:" + differences +
                               "\nMake the same change in both, or run syzygy capture"});

@@ -78,10 +78,9 @@ Result<std::unique_ptr<Proxy>> Proxy::open(db::PostgresAddress server, Login log
                      "capture cannot relay an encrypted connection; remove " + keyword + " from --scratch");
     }
   }
-  auto port = LoopbackPort::open();
-  if (!port) return std::unexpected(port.error());
+  auto port = SYZYGY_TRY(LoopbackPort::open());
   return std::unique_ptr<Proxy>(
-      new Proxy(std::move(*port), std::move(server), std::move(login), transcript, std::move(filter)));
+      new Proxy(std::move(port), std::move(server), std::move(login), transcript, std::move(filter)));
 }
 
 void Proxy::serve(Duration wait, const std::stop_token& quit) {

@@ -278,9 +278,7 @@ Result<Recording> cut_transcript(const Transcript& run, const Transcript& idle, 
   for (const Sent& sent : run.statements) entries.push_back({&sent, meaning_of(sent, tool, catalog)});
   mark_routine(entries, idle);
   TranscriptCutter cutter(tool);
-  for (const Entry& entry : entries) {
-    if (auto added = cutter.add(entry); !added) return std::unexpected(added.error());
-  }
+  for (const Entry& entry : entries) SYZYGY_TRY(cutter.add(entry));
   return cutter.finish(complete);
 }
 

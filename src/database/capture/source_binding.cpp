@@ -178,9 +178,9 @@ std::string with_acceptances(std::string_view accepted, std::span<const ChangedS
 Result<void> accept_sources(const std::filesystem::path& directory, std::span<const ChangedSource> changes) {
   const std::filesystem::path path = directory / kAcceptedSourcesFile;
   std::error_code ignored;
-  const auto accepted = std::filesystem::exists(path, ignored) ? migration::read_bytes(path) : std::string();
-  if (!accepted) return std::unexpected(accepted.error());
-  return replace_file(path, with_acceptances(*accepted, changes));
+  const auto accepted =
+      SYZYGY_TRY(std::filesystem::exists(path, ignored) ? migration::read_bytes(path) : std::string());
+  return replace_file(path, with_acceptances(accepted, changes));
 }
 
 bool is_captured(const migration::SourceFile& file) { return !records_in(file).empty(); }

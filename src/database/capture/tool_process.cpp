@@ -43,15 +43,14 @@ std::string last_lines(std::string_view output) {
 }  // namespace
 
 Result<ToolExit> call_tool(const Tool& tool, const ToolCall& call, const std::function<bool()>& poll) {
-  const auto directory = scratch::TemporaryDirectory::create();
-  if (!directory) return std::unexpected(directory.error());
+  const auto directory = SYZYGY_TRY(scratch::TemporaryDirectory::create());
   const std::vector<std::string> command{
       "sh",
       "-c",
       std::string(kToolLauncher) + (call.shows_output ? " >&2" : " 2>&1") + " & wait $!",
       "sh",
       tool.root.string(),
-      fill_placeholders(call.command, {{"{id}", call.id}, {"{tmp}", (*directory)->path().string()}})};
+      fill_placeholders(call.command, {{"{id}", call.id}, {"{tmp}", directory->path().string()}})};
   const ProcessOptions process{.environment = call.environment,
                                .isolation = ProcessIsolation::kGroup,
                                .null_input = true,

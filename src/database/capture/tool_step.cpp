@@ -130,48 +130,45 @@ class AddressCheck {
       : tool_(tool), address_(address), environment_(environment), options_(options), run_(run) {}
 
   [[nodiscard]] Result<void> run() const {
-    const auto reader = await_reader();
-    if (!reader) return std::unexpected(reader.error());
-    return *reader == Reader::kTool ? Result<void>{} : check_follows_address();
+    const auto reader = SYZYGY_TRY(await_reader());
+    return reader == Reader::kTool ? Result<void>{} : check_follows_address();
   }
 
  private:
   [[nodiscard]] Result<Reader> await_reader() const {
     db::PostgresLimits limits;
     limits.quit = options_.quit;
-    auto session = db::PostgresSession::open(address_, limits);
-    if (!session) return std::unexpected(session.error());
+    auto session = SYZYGY_TRY(db::PostgresSession::open(address_, limits));
     const std::string table = to_string(options_.captured_table.value_or(tool_.history));
-    const std::string pid = std::to_string((*session)->announced_pid());
-    db::Sql<void> watching = lock_history(**session, address_, table);
+    const std::string pid = std::to_string(session->announced_pid());
+    db::Sql<void> watching = lock_history(*session, address_, table);
     std::optional<Reader> reader;
     const db::Deadline limit(options_.lock_patience);
     const auto watch = [&] {
       static_cast<void>(db::pause(kToolPollInterval, {}));
       if (reader) return run_.may_continue();
-      const auto waits = (*session)->one(kToolWaitsForLock, {table, pid, variable_in(environment_, "PGAPPNAME")});
+      const auto waits = session->one(kToolWaitsForLock, {table, pid, variable_in(environment_, "PGAPPNAME")});
       if (!waits) watching = std::unexpected(waits.error());
       if (waits && !waits->front().front().empty()) {
         reader = waits->front().front() == "t" ? Reader::kTool : Reader::kUnnamed;
-        session->reset();
+        session.reset();
       }
       return watching && (reader || !is_over(limit)) && run_.may_continue();
     };
-    const auto ended = watching ? call_tool(tool_, {tool_.status, environment_, "", true}, watch) : Result<ToolExit>{};
-    if (!ended) return std::unexpected(ended.error());
+    const auto ended =
+        SYZYGY_TRY(watching ? call_tool(tool_, {tool_.status, environment_, "", true}, watch) : Result<ToolExit>{});
     if (!run_.may_continue()) return stopped_before_tool();
     if (!watching) {
       return failure(ErrorCode::kUnavailable, "TOOL_NOT_STARTED",
                      "could not check that the tool reads " + table + ": " + watching.error().message);
     }
     if (reader) return *reader;
-    return other_database("reading " + table + " in " + address_.place, *ended, limit);
+    return other_database("reading " + table + " in " + address_.place, ended, limit);
   }
 
   [[nodiscard]] Result<void> check_follows_address() const {
-    auto port = LoopbackPort::open();
-    if (!port) return std::unexpected(port.error());
-    Decoy decoy(std::move(*port));
+    auto port = SYZYGY_TRY(LoopbackPort::open());
+    Decoy decoy(std::move(port));
     const db::Deadline limit(options_.lock_patience);
     const auto ended = call_tool(tool_, {tool_.status, decoy.environment(environment_)}, [&] {
       return db::pause(kToolPollInterval, {}) && !decoy.was_reached() && !is_over(limit) && run_.may_continue();
@@ -211,15 +208,11 @@ class AddressCheck {
 
 Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::TargetOptions& options,
                           const db::ToolRun& run) {
-  auto address = db::read_postgres_url(url, options.connect_timeout);
-  if (!address) return std::unexpected(address.error());
-  address->password_command = options.password_command;
-  const auto environment = target_environment(url, *address, run, options.quit);
-  if (!environment) return std::unexpected(environment.error());
-  if (auto reaches = AddressCheck(tool, *address, *environment, options, run).run(); !reaches) {
-    return std::unexpected(reaches.error());
-  }
-  const auto ended = call_tool(tool, {tool.run_to, *environment, run.id, true},
+  auto address = SYZYGY_TRY(db::read_postgres_url(url, options.connect_timeout));
+  address.password_command = options.password_command;
+  const auto environment = SYZYGY_TRY(target_environment(url, address, run, options.quit));
+  SYZYGY_TRY(AddressCheck(tool, address, environment, options, run).run());
+  const auto ended = call_tool(tool, {tool.run_to, environment, run.id, true},
                                [&] { return db::pause(kToolPollInterval, {}) && run.may_continue(); });
   if (!ended) return std::unexpected(ended.error());
   return ended->code;

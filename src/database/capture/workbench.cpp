@@ -23,13 +23,11 @@ Parameter text_parameter(std::string value) { return {std::move(value)}; }
 }  // namespace
 
 Result<Workbench> Workbench::open(const Tool& tool, const schema::ReplayOptions& options, Duration time_limit) {
-  auto replay = schema::Replay::open(options);
-  if (!replay) return std::unexpected(replay.error());
+  auto replay = SYZYGY_TRY(schema::Replay::open(options));
   Workbench bench(tool, options.scratch.quit, time_limit);
-  bench.replay_ = std::move(*replay);
-  auto done = bench.connect();
-  if (done) done = bench.read_catalog();
-  if (!done) return std::unexpected(done.error());
+  bench.replay_ = std::move(replay);
+  SYZYGY_TRY(bench.connect());
+  SYZYGY_TRY(bench.read_catalog());
   return bench;
 }
 
@@ -43,14 +41,13 @@ Result<void> Workbench::connect() {
 }
 
 Result<void> Workbench::read_catalog() {
-  const auto relations = query("select relname from pg_class where relnamespace = 'pg_catalog'::regnamespace");
-  if (!relations) return std::unexpected(relations.error());
-  for (const db::Row& row : *relations) catalog_.relations.insert(row[0]);
-  const auto functions = query(
+  const auto relations =
+      SYZYGY_TRY(query("select relname from pg_class where relnamespace = 'pg_catalog'::regnamespace"));
+  for (const db::Row& row : relations) catalog_.relations.insert(row[0]);
+  const auto functions = SYZYGY_TRY(query(
       "select proname, bool_or(provolatile = 'v') from pg_proc where pronamespace = 'pg_catalog'::regnamespace group "
-      "by 1");
-  if (!functions) return std::unexpected(functions.error());
-  for (const db::Row& row : *functions) catalog_.functions.emplace(row[0], row[1] == "t");
+      "by 1"));
+  for (const db::Row& row : functions) catalog_.functions.emplace(row[0], row[1] == "t");
   return {};
 }
 
@@ -81,13 +78,11 @@ Result<db::Rows> Workbench::query(const std::string& sql, const std::vector<Para
 }
 
 Result<void> Workbench::build(const schema::Directory& directory, const migration::PlanRequest& request) {
-  const auto steps = directory.empty() ? schema::Steps{} : schema::pending_steps(directory, {}, request);
-  if (!steps) return std::unexpected(steps.error());
+  const auto steps = SYZYGY_TRY(directory.empty() ? schema::Steps{} : schema::pending_steps(directory, {}, request));
   connection_.reset();
-  auto done = replay_->reset();
-  if (done) done = replay_->apply_all(*steps);
-  if (done) done = connect();
-  if (!done) return done;
+  SYZYGY_TRY(replay_->reset());
+  SYZYGY_TRY(replay_->apply_all(steps));
+  SYZYGY_TRY(connect());
 
   const std::vector<history::KnownStep> known = history::known_steps(directory);
   std::vector<const history::KnownStep*> all;
@@ -99,7 +94,7 @@ Result<void> Workbench::build(const schema::Directory& directory, const migratio
   for (const db::Query& change : history::queries_to_list(table, known, all)) {
     std::vector<Parameter> parameters;
     for (const std::string& value : change.params) parameters.push_back(text_parameter(value));
-    if (const auto changed = query(change.sql, parameters); !changed) return std::unexpected(changed.error());
+    SYZYGY_TRY(query(change.sql, parameters));
   }
   return {};
 }
@@ -120,19 +115,16 @@ Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter 
   ToolRunResult result;
   result.transcript.statements_max = statements_max;
   const Login login{PQdb(connection_.get()), db::random_hex(kPasswordDigits)};
-  auto proxy = Proxy::open(replay_->address(), login, result.transcript, std::move(filter));
-  if (!proxy) return std::unexpected(proxy.error());
-  const auto roles = query("select array_agg(oid) from pg_roles");
-  if (!roles) return std::unexpected(roles.error());
+  auto proxy = SYZYGY_TRY(Proxy::open(replay_->address(), login, result.transcript, std::move(filter)));
+  const auto roles = SYZYGY_TRY(query("select array_agg(oid) from pg_roles"));
   const db::Deadline deadline(time_limit_);
-  const NamedValues environment = (*proxy)->port().environment(scheme_for_tool(), PQuser(connection_.get()), login);
+  const NamedValues environment = proxy->port().environment(scheme_for_tool(), PQuser(connection_.get()), login);
   auto ended = call_tool(tool_, {command, environment}, [&] {
-    (*proxy)->serve(kProxyWait, quit_);
+    proxy->serve(kProxyWait, quit_);
     return !quit_.stop_requested() && !deadline.over() && result.transcript.refusal.empty();
   });
-  proxy->reset();
-  if (auto marked = mark_new_roles(roles->front().front(), result.transcript); !marked)
-    return std::unexpected(marked.error());
+  proxy.reset();
+  SYZYGY_TRY(mark_new_roles(roles.front().front(), result.transcript));
   if (quit_.stop_requested()) return scratch::stopped();
   if (!ended) return std::unexpected(ended.error());
   if (ended->code != 0 && deadline.over()) {
@@ -147,14 +139,13 @@ Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter 
 // Roles belong to the server, so the next run could not create them again. Those with the mark go with the database. A
 // role that no statement names may be another client's.
 Result<void> Workbench::mark_new_roles(const std::string& earlier_oids, const Transcript& transcript) {
-  const auto roles = query("select rolname from pg_roles where oid <> all ($1::oid[])", {text_parameter(earlier_oids)});
-  if (!roles) return std::unexpected(roles.error());
-  for (const db::Row& role : *roles) {
+  const auto roles =
+      SYZYGY_TRY(query("select rolname from pg_roles where oid <> all ($1::oid[])", {text_parameter(earlier_oids)}));
+  for (const db::Row& role : roles) {
     if (std::ranges::none_of(transcript.statements, [&](const Sent& sent) { return sent.sql.contains(role[0]); }))
       continue;
-    const auto marked = query("comment on role " + db::quoted_identifier(role[0]) + " is " +
-                              db::quoted_literal(scratch::kOwnRoleComment));
-    if (!marked) return std::unexpected(marked.error());
+    SYZYGY_TRY(query("comment on role " + db::quoted_identifier(role[0]) + " is " +
+                     db::quoted_literal(scratch::kOwnRoleComment)));
   }
   return {};
 }
@@ -179,24 +170,22 @@ void Workbench::render_parameters(Sent& statement) {
 
 Result<std::vector<migration::ToolRecord>> Workbench::history_rows() {
   const migration::ToolTable& table = tool_.history;
-  const auto columns = query(
+  const auto columns = SYZYGY_TRY(query(
       "select attname from pg_attribute a left join pg_attrdef d on (adrelid, adnum) = (attrelid, attnum) "
       "where attrelid = to_regclass($1) and attnum > 0 and not attisdropped and (attname = $2 or attidentity = '' and "
       "attgenerated = '' and coalesce(pg_get_expr(adbin, adrelid), '') not like 'nextval(%') order by attname <> $2, "
       "attnum",
-      {text_parameter(to_string(table)), text_parameter(table.id_column)});
-  if (!columns) return std::unexpected(columns.error());
-  if (columns->empty()) return std::vector<migration::ToolRecord>{};
+      {text_parameter(to_string(table)), text_parameter(table.id_column)}));
+  if (columns.empty()) return std::vector<migration::ToolRecord>{};
   std::string select = "select " + db::quoted_identifier(table.id_column);
-  for (std::size_t i = 1; i < columns->size(); ++i)
-    select += ", '=' || " + db::quoted_identifier((*columns)[i][0]) + "::text";
-  const auto rows = query(select + " from " + to_string(table));
-  if (!rows) return std::unexpected(rows.error());
+  for (std::size_t i = 1; i < columns.size(); ++i)
+    select += ", '=' || " + db::quoted_identifier(columns[i][0]) + "::text";
+  const auto rows = SYZYGY_TRY(query(select + " from " + to_string(table)));
   std::vector<migration::ToolRecord> records;
-  for (const db::Row& row : *rows) {
+  for (const db::Row& row : rows) {
     migration::ToolRecord& record = records.emplace_back(migration::ToolRecord{table, shown(row[0])});
     for (std::size_t i = 1; i < row.size(); ++i) {
-      if (!row[i].empty()) record.columns.emplace_back((*columns)[i][0], shown(row[i].substr(1)));  // otherwise NULL
+      if (!row[i].empty()) record.columns.emplace_back(columns[i][0], shown(row[i].substr(1)));  // otherwise NULL
     }
   }
   return records;

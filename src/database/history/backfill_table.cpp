@@ -95,9 +95,8 @@ db::Sql<bool> BackfillTable::exists() {
 }
 
 db::Sql<void> BackfillTable::create() {
-  const auto alone = db_.lock_for_prepare();
-  if (!alone) return std::unexpected(alone.error());
-  if (!*alone) {
+  const auto alone = SYZYGY_TRY(db_.lock_for_prepare());
+  if (!alone) {
     return std::unexpected(
         db::SqlError{db::SqlError::Kind::kLockTimeout, "another process is creating Syzygy's tables", "", 0});
   }
@@ -112,16 +111,15 @@ std::string BackfillTable::has_mark() const {
 
 db::Sql<std::vector<BackfillRecord>> BackfillTable::all() {
   const std::string now = db_.millis(db_.now());
-  const auto rows = db_.query(
+  const auto rows = SYZYGY_TRY(db_.query(
       std::string("select ") + kBackfillColumns + ", " + now + " - " + db_.millis("at") + ", " + now + " - " +
           db_.millis("started_at") + ", case when " + has_mark() + " then 1 else 0 end from " + db_.table("backfill") +
           " b where application = $1 and (" + has_mark() + " or exists (select 1 from " + db_.table("history") +
           " h where h.application = b.application and h.key = b.key and h.direction = b.direction and "
           "h.direction = 'up' and h.content = b.content and h.reverted_by is null))",
-      {application_});
-  if (!rows) return std::unexpected(rows.error());
+      {application_}));
   std::vector<BackfillRecord> records;
-  for (const db::Row& row : *rows) records.push_back(backfill_from(row));
+  for (const db::Row& row : rows) records.push_back(backfill_from(row));
   std::ranges::sort(records, [](const BackfillRecord& one, const BackfillRecord& other) {
     return compare_ids(one.step.id.value, other.step.id.value) < 0;
   });
@@ -129,9 +127,8 @@ db::Sql<std::vector<BackfillRecord>> BackfillTable::all() {
 }
 
 db::Sql<std::optional<BackfillRecord>> BackfillTable::incomplete(const StepId& id) {
-  auto records = all();
-  if (!records) return std::unexpected(records.error());
-  for (BackfillRecord& record : *records) {
+  auto records = SYZYGY_TRY(all());
+  for (BackfillRecord& record : records) {
     if (same_id(record.step.id, id) && !record.complete) return std::move(record);
   }
   return std::nullopt;

@@ -116,13 +116,11 @@ Result<std::optional<migration::ToolTable>> captured_table_of(const std::vector<
 }
 
 db::Sql<CapturedTable> read_captured_table(db::Driver& db, const migration::ToolTable& table) {
-  const auto exists = db.has_table(to_string(table));
-  if (!exists) return std::unexpected(exists.error());
-  CapturedTable read{table, *exists};
+  const auto exists = SYZYGY_TRY(db.has_table(to_string(table)));
+  CapturedTable read{table, exists};
   if (!read.exists) return read;
-  const auto rows = db.query("select " + id_as_text(table) + " from " + to_string(table) + " order by 1");
-  if (!rows) return std::unexpected(rows.error());
-  for (const db::Row& row : *rows) read.ids.push_back(row[0]);
+  const auto rows = SYZYGY_TRY(db.query("select " + id_as_text(table) + " from " + to_string(table) + " order by 1"));
+  for (const db::Row& row : rows) read.ids.push_back(row[0]);
   return read;
 }
 

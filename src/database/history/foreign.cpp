@@ -134,21 +134,17 @@ db::Sql<std::vector<ForeignHistory>> read_foreign(db::Driver& db, const db::Rows
   }
   std::vector<ForeignHistory> histories;
   for (const db::Driver::ForeignTable& table : tables) {
-    const auto tool = tool_of(db, table);
-    if (!tool) return std::unexpected(tool.error());
-    if (*tool == nullptr) continue;
-    if (table.readable && (*tool)->in_use != nullptr) {
-      const auto used = (*tool)->in_use(db, table.table);
-      if (!used) return std::unexpected(used.error());
-      if (!*used) continue;
+    const auto tool = SYZYGY_TRY(tool_of(db, table));
+    if (tool == nullptr) continue;
+    if (table.readable && tool->in_use != nullptr) {
+      const auto used = SYZYGY_TRY(tool->in_use(db, table.table));
+      if (!used) continue;
     }
     ForeignHistory history;
-    history.tool = (*tool)->name;
+    history.tool = tool->name;
     history.table = table.table;
-    history.readable = table.readable && (*tool)->read != nullptr;
-    if (history.readable) {
-      if (auto read = (*tool)->read(db, history); !read) return std::unexpected(read.error());
-    }
+    history.readable = table.readable && tool->read != nullptr;
+    if (history.readable) SYZYGY_TRY(tool->read(db, history));
     histories.push_back(std::move(history));
   }
   const auto own = std::ranges::find_if(

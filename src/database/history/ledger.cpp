@@ -163,18 +163,16 @@ db::Sql<void> Ledger::write(std::string_view sql, const std::vector<std::string>
 }
 
 db::Sql<bool> Ledger::find_tables() {
-  const auto found = db_.find_own_tables(std::exchange(failed_, false));
-  if (!found) return std::unexpected(found.error());
-  if (!found->readable)
-    return std::unexpected(db::SqlError{db::SqlError::Kind::kPermissionDenied, found->message, "", 0});
-  has_target_ = found->has_target;
-  return found->schema;
+  const auto found = SYZYGY_TRY(db_.find_own_tables(std::exchange(failed_, false)));
+  if (!found.readable)
+    return std::unexpected(db::SqlError{db::SqlError::Kind::kPermissionDenied, found.message, "", 0});
+  has_target_ = found.has_target;
+  return found.schema;
 }
 
 db::Sql<int> Ledger::version() {
-  const auto found = find_tables();
-  if (!found) return std::unexpected(found.error());
-  if (!*found) return 0;
+  const auto found = SYZYGY_TRY(find_tables());
+  if (!found) return 0;
   const auto rows = db_.query(ledger_sql(db_, "version"));
   failed_ = !rows;
   if (!rows) return std::unexpected(rows.error());
@@ -182,10 +180,9 @@ db::Sql<int> Ledger::version() {
 }
 
 db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query& also) {
-  const auto found = find_tables();
-  if (!found) return std::unexpected(found.error());
+  const auto found = SYZYGY_TRY(find_tables());
   std::vector<db::Query> queries{also};
-  if (*found) {
+  if (found) {
     queries.push_back({ledger_sql(db_, "version")});
     queries.push_back({fence_sql(), {application_}});
     for (const char* name : {"applied", "recent", "begun", "last outcome"}) {
@@ -216,9 +213,9 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
   const std::vector<db::Rows>& rows = *all;
   Contents contents;
   contents.also = rows[0];
-  contents.has_tables = *found;
-  if (!*found) return contents;
-  if (const auto known = version_from(rows[1]); !known) return std::unexpected(known.error());
+  contents.has_tables = found;
+  if (!found) return contents;
+  SYZYGY_TRY(version_from(rows[1]));
   contents.fence = fence_from(rows[2]);
   if (!contents.fence) return contents;
   contents.applied = applied_from(rows[3]);
@@ -227,9 +224,7 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
   contents.last_outcome = outcome_from(rows[6]);
   if (!round.empty()) contents.outcome = outcome_from(rows[7]);
   if (db_.visibility() != nullptr && !contents.applied.empty()) {
-    auto other = compare_schemas(rows[8], !contents.begun.empty());
-    if (!other) return std::unexpected(other.error());
-    contents.other_schema = std::move(*other);
+    contents.other_schema = SYZYGY_TRY(compare_schemas(rows[8], !contents.begun.empty()));
     if (!rows[9].empty() && contents.begun.empty()) {
       std::string ours = t("");
       ours.pop_back();  // the dot
@@ -256,9 +251,8 @@ db::Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const db::Rows& rows
   }
   if (other.recorded == other.current || (same_default && (on_path || occupied))) return std::nullopt;
   if (!occupied) return other;
-  const auto exists = db_.visibility()->has_schema(other.recorded);
-  if (!exists) return std::unexpected(exists.error());
-  return *exists ? std::optional(other) : std::nullopt;
+  const auto exists = SYZYGY_TRY(db_.visibility()->has_schema(other.recorded));
+  return exists ? std::optional(other) : std::nullopt;
 }
 
 std::string Ledger::last_schema_sql() const {
@@ -285,7 +279,7 @@ db::Sql<void> Ledger::lock_row() {
 db::Sql<void> Ledger::require_claim(const RunInfo& run) {
   const std::string row = "select 1 from " + t("fence") + " where application = $1";
   // Two statements, so that the conditions that follow see what the previous holder of the row has committed.
-  if (auto locked = lock_row(); !locked) return locked;
+  SYZYGY_TRY(lock_row());
   return db_.require({"exists (" + row + " and token = $2 and incarnation = $3)",
                       {application_, text_of(run.token), run.incarnation.value}});
 }
@@ -319,50 +313,39 @@ db::Query Ledger::keeps(const std::string& kept_table, std::size_t applied) cons
 }
 
 db::Sql<std::optional<std::string>> Ledger::id() {
-  auto rows = db_.query(ledger_sql(db_, "id"), {application_});
-  if (!rows) return std::unexpected(rows.error());
-  if (rows->empty()) return std::nullopt;
-  return rows->front()[0];
+  auto rows = SYZYGY_TRY(db_.query(ledger_sql(db_, "id"), {application_}));
+  if (rows.empty()) return std::nullopt;
+  return rows.front()[0];
 }
 
 db::Sql<int> Ledger::begin_layout() {
-  const auto found = find_tables();
-  if (!found) return std::unexpected(found.error());
+  const auto found = SYZYGY_TRY(find_tables());
   // A schema-only copy has the tables without their rows.
-  const int layout = !*found ? 0 : has_target_ ? 2 : 1;
-  auto done = *found ? write(ledger_sql(db_, "restore version"), {std::to_string(layout)}) : db_.create_schema();
-  if (!done) return std::unexpected(done.error());
+  const int layout = !found ? 0 : has_target_ ? 2 : 1;
+  SYZYGY_TRY(found ? write(ledger_sql(db_, "restore version"), {std::to_string(layout)}) : db_.create_schema());
   return layout;
 }
 
 db::Sql<bool> Ledger::prepare(const db::Identity& here) {
   const std::string minted = db::random_hex(32) + (here.place.empty() ? "" : "@" + here.place);
   const auto attempt = [&]() -> db::Sql<bool> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    auto own = db_.lock_for_prepare();
-    if (!own) return std::unexpected(own.error());
-    if (!*own) return false;
+    SYZYGY_TRY(db_.begin_write());
+    auto own = SYZYGY_TRY(db_.lock_for_prepare());
+    if (!own) return false;
     auto found_version = version();
     if (found_version && *found_version == 0) found_version = begin_layout();
     if (!found_version) return std::unexpected(found_version.error());
     for (int next = *found_version + 1; next <= kLedgerVersion; ++next) {
-      for (const std::string& statement : layout_sql(db_, next)) {
-        if (auto done = write(statement); !done) return std::unexpected(done.error());
-      }
+      for (const std::string& statement : layout_sql(db_, next)) SYZYGY_TRY(write(statement));
     }
     if (*found_version != kLedgerVersion) {
-      auto done = write(ledger_sql(db_, "write version"), {std::to_string(kLedgerVersion)});
-      if (!done) return std::unexpected(done.error());
+      SYZYGY_TRY(write(ledger_sql(db_, "write version"), {std::to_string(kLedgerVersion)}));
     }
-    auto row = write(ledger_sql(db_, "write row"), {application_, minted});
-    if (!row) return std::unexpected(row.error());
+    SYZYGY_TRY(write(ledger_sql(db_, "write row"), {application_, minted}));
     has_target_ = true;
-    auto fence = lock_fence(true);
-    if (!fence) return std::unexpected(fence.error());
-    if (fence->has_value() && is_copied((*fence)->id, here)) {
-      if (auto done = reset_copied_fence(**fence, minted); !done) return std::unexpected(done.error());
-    }
-    if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+    auto fence = SYZYGY_TRY(lock_fence(true));
+    if (fence.has_value() && is_copied(fence->id, here)) SYZYGY_TRY(reset_copied_fence(*fence, minted));
+    SYZYGY_TRY(db_.commit());
     return true;
   };
   auto done = attempt();
@@ -388,9 +371,8 @@ std::string Ledger::fence_sql() const {
 }
 
 db::Sql<std::optional<Ledger::Fence>> Ledger::read_fence(const std::string& suffix) {
-  auto rows = db_.query(fence_sql() + suffix, {application_});
-  if (!rows) return std::unexpected(rows.error());
-  return fence_from(*rows);
+  auto rows = SYZYGY_TRY(db_.query(fence_sql() + suffix, {application_}));
+  return fence_from(rows);
 }
 
 db::Sql<std::optional<Ledger::Fence>> Ledger::fence() { return read_fence(""); }
@@ -398,11 +380,10 @@ db::Sql<std::optional<Ledger::Fence>> Ledger::fence() { return read_fence(""); }
 db::Sql<std::optional<Ledger::Fence>> Ledger::lock_fence(bool nowait) { return read_fence(db_.row_lock(nowait)); }
 
 db::Sql<std::optional<Coordinated>> Ledger::coordinated(const db::Identity& here) {
-  auto rows = db_.query(std::string("select application, ") + (has_target_ ? "target" : "''") + ", id, round from " +
-                            t("fence") + " order by application <> $1, application",
-                        {application_});
-  if (!rows) return std::unexpected(rows.error());
-  for (const db::Row& row : *rows) {
+  auto rows = SYZYGY_TRY(db_.query(std::string("select application, ") + (has_target_ ? "target" : "''") +
+                                       ", id, round from " + t("fence") + " order by application <> $1, application",
+                                   {application_}));
+  for (const db::Row& row : rows) {
     const bool claimed = !row[3].empty() && !row[3].starts_with(kLocalRoundPrefix);
     if ((claimed || !row[1].empty()) && !is_copied(row[2], here)) return Coordinated{row[0], row[1]};
   }
@@ -410,39 +391,34 @@ db::Sql<std::optional<Coordinated>> Ledger::coordinated(const db::Identity& here
 }
 
 db::Sql<std::vector<AppliedRow>> Ledger::applied() {
-  auto rows = db_.query(ledger_sql(db_, "applied"), {application_});
-  if (!rows) return std::unexpected(rows.error());
-  return applied_from(*rows);
+  auto rows = SYZYGY_TRY(db_.query(ledger_sql(db_, "applied"), {application_}));
+  return applied_from(rows);
 }
 
 db::Sql<bool> Ledger::is_applied(const StepId& id) {
-  auto rows = db_.query(ledger_sql(db_, "is applied"), {application_, step_key(id)});
-  if (!rows) return std::unexpected(rows.error());
-  return !rows->empty();
+  auto rows = SYZYGY_TRY(db_.query(ledger_sql(db_, "is applied"), {application_, step_key(id)}));
+  return !rows.empty();
 }
 
 db::Sql<std::vector<BegunStep>> Ledger::begun() {
-  auto rows = db_.query(ledger_sql(db_, "begun"), {application_});
-  if (!rows) return std::unexpected(rows.error());
-  return begun_from(*rows);
+  auto rows = SYZYGY_TRY(db_.query(ledger_sql(db_, "begun"), {application_}));
+  return begun_from(rows);
 }
 
 db::Sql<std::optional<BegunStep>> Ledger::begun(const StepId& id) {
-  auto rows = db_.query(ledger_sql(db_, "begun step"), {application_, step_key(id)});
-  if (!rows) return std::unexpected(rows.error());
-  if (rows->empty()) return std::nullopt;
-  return begun_from(*rows).front();
+  auto rows = SYZYGY_TRY(db_.query(ledger_sql(db_, "begun step"), {application_, step_key(id)}));
+  if (rows.empty()) return std::nullopt;
+  return begun_from(rows).front();
 }
 
 db::Sql<std::vector<HistoryEntry>> Ledger::history() {
-  auto rows = db_.query("select step, direction, stage, content, who, " + db_.millis("at") +
-                            ", took_ms, round, token, reverted_by is not null, adopted from " + t("history") +
-                            " where application = $1 order by seq",
-                        {application_});
-  if (!rows) return std::unexpected(rows.error());
+  auto rows = SYZYGY_TRY(db_.query("select step, direction, stage, content, who, " + db_.millis("at") +
+                                       ", took_ms, round, token, reverted_by is not null, adopted from " +
+                                       t("history") + " where application = $1 order by seq",
+                                   {application_}));
   std::vector<HistoryEntry> entries;
-  entries.reserve(rows->size());
-  for (const db::Row& row : *rows) {
+  entries.reserve(rows.size());
+  for (const db::Row& row : rows) {
     entries.push_back({StepId{row[0]}, direction_of(row[1]), stage_of(row[2]), row[3], row[4], instant_of(row[5]),
                        duration_of(row[6]), RoundId{row[7]}, token_of(row[8]), truth(row[9]), truth(row[10])});
   }
@@ -450,25 +426,24 @@ db::Sql<std::vector<HistoryEntry>> Ledger::history() {
 }
 
 db::Sql<std::vector<AuditEntry>> Ledger::audit() {
-  auto rows = db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " + t("audit") +
-                            " where application = $1 and what <> " + kSchemaRow + " order by seq",
-                        {application_});
-  if (!rows) return std::unexpected(rows.error());
+  auto rows =
+      SYZYGY_TRY(db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " +
+                               t("audit") + " where application = $1 and what <> " + kSchemaRow + " order by seq",
+                           {application_}));
   std::vector<AuditEntry> entries;
-  for (const db::Row& row : *rows) {
+  for (const db::Row& row : rows) {
     entries.push_back({row[0], StepId{row[1]}, row[2], row[3], row[4], instant_of(row[5]), token_of(row[6])});
   }
   return entries;
 }
 
 db::Sql<std::optional<Token>> Ledger::open_claim() {
-  const auto rows = db_.query("select token from " + t("fence") +
-                                  " f where application = $1 and round <> '' and not exists (select 1 from " +
-                                  t("outcome") + " o where o.application = f.application and o.round = f.round)",
-                              {application_});
-  if (!rows) return std::unexpected(rows.error());
-  if (rows->empty()) return std::nullopt;
-  return token_of(rows->front()[0]);
+  const auto rows = SYZYGY_TRY(db_.query(
+      "select token from " + t("fence") + " f where application = $1 and round <> '' and not exists (select 1 from " +
+          t("outcome") + " o where o.application = f.application and o.round = f.round)",
+      {application_}));
+  if (rows.empty()) return std::nullopt;
+  return token_of(rows.front()[0]);
 }
 
 db::Sql<void> Ledger::write_claim(const ClaimRow& claim, const ClaimRow& previous) {
@@ -485,17 +460,15 @@ db::Sql<void> Ledger::write_target(std::string_view name) {
 }
 
 db::Sql<void> Ledger::forget_claims() {
-  if (auto done = write_claim(ClaimRow{}, ClaimRow{}); !done) return done;
+  SYZYGY_TRY(write_claim(ClaimRow{}, ClaimRow{}));
   // The outcomes remain, but the newest is found by its token, and the next token will be low.
   return write(ledger_sql(db_, "forget tokens"), {application_});
 }
 
 db::Sql<void> Ledger::write_begun(const RunInfo& run, const Step& step) {
-  if (auto gone = forget_begun(step.id); !gone) return gone;
-  if (auto noted = note_if_amended(run, step); !noted) return noted;
-  if (const auto undo = undo_entry(run, step)) {
-    if (auto noted = write_audit(*undo); !noted) return noted;
-  }
+  SYZYGY_TRY(forget_begun(step.id));
+  SYZYGY_TRY(note_if_amended(run, step));
+  if (const auto undo = undo_entry(run, step)) SYZYGY_TRY(write_audit(*undo));
   return write(ledger_sql(db_, "begin step"),
                {application_, step_key(step.id), step.id.value, std::string(to_string(step.direction)), run.round.value,
                 text_of(run.token), run.incarnation.value});
@@ -559,16 +532,13 @@ db::Sql<void> Ledger::write_later_steps_reverted(const StepId& id, const std::st
 }
 
 db::Sql<void> Ledger::write_history(const RunInfo& run, const Step& step, Duration took) {
-  if (step.direction == Direction::kDown) {
-    if (auto reverted = write_later_steps_reverted(step.id, run.who); !reverted) return reverted;
-  }
+  if (step.direction == Direction::kDown) SYZYGY_TRY(write_later_steps_reverted(step.id, run.who));
   const std::string key = step_key(step.id);
   std::string insert = ledger_sql(db_, "history");
   fill_in(insert, "$8", db_.took(took));
-  auto done = write(insert, {application_, step.id.value, key, std::string(to_string(step.direction)),
-                             std::string(to_string(step.stage)), step.content, run.who, "", run.round.value,
-                             text_of(run.token), text_of(false)});
-  if (!done) return done;
+  SYZYGY_TRY(write(insert, {application_, step.id.value, key, std::string(to_string(step.direction)),
+                            std::string(to_string(step.stage)), step.content, run.who, "", run.round.value,
+                            text_of(run.token), text_of(false)}));
   if (step.direction == Direction::kDown) return write_reverted(key, "key = $2");
   // "R__views@5d41402abc4b" replaces the previous text of R__views.
   if (!is_repeatable(step.id)) return {};
@@ -583,7 +553,7 @@ db::Sql<void> Ledger::write_outcome(const RunInfo& run, Outcome outcome) {
 }
 
 db::Sql<void> Ledger::write_adopted(const KnownStep& step, std::string_view who) {
-  if (auto gone = forget_begun(step.id); !gone) return gone;
+  SYZYGY_TRY(forget_begun(step.id));
   return write("insert into " + t("history") +
                    " (application, step, key, direction, stage, content, who, at, took_ms, round, token, adopted) "
                    "values ($1, $2, $3, 'up', '', $4, $5, " +
@@ -592,8 +562,8 @@ db::Sql<void> Ledger::write_adopted(const KnownStep& step, std::string_view who)
 }
 
 db::Sql<void> Ledger::write_adopted_revert(const StepId& id, std::string_view who) {
-  if (auto gone = forget_begun(id); !gone) return gone;
-  if (auto reverted = write_later_steps_reverted(id, std::string(who)); !reverted) return reverted;
+  SYZYGY_TRY(forget_begun(id));
+  SYZYGY_TRY(write_later_steps_reverted(id, std::string(who)));
   auto done = write("insert into " + t("history") +
                         " (application, step, key, direction, stage, content, who, at, took_ms, round, token, adopted) "
                         "values ($1, $2, $3, 'down', '', '', $4, " +
@@ -612,32 +582,29 @@ db::Query Ledger::set_kept_table(const std::string& kept_table) const {
 }
 
 db::Sql<std::vector<std::string>> Ledger::tables_of_others() {
-  const auto rows =
-      db_.query("select kept_table from " + t("fence") + " where application <> $1 and not adopted", {application_});
-  if (!rows) return std::unexpected(rows.error());
+  const auto rows = SYZYGY_TRY(
+      db_.query("select kept_table from " + t("fence") + " where application <> $1 and not adopted", {application_}));
   std::vector<std::string> tables;
-  for (const db::Row& row : *rows) tables.push_back(row[0]);
+  for (const db::Row& row : rows) tables.push_back(row[0]);
   return tables;
 }
 
 db::Sql<std::vector<std::vector<migration::ForeignStep>>> Ledger::histories_of_others() {
   std::vector<std::vector<migration::ForeignStep>> histories;
-  const auto found = find_tables();
-  if (!found) return std::unexpected(found.error());
-  if (!*found) return histories;
+  const auto found = SYZYGY_TRY(find_tables());
+  if (!found) return histories;
   const std::string unfinished = "select application from " + t("audit") +
                                  " where what = $2 and application not in (select application from " + t("outcome") +
                                  " where outcome = 'succeeded')";
   const std::string first_rows = "select min(seq) from " + t("history") +
                                  " where application <> $1 and application not in (" + unfinished +
                                  ") group by application";
-  const auto rows =
+  const auto rows = SYZYGY_TRY(
       db_.query("select distinct f.key || ' ' || substr(f.content, 1, 16), h.step, substr(h.content, 1, 16) from " +
                     t("history") + " f join " + t("history") + " h on h.application = f.application where f.seq in (" +
                     first_rows + ") and h.direction = 'up' and h.reverted_by is null order by 1",
-                {application_, std::string(kFirstDeployment)});
-  if (!rows) return std::unexpected(rows.error());
-  for (std::string first; const db::Row& row : *rows) {
+                {application_, std::string(kFirstDeployment)}));
+  for (std::string first; const db::Row& row : rows) {
     if (std::exchange(first, row[0]) != row[0]) histories.emplace_back();
     histories.back().push_back({StepId{row[1]}, row[2]});
   }
@@ -656,9 +623,8 @@ std::string Ledger::first_deployment_sql() const {
 }
 
 db::Sql<bool> Ledger::first_deployment_in_progress() {
-  auto rows = db_.query(first_deployment_sql(), {application_, std::string(kFirstDeployment)});
-  if (!rows) return std::unexpected(rows.error());
-  return !rows->empty();
+  auto rows = SYZYGY_TRY(db_.query(first_deployment_sql(), {application_, std::string(kFirstDeployment)}));
+  return !rows.empty();
 }
 
 db::Sql<void> Ledger::mark_first_deployment(const RunInfo& run) {

@@ -38,7 +38,7 @@ void explain_refusal(const db::Driver& database, const db::SqlError& error, bool
 
 // Fails only if the connection does.
 db::Sql<void> count_violations(db::Driver& database, Duration time_limit, RowCheck& check) {
-  if (auto begun = database.begin_read(); !begun) return begun;
+  SYZYGY_TRY(database.begin_read());
   auto rows = database.query(row_query_settings(time_limit));
   if (rows) rows = database.query("EXPLAIN " + check.query);
   const bool started = rows.has_value();
@@ -60,10 +60,9 @@ db::Sql<void> count_violations(db::Driver& database, Duration time_limit, RowChe
 Result<std::vector<RowCheck>> check_rows(std::span<const migration::PlannedStep> pending, const std::string& url,
                                          db::TargetOptions options, Duration time_limit) {
   options.answer_timeout += time_limit;
-  const auto opened = db::postgres_driver(url, options);
-  if (!opened) return std::unexpected(opened.error());
-  db::Driver& database = **opened;
-  if (auto connected = database.connect(); !connected) return std::unexpected(connected.error());
+  const auto opened = SYZYGY_TRY(db::postgres_driver(url, options));
+  db::Driver& database = *opened;
+  SYZYGY_TRY(database.connect());
   Tables tables(database, options.schemas.first);
   std::vector<RowCheck> checks = plan_row_checks(pending, tables);
   if (tables.failure()) return std::unexpected(db::to_error(*tables.failure(), database, "read the catalog"));

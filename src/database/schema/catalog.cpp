@@ -10,7 +10,7 @@ namespace syzygy::schema {
 ReadRows rows_from(db::Connection& connection) {
   return [&connection](const std::vector<std::string>& statements) -> db::Sql<db::Rows> {
     db::Sql<db::Rows> rows;
-    if (auto begun = connection.begin_read(); !begun) return std::unexpected(begun.error());
+    SYZYGY_TRY(connection.begin_read());
     for (const std::string& statement : statements) {
       if (rows) rows = connection.query(statement);
     }

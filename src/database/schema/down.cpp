@@ -24,33 +24,29 @@ Verdict run_expecting(Replay& replay, const migration::PlannedStep& step, const 
     }
     return problem;
   }
-  const auto actual = replay.describe();
-  if (!actual) return std::unexpected(actual.error());
-  problem.differences = compare(expected, *actual);
+  const auto actual = SYZYGY_TRY(replay.describe());
+  problem.differences = compare(expected, actual);
   if (problem.differences.empty()) return std::nullopt;
   return problem;
 }
 
 // Unless there is a problem, `up` is applied afterwards.
 Verdict prove_down(Replay& replay, const migration::PlannedStep& up, const migration::PlannedStep& down) {
-  const auto before = replay.describe();
-  if (!before) return std::unexpected(before.error());
-  if (auto applied = replay.apply_all({&up, 1}); !applied) return std::unexpected(applied.error());
-  const auto after = replay.describe();
-  if (!after) return std::unexpected(after.error());
-  auto reverted = run_expecting(replay, down, *before, {DownProblem::Kind::kDiffers, down});
+  const auto before = SYZYGY_TRY(replay.describe());
+  SYZYGY_TRY(replay.apply_all({&up, 1}));
+  const auto after = SYZYGY_TRY(replay.describe());
+  auto reverted = run_expecting(replay, down, before, {DownProblem::Kind::kDiffers, down});
   if (!reverted || *reverted) return reverted;
-  return run_expecting(replay, up, *after, {DownProblem::Kind::kCannotRerun, down});
+  return run_expecting(replay, up, after, {DownProblem::Kind::kCannotRerun, down});
 }
 
 // nullopt if there is none. An empty one, as tools and `syzygy new` create it, claims nothing.
 Result<std::optional<migration::PlannedStep>> down_step(const migration::Migration& file,
                                                         const migration::PlanRequest& request) {
   if (!file.down || file.repeatable) return std::nullopt;
-  auto step = single_step(file, Direction::kDown, request);
-  if (!step) return std::unexpected(step.error());
-  if (step->statements.empty()) return std::nullopt;
-  return std::move(*step);
+  auto step = SYZYGY_TRY(single_step(file, Direction::kDown, request));
+  if (step.statements.empty()) return std::nullopt;
+  return step;
 }
 
 }  // namespace
@@ -63,16 +59,13 @@ Result<DownProof> prove_downs(const Directory& directory, const Steps& current, 
   bool usable = false;             // it has `current`, and the pending steps before `next`
   std::size_t next = 0;
   for (std::size_t i = 0; i < pending.size(); ++i) {
-    const auto down = down_step(*order.find(pending[i].step.id), request);
-    if (!down) return std::unexpected(down.error());
-    ++(*down ? proof.checked : proof.without_down);
-    if (!*down) continue;
+    const auto down = SYZYGY_TRY(down_step(*order.find(pending[i].step.id), request));
+    ++(down ? proof.checked : proof.without_down);
+    if (!down) continue;
 
     Result<void> ready;
     if (replay == nullptr) {
-      auto opened = Replay::open(options);
-      if (!opened) return std::unexpected(opened.error());
-      replay = std::move(*opened);
+      replay = SYZYGY_TRY(Replay::open(options));
     } else if (!usable) {
       ready = replay->reset();
     }
@@ -80,11 +73,10 @@ Result<DownProof> prove_downs(const Directory& directory, const Steps& current, 
     if (ready) ready = replay->apply_all(std::span(pending).subspan(next, i - next));
     if (!ready) return std::unexpected(ready.error());
 
-    auto problem = prove_down(*replay, pending[i], **down);
-    if (!problem) return std::unexpected(problem.error());
-    usable = !*problem;
+    auto problem = SYZYGY_TRY(prove_down(*replay, pending[i], *down));
+    usable = !problem;
     next = usable ? i + 1 : 0;
-    if (*problem) proof.problems.push_back(std::move(**problem));
+    if (problem) proof.problems.push_back(std::move(*problem));
   }
   return proof;
 }

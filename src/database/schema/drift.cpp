@@ -36,31 +36,27 @@ db::Sql<void> read_schema(db::Driver& database, migration::Dialect dialect, Dura
                           Inspection& inspection) {
   const ReadRows read = rows_from(database);
   const bool is_sqlite = dialect == migration::Dialect::kSqlite;
-  auto description = is_sqlite ? read_sqlite_catalog(read) : read_postgres_catalog(read, lock_timeout);
-  if (!description) return std::unexpected(description.error());
-  inspection.description = std::move(*description);
+  inspection.description =
+      SYZYGY_TRY(is_sqlite ? read_sqlite_catalog(read) : read_postgres_catalog(read, lock_timeout));
   if (is_sqlite) return {};
-  const auto settings = read({kSessionFacts});
-  if (!settings) return std::unexpected(settings.error());
-  inspection.time_zone = settings->front()[0];
-  inspection.search_path = settings->front()[1];
-  inspection.working_schema = migrated_schema(inspection.snapshot).value_or(settings->front()[2]);
-  inspection.migrating_role = settings->front()[3];
+  const auto settings = SYZYGY_TRY(read({kSessionFacts}));
+  inspection.time_zone = settings.front()[0];
+  inspection.search_path = settings.front()[1];
+  inspection.working_schema = migrated_schema(inspection.snapshot).value_or(settings.front()[2]);
+  inspection.migrating_role = settings.front()[3];
   inspection.path_names_schema =
-      inspection.working_schema == settings->front()[2] && inspection.working_schema != settings->front()[4];
+      inspection.working_schema == settings.front()[2] && inspection.working_schema != settings.front()[4];
   return {};
 }
 
 Result<Inspection> inspect_once(applier::Target& target, db::Driver& database, migration::Dialect dialect,
                                 Duration lock_timeout) {
-  auto before = target.snapshot();
-  if (!before) return std::unexpected(before.error());
-  Inspection inspection{std::move(*before), {}};
+  auto before = SYZYGY_TRY(target.snapshot());
+  Inspection inspection{std::move(before), {}};
   const auto read = read_schema(database, dialect, lock_timeout, inspection);
-  const auto after = target.snapshot();
-  if (!after) return std::unexpected(after.error());
+  const auto after = SYZYGY_TRY(target.snapshot());
   // First, because an object that is dropped while it is being printed causes an error.
-  if (!same_history(inspection.snapshot, *after)) {
+  if (!same_history(inspection.snapshot, after)) {
     return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
                    target.describe() + " is being migrated. Rerun this command when that has finished");
   }
@@ -98,13 +94,12 @@ class Unsettled {
   // `current` is the replay's schema.
   Result<void> add(Replay& replay, const migration::PlannedStep& step, Description current) {
     const auto done = replay.apply(step, [&]() -> Result<void> {
-      auto next = replay.describe();
-      if (!next) return std::unexpected(next.error());
-      for (const Difference& change : compare(current, *next)) {
+      auto next = SYZYGY_TRY(replay.describe());
+      for (const Difference& change : compare(current, next)) {
         subjects_.emplace(change.object, change.part);
         if (!change.part && !(change.expected && change.actual)) whole_objects_.insert(change.object);
       }
-      current = std::move(*next);
+      current = std::move(next);
       return {};
     });
     // It has probably failed at the same statement in the database.
@@ -128,9 +123,8 @@ Result<Steps> unfinished_steps(const history::Snapshot& snapshot, const Director
     const auto is_it = [&](const history::BackfillRecord& backfill) { return same_id(backfill.step.id, begun.id); };
     const migration::Migration* file = migration::find_migration(directory, begun.id);
     if (file == nullptr || std::ranges::any_of(snapshot.backfills, is_it)) continue;
-    auto step = single_step(*file, begun.direction, request);
-    if (!step) return std::unexpected(step.error());
-    steps.push_back(std::move(*step));
+    auto step = SYZYGY_TRY(single_step(*file, begun.direction, request));
+    steps.push_back(std::move(step));
   }
   return steps;
 }
@@ -146,16 +140,15 @@ std::optional<std::string> migrated_schema(const history::Snapshot& snapshot) {
 Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options) {
   const bool is_sqlite = address::kind_of(url) == address::Kind::kSqlite;
   const auto dialect = is_sqlite ? migration::Dialect::kSqlite : migration::Dialect::kPostgres;
-  const auto database = is_sqlite ? db::sqlite_driver(url, options) : db::postgres_driver(url, options);
-  if (!database) return std::unexpected(database.error());
+  const auto database = SYZYGY_TRY(is_sqlite ? db::sqlite_driver(url, options) : db::postgres_driver(url, options));
   // The driver takes a missing file for an empty database, which has no drift.
   if (std::error_code error; is_sqlite && !std::filesystem::exists(address::read_sqlite(url)->path, error)) {
     return failure(ErrorCode::kNotFound, "DATABASE_MISSING",
                    target.describe() + " does not exist. Check the path in --database");
   }
-  if (auto connected = (*database)->connect(); !connected) return std::unexpected(connected.error());
+  SYZYGY_TRY(database->connect());
   for (int attempt = 1;; ++attempt) {
-    auto inspection = inspect_once(target, **database, dialect, options.lock_timeout);
+    auto inspection = inspect_once(target, *database, dialect, options.lock_timeout);
     if (inspection || inspection.error().reason != "DATABASE_BUSY" || attempt == kInspectAttemptsMax) return inspection;
     if (!db::pause(kInspectPause, options.quit)) return scratch::stopped();
   }
@@ -164,25 +157,21 @@ Result<Inspection> inspect(applier::Target& target, const std::string& url, cons
 Result<Drift> find_drift(Inspection inspection, const Directory& directory,
                          const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request,
                          ReplayOptions options) {
-  const auto steps = steps_of_history(directory, applied, request);
-  if (!steps) return std::unexpected(steps.error());
-  const auto unfinished = unfinished_steps(inspection.snapshot, directory, request);
-  if (!unfinished) return std::unexpected(unfinished.error());
-  imitate(inspection, *steps, options.scratch);
-  const auto replay = Replay::open(std::move(options));
-  if (!replay) return std::unexpected(replay.error());
-  if (auto built = (*replay)->apply_all(*steps); !built) return std::unexpected(built.error());
-  auto expected = (*replay)->describe();
-  if (!expected) return std::unexpected(expected.error());
+  const auto steps = SYZYGY_TRY(steps_of_history(directory, applied, request));
+  const auto unfinished = SYZYGY_TRY(unfinished_steps(inspection.snapshot, directory, request));
+  imitate(inspection, steps, options.scratch);
+  const auto replay = SYZYGY_TRY(Replay::open(std::move(options)));
+  SYZYGY_TRY(replay->apply_all(steps));
+  auto expected = SYZYGY_TRY(replay->describe());
 
   for (const history::ForeignHistory& tool : inspection.snapshot.foreign) {
-    remove_tool_table(*expected, tool.table);
+    remove_tool_table(expected, tool.table);
     remove_tool_table(inspection.description, tool.table);
   }
-  Drift drift{compare(*expected, inspection.description), {}};
+  Drift drift{compare(expected, inspection.description), {}};
   Unsettled unsettled;
-  for (const migration::PlannedStep& step : *unfinished) {
-    if (auto added = unsettled.add(**replay, step, *expected); !added) return std::unexpected(added.error());
+  for (const migration::PlannedStep& step : unfinished) {
+    SYZYGY_TRY(unsettled.add(*replay, step, expected));
     drift.unfinished.push_back(step.step.id);
   }
   std::erase_if(drift.differences, [&](const Difference& difference) { return unsettled.contains(difference); });

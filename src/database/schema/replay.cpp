@@ -45,12 +45,10 @@ class PostgresReplay final : public Replay {
 
   Result<void> reset() override {
     database_ = {};
-    auto database = server_.create_database();
-    if (!database) return std::unexpected(database.error());
-    database_ = std::move(*database);
+    database_ = SYZYGY_TRY(server_.create_database());
     scratch::Migrator migrator(database_, options_.scratch.quit);
     if (options_.dump) return migrator.load_dump(*options_.dump);
-    if (auto loaded = options_.setup ? migrator.load_dump(*options_.setup) : Result<void>{}; !loaded) return loaded;
+    if (options_.setup) SYZYGY_TRY(migrator.load_dump(*options_.setup));
     // Migrations may grant access to Syzygy's schema.
     std::string setup = database_.reset_settings + database_.begin_migration + "; create schema if not exists syzygy";
     if (options_.tool_table) {
@@ -107,13 +105,9 @@ class SqliteReplay final : public Replay {
 
   Result<void> reset() override {
     database_.reset();
-    auto directory = scratch::TemporaryDirectory::create();
-    if (!directory) return std::unexpected(directory.error());
-    directory_ = std::move(*directory);
-    auto database = db::sqlite_driver("sqlite:" + (directory_->path() / "scratch.db").string(), {});
-    if (!database) return std::unexpected(database.error());
-    database_ = std::move(*database);
-    if (auto connected = database_->connect(); !connected) return connected;
+    directory_ = SYZYGY_TRY(scratch::TemporaryDirectory::create());
+    database_ = SYZYGY_TRY(db::sqlite_driver("sqlite:" + (directory_->path() / "scratch.db").string(), {}));
+    SYZYGY_TRY(database_->connect());
     auto done = database_->begin_write();  // creates the file
     if (options_.tool_table) {
       for (const std::string& statement : options_.tool_table->create) {
@@ -131,8 +125,8 @@ class SqliteReplay final : public Replay {
     if (done && step.step.atomic) done = database_->begin_write();
     if (!done) return scratch::scratch_failure("begin " + step.file, done.error());
     for (std::size_t i = 0; i < step.statements.size(); ++i) {
-      if (auto ran = run_statement(step, i); !ran) return ran;
-      if (auto looked = after && !database_->in_transaction() ? after() : Result<void>{}; !looked) return looked;
+      SYZYGY_TRY(run_statement(step, i));
+      if (after && !database_->in_transaction()) SYZYGY_TRY(after());
     }
     if (database_->in_transaction()) done = database_->commit();
     if (done) done = database_->reset_session();
@@ -175,22 +169,19 @@ Result<std::unique_ptr<Replay>> Replay::open(ReplayOptions options) {
   } else {
     return std::unexpected(server.error());
   }
-  if (auto empty = replay->reset(); !empty) return std::unexpected(empty.error());
+  SYZYGY_TRY(replay->reset());
   return replay;
 }
 
 Result<void> Replay::apply_all(std::span<const migration::PlannedStep> steps) {
-  for (const migration::PlannedStep& step : steps) {
-    if (auto done = apply(step, {}); !done) return done;
-  }
+  for (const migration::PlannedStep& step : steps) SYZYGY_TRY(apply(step, {}));
   return {};
 }
 
 Result<Description> describe_steps(std::span<const migration::PlannedStep> steps, ReplayOptions options) {
-  const auto replay = Replay::open(std::move(options));
-  if (!replay) return std::unexpected(replay.error());
-  if (auto applied = (*replay)->apply_all(steps); !applied) return std::unexpected(applied.error());
-  return (*replay)->describe();
+  const auto replay = SYZYGY_TRY(Replay::open(std::move(options)));
+  SYZYGY_TRY(replay->apply_all(steps));
+  return replay->describe();
 }
 
 }  // namespace syzygy::schema

@@ -14,10 +14,9 @@ order by type in ('index', 'trigger'))sql";
 }  // namespace
 
 db::Sql<Description> read_sqlite_catalog(const ReadRows& read) {
-  const auto rows = read({kSqliteObjects});
-  if (!rows) return std::unexpected(rows.error());
+  const auto rows = SYZYGY_TRY(read({kSqliteObjects}));
   Description description{.dialect = migration::Dialect::kSqlite};
-  for (const db::Row& row : *rows) {
+  for (const db::Row& row : rows) {
     const Key key{row[0], sqlite_name(row[1])};
     if (key.kind == "table") {
       description.objects[key] = sqlite_table(row[3]);

@@ -74,27 +74,23 @@ Result<std::map<const migration::Migration*, std::size_t>> applied_files(
 Result<Steps> pending_steps(const Directory& directory, const std::vector<migration::AppliedStep>& applied,
                             const migration::PlanRequest& request) {
   if (directory.empty()) return Steps{};
-  auto plan = migration::make_plan(directory, applied, for_both_stages(request));
-  if (!plan) return std::unexpected(plan.error());
-  return std::move(plan->steps);
+  auto plan = SYZYGY_TRY(migration::make_plan(directory, applied, for_both_stages(request)));
+  return std::move(plan.steps);
 }
 
 Result<Steps> steps_of_history(const Directory& directory, const std::vector<migration::AppliedStep>& applied,
                                const migration::PlanRequest& request) {
-  if (auto same = migration::check_steps(directory, applied, request.command_flags); !same)
-    return std::unexpected(same.error());
-  const auto positions = applied_files(directory, applied, request.command_flags);
-  if (!positions) return std::unexpected(positions.error());
+  SYZYGY_TRY(migration::check_steps(directory, applied, request.command_flags));
+  const auto positions = SYZYGY_TRY(applied_files(directory, applied, request.command_flags));
   Directory files;
   std::map<std::string, std::size_t> position_of_id;
-  for (const auto& [file, position] : *positions) {
+  for (const auto& [file, position] : positions) {
     files.push_back(*file);
     if (file->step == 0) files.back().steps_file.reset();  // it has no effect where the original was applied
     position_of_id.emplace(file->id.value, position);
   }
-  auto steps = pending_steps(files, {}, request);
-  if (!steps) return steps;
-  std::ranges::sort(*steps, {},
+  auto steps = SYZYGY_TRY(pending_steps(files, {}, request));
+  std::ranges::sort(steps, {},
                     [&](const migration::PlannedStep& step) { return position_of_id.at(step.step.id.value); });
   return steps;
 }
@@ -110,12 +106,11 @@ Result<migration::PlannedStep> single_step(migration::Migration migration, Direc
   migration.depends.reset();
   migration.baseline = false;
   const StepId id = migration.id;
-  auto plan = migration::make_plan({std::move(migration)}, applied, asked);
-  if (!plan) return std::unexpected(plan.error());
-  if (plan->steps.empty()) {
+  auto plan = SYZYGY_TRY(migration::make_plan({std::move(migration)}, applied, asked));
+  if (plan.steps.empty()) {
     return failure(ErrorCode::kFailedPrecondition, "DOWN_MISSING", "migration " + id.value + " cannot be reverted");
   }
-  return std::move(plan->steps.front());
+  return std::move(plan.steps.front());
 }
 
 }  // namespace syzygy::schema

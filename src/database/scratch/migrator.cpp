@@ -198,7 +198,7 @@ Result<void> Migrator::run_step(const migration::PlannedStep& step, const std::s
     if (!why_skipped) return migration_failure(step, i, why_skipped.error());
     if (!why_skipped->empty()) skipped_.push_back({&step, i, *why_skipped, may_change_schema(statement.text)});
     if (!after) continue;
-    if (auto looked = after(i); !looked) return looked;
+    SYZYGY_TRY(after(i));
   }
   if (session.in_transaction()) done = run_script(session, "commit", stop_);
   if (!done) return migration_failure(step, std::nullopt, done.error());
@@ -210,7 +210,7 @@ db::Sql<std::string> Migrator::run_statement(const std::string& text, const migr
   const auto run_directly = [&]() -> db::Sql<std::string> {
     db::RunOptions options;
     options.stop = stop_;
-    if (auto done = session.run(text, db::LongWait{options}); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(session.run(text, db::LongWait{options}));
     return "";
   };
   if (is_about_the_server(text)) return kReachesOutside;
@@ -240,8 +240,7 @@ db::Sql<bool> Migrator::run_with_substitutes(const std::string& text, const migr
   if (!lacks_an_object(result)) return result;
   // Only now: a statement may create a role itself, or test whether it exists.
   for (const std::string& role : roles_needed_by(text, analysis)) {
-    const auto created = run_script(session, create_role_call(role), stop_);
-    if (!created) return std::unexpected(created.error());
+    SYZYGY_TRY(run_script(session, create_role_call(role), stop_));
   }
   result = run_confined(session, text, stop_);
   if (!lacks_an_object(result)) return result;

@@ -35,12 +35,10 @@ std::unexpected<Error> unsuitable(const std::string& why) {
 // A role that exists is not ours to change, and may lack privileges that the migrations need.
 db::Sql<void> act_as(const std::string& user, ScratchDatabase& database) {
   if (user.empty()) return {};
-  const auto created = run_script(*database.session, create_role_call(user));
-  if (!created) return std::unexpected(created.error());
-  if (created->front().front() != "t") return {};
+  const auto created = SYZYGY_TRY(run_script(*database.session, create_role_call(user)));
+  if (created.front().front() != "t") return {};
   const std::string role = db::quoted_identifier(user);
-  const auto promoted = run_script(*database.session, "alter role " + role + " superuser");
-  if (!promoted) return std::unexpected(promoted.error());
+  SYZYGY_TRY(run_script(*database.session, "alter role " + role + " superuser"));
   database.reset_settings += "; set session authorization " + role;
   return {};
 }
@@ -59,7 +57,7 @@ db::Sql<db::Rows> run_script(db::PostgresSession& session, const std::string& sq
   options.stop = stop;
   const db::LongWait wait{options};
   db::Replies replies;
-  if (auto done = session.script(sql, replies, &wait); !done) return std::unexpected(std::move(done.error()));
+  SYZYGY_TRY(session.script(sql, replies, &wait));
   return replies.rows.empty() ? db::Rows{} : std::move(replies.rows.back());
 }
 
@@ -67,27 +65,22 @@ Scratch::Scratch(ScratchOptions options) : options_(std::move(options)) {}
 
 Result<Scratch> Scratch::open(ScratchOptions options) {
   Scratch scratch(std::move(options));
-  auto done = scratch.find_server();
-  if (done) done = scratch.connect(scratch.options_.quit);
-  if (done) done = scratch.check_server();
-  if (done) done = scratch.await_lock();
-  if (!done) return std::unexpected(done.error());
+  SYZYGY_TRY(scratch.find_server());
+  SYZYGY_TRY(scratch.connect(scratch.options_.quit));
+  SYZYGY_TRY(scratch.check_server());
+  SYZYGY_TRY(scratch.await_lock());
   return scratch;
 }
 
 Result<void> Scratch::find_server() {
   if (options_.url.empty()) {
-    auto server = TemporaryServer::start(options_.version, options_.quit);
-    if (!server) return std::unexpected(server.error());
-    server_ = std::move(*server);
+    server_ = SYZYGY_TRY(TemporaryServer::start(options_.version, options_.quit));
     address_ = server_->address();
   } else if (address::kind_of(options_.url) != address::Kind::kPostgres) {
     return failure(ErrorCode::kInvalidArgument, "SCRATCH_UNSUITABLE",
                    "--scratch is not a PostgreSQL URL. Use postgresql://user@host:5432/database");
   } else {
-    auto address = db::read_postgres_url(options_.url, db::PostgresAddress{}.timeout, "--scratch");
-    if (!address) return std::unexpected(address.error());
-    address_ = std::move(*address);
+    address_ = SYZYGY_TRY(db::read_postgres_url(options_.url, db::PostgresAddress{}.timeout, "--scratch"));
     address_.password_command = options_.password_command;
   }
   address_.settings.insert(address_.settings.begin(), options_.settings.begin(), options_.settings.end());
@@ -111,9 +104,7 @@ Result<void> Scratch::check_server() {
 Result<void> Scratch::connect(const std::stop_token& quit) {
   db::PostgresLimits limits;
   limits.quit = quit;
-  auto session = db::PostgresSession::open(address_, limits);
-  if (!session) return std::unexpected(session.error());
-  admin_ = std::move(*session);
+  admin_ = SYZYGY_TRY(db::PostgresSession::open(address_, limits));
   address_ = admin_->beside(address_);
   const auto set = run_script(*admin_, std::string(kWithoutTimeouts));
   if (!set) return scratch_failure("configure the session", set.error());
@@ -138,9 +129,8 @@ Result<void> Scratch::await_lock() {
   const db::Deadline deadline(kScratchWaitMax);
   Backoff delays(Duration{50}, Duration{1'000});
   for (bool first = true; !deadline.over(); first = false) {
-    const auto locked = try_lock();
-    if (!locked) return std::unexpected(locked.error());
-    if (*locked) return {};
+    const auto locked = SYZYGY_TRY(try_lock());
+    if (locked) return {};
     if (first) options_.warn("waiting for another verification on " + address_.place);
     if (!db::pause(delays.pause(db::chance()), options_.quit)) return stopped();
   }
@@ -151,10 +141,9 @@ Result<void> Scratch::await_lock() {
 
 Result<void> Scratch::drop_everything() {
   const auto drops = [&](const std::string& query) -> db::Sql<void> {
-    const auto commands = run_script(*admin_, query);
-    if (!commands) return std::unexpected(commands.error());
+    const auto commands = SYZYGY_TRY(run_script(*admin_, query));
     db::Sql<void> result;
-    for (const db::Row& command : *commands) {
+    for (const db::Row& command : commands) {
       if (const auto done = run_script(*admin_, command[0]); !done) result = std::unexpected(done.error());
     }
     return result;
@@ -184,10 +173,9 @@ void Scratch::remove() {
 
 Result<void> Scratch::remove_from_shared_server() {
   if (admin_->closed()) {
-    if (auto connected = connect({}); !connected) return connected;
-    const auto locked = try_lock();
-    if (!locked) return std::unexpected(locked.error());
-    if (!*locked) return {};  // the run that has the lock begins by removing everything
+    SYZYGY_TRY(connect({}));
+    const auto locked = SYZYGY_TRY(try_lock());
+    if (!locked) return {};  // the run that has the lock begins by removing everything
   }
   return drop_everything();
 }
@@ -199,7 +187,7 @@ bool Scratch::migrate_as(const std::string& role) {
 }
 
 Result<ScratchDatabase> Scratch::create_database() {
-  if (auto dropped = drop_everything(); !dropped) return std::unexpected(dropped.error());
+  SYZYGY_TRY(drop_everything());
   if (options_.quit.stop_requested()) return stopped();
   const std::string name = std::string(kDatabasePrefix) + db::random_hex(kDatabaseDigits);
   const auto created = run_script(*admin_, "create database " + name + " template template0");
@@ -210,9 +198,8 @@ Result<ScratchDatabase> Scratch::create_database() {
   address.keywords.emplace_back("dbname", name);
   db::PostgresLimits limits;
   limits.quit = options_.quit;
-  auto session = db::PostgresSession::open(address, limits);
-  if (!session) return std::unexpected(session.error());
-  ScratchDatabase database = configured(std::move(*session));
+  auto session = SYZYGY_TRY(db::PostgresSession::open(address, limits));
+  ScratchDatabase database = configured(std::move(session));
   database.has_own_server = server_ != nullptr;
   database.address = std::move(address);
 

@@ -92,14 +92,13 @@ std::string create_role_call(std::string_view role) {
 
 db::Sql<bool> run_confined(db::PostgresSession& session, std::string_view statement, const std::stop_token& stop) {
   const bool nested = session.in_transaction();
-  const auto state = run_script(session, std::string(nested ? "savepoint syzygy_guard" : "begin") +
-                                             "; select * from syzygy_verify_server_state()");
-  if (!state) return std::unexpected(state.error());
+  const auto state = SYZYGY_TRY(run_script(session, std::string(nested ? "savepoint syzygy_guard" : "begin") +
+                                                        "; select * from syzygy_verify_server_state()"));
 
   db::RunOptions options;
   options.stop = stop;
   const auto done = session.run(statement, db::LongWait{options});
-  const db::Sql<db::Rows> verdict = done ? session.one("select syzygy_verify_confined($1, $2, $3, $4)", state->front())
+  const db::Sql<db::Rows> verdict = done ? session.one("select syzygy_verify_confined($1, $2, $3, $4)", state.front())
                                          : std::unexpected(done.error());
   const bool confined = verdict && verdict->front().front() == "t";
 

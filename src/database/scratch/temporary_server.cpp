@@ -76,17 +76,16 @@ std::unexpected<Error> stopped() { return failure(ErrorCode::kCancelled, "STOPPE
 
 Result<std::unique_ptr<TemporaryServer>> TemporaryServer::start(const WantedVersion& version,
                                                                 const std::stop_token& quit) {
-  const auto installation = choose_installation(version);
-  if (!installation) return std::unexpected(installation.error());
+  const auto installation = SYZYGY_TRY(choose_installation(version));
   std::unique_ptr<TemporaryServer> server(new TemporaryServer);
-  if (auto created = server->create_directory(); !created) return std::unexpected(created.error());
+  SYZYGY_TRY(server->create_directory());
   const std::string data = server->data().string();
-  auto done = server->run({(installation->bin / "initdb").string(), "--pgdata", data, "--username", kSuperuser,
+  auto done = server->run({(installation.bin / "initdb").string(), "--pgdata", data, "--username", kSuperuser,
                            "--auth=trust", "--encoding=UTF8", "--locale=C", "--no-sync"},
                           false, quit);
   // One migration may create thousands of tables, and holds a lock on each.
   if (done) {
-    done = server->run({(installation->bin / "postgres").string(), "-D", data, "-k", data, "-p", kPort,
+    done = server->run({(installation.bin / "postgres").string(), "-D", data, "-k", data, "-p", kPort,
                         "--listen_addresses=", "--fsync=off", "--full_page_writes=off", "--shared_buffers=32MB",
                         "--dynamic_shared_memory_type=mmap", "--max_locks_per_transaction=1024", "--jit=off"},
                        true, quit);
@@ -104,9 +103,7 @@ Result<void> TemporaryServer::create_directory() {
   }
   const std::filesystem::path parent = TemporaryDirectory::default_parent();
   const bool usable = can_hold_socket(parent.string()) && (!account_ || is_open_to_others(parent));
-  auto directory = TemporaryDirectory::create(usable ? parent : "/tmp");
-  if (!directory) return std::unexpected(directory.error());
-  directory_ = std::move(*directory);
+  directory_ = SYZYGY_TRY(TemporaryDirectory::create(usable ? parent : "/tmp"));
   if (::mkdir(data().c_str(), 0700) != 0 ||
       (account_ && (::chown(data().c_str(), account_->user, account_->group) != 0 ||
                     ::chmod(directory_->path().c_str(), 0711) != 0))) {

@@ -54,14 +54,13 @@ Result<std::vector<std::string>> ids_up_to(const std::vector<migration::Migratio
 
 Result<migration::PlannedStep> read_dump(std::string text, const std::string& path) {
   blank_restrict_commands(text);
-  auto statements = migration::split_statements(migration::Dialect::kPostgres, text, path);
-  if (!statements) return std::unexpected(statements.error());
+  auto statements = SYZYGY_TRY(migration::split_statements(migration::Dialect::kPostgres, text, path));
   migration::PlannedStep dump;
   dump.step.atomic = false;
   dump.file = path;
-  for (migration::Analysis& analysis : migration::analyze_statements(migration::Dialect::kPostgres, *statements))
+  for (migration::Analysis& analysis : migration::analyze_statements(migration::Dialect::kPostgres, statements))
     dump.analyses.push_back(std::move(analysis));
-  dump.statements = std::move(*statements);
+  dump.statements = std::move(statements);
   return dump;
 }
 
@@ -104,9 +103,8 @@ Result<Steps> choose_steps(std::vector<migration::Migration> directory, const st
     steps.applied = std::move(plan->steps);
   }
 
-  auto plan = migration::make_plan(directory, history, asked);
-  if (!plan) return std::unexpected(plan.error());
-  steps.pending = std::move(plan->steps);
+  auto plan = SYZYGY_TRY(migration::make_plan(directory, history, asked));
+  steps.pending = std::move(plan.steps);
   asked.stage = PlanStage::kPreDeploy;
   if (const auto first = migration::make_plan(directory, history, asked)) {
     std::set<std::string> ids;

@@ -101,9 +101,7 @@ class Verifier {
   Result<void> build_current_schema() {
     migrator_.reset();
     database_ = {};
-    auto database = scratch_.create_database();
-    if (!database) return std::unexpected(database.error());
-    database_ = std::move(*database);
+    database_ = SYZYGY_TRY(scratch_.create_database());
     migrator_.emplace(database_, stop_);
     Result<void> done;
     if (steps_.dump)
@@ -185,9 +183,7 @@ class Verifier {
   }
 
   Result<void> check_phase(Phase phase) {
-    for (const migration::PlannedStep& step : phase) {
-      if (auto applied = apply_pending(step); !applied) return applied;
-    }
+    for (const migration::PlannedStep& step : phase) SYZYGY_TRY(apply_pending(step));
     const auto last = last_statement(phase);
     if (last.second == 0) return {};
     using Key = std::tuple<Problem::Kind, std::string, std::uint32_t, std::string, std::set<std::string>>;
@@ -215,7 +211,7 @@ class Verifier {
       if (!symptom.culprit) open.push_back(&symptom);
     }
     if (open.empty()) return {};
-    if (auto built = build_current_schema(); !built) return built;
+    SYZYGY_TRY(build_current_schema());
     const migration::PlannedStep* const end = open.back()->phase.data() + open.back()->phase.size();
     for (const migration::PlannedStep& step : Phase(steps_.pending.data(), end)) {
       auto done = apply_pending(step, [&](std::size_t index) {
@@ -293,10 +289,9 @@ Result<Verification> verify_on(scratch::Scratch& scratch, const Steps& steps, co
 
 Result<Verification> verify_workload(const Steps& steps, const workload::Workload& workload,
                                      const scratch::ScratchOptions& options) {
-  auto scratch = scratch::Scratch::open(options);
-  if (!scratch) return std::unexpected(scratch.error());
-  auto verification = verify_on(*scratch, steps, workload, options.quit);
-  scratch->remove();
+  auto scratch = SYZYGY_TRY(scratch::Scratch::open(options));
+  auto verification = verify_on(scratch, steps, workload, options.quit);
+  scratch.remove();
   return verification;
 }
 

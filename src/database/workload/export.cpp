@@ -59,14 +59,12 @@ Result<void> add_server(ServerStatistics& server, const StatisticsReading& readi
   for (const auto& [key, entry] : reading.entries) {
     if (entry.top_level) keys.push_back(key);
   }
-  const auto texts = server.texts(keys);
-  if (!texts) return std::unexpected(texts.error());
-  const auto system = read_system_names(server.driver());
-  if (!system) return std::unexpected(system.error());
+  const auto texts = SYZYGY_TRY(server.texts(keys));
+  const auto system = SYZYGY_TRY(read_system_names(server.driver()));
   add_period(reading, workload);
-  workload.withheld += keys.size() - std::min(keys.size(), texts->size());
-  for (const auto& [key, text] : *texts) {
-    if (!is_of_application(text, *system)) continue;
+  workload.withheld += keys.size() - std::min(keys.size(), texts.size());
+  for (const auto& [key, text] : texts) {
+    if (!is_of_application(text, system)) continue;
     Scrubbed scrubbed = scrub(text, Strings::kUnknown);
     if (scrubbed.kind == Scrubbed::Kind::kQuery) {
       const StatementEntry& entry = reading.entries.at(key);
@@ -85,26 +83,22 @@ Result<void> add_server(ServerStatistics& server, const StatisticsReading& readi
 }  // namespace
 
 Result<ExportedWorkload> export_workload(const std::string& url, const db::TargetOptions& options) {
-  auto servers = ServerStatistics::open(url, options);
-  if (!servers) return std::unexpected(servers.error());
+  auto servers = SYZYGY_TRY(ServerStatistics::open(url, options));
   ExportedWorkload exported;
   CallsByStatement calls;
   std::map<std::string, StatisticsReading> by_instance;
   std::vector<const StatisticsReading*> readings;
-  for (ServerStatistics& server : *servers) {
-    auto reading = server.read();
-    if (!reading) return std::unexpected(reading.error());
-    const auto [stored, added] = by_instance.try_emplace(reading->instance, *reading);
+  for (ServerStatistics& server : servers) {
+    auto reading = SYZYGY_TRY(server.read());
+    const auto [stored, added] = by_instance.try_emplace(reading.instance, reading);
     if (!added) continue;  // two URLs of one server
     readings.push_back(&stored->second);
-    if (auto done = add_server(server, *reading, calls, exported.workload); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(add_server(server, reading, calls, exported.workload));
   }
   exported.workload.server_version = readings.front()->server_version;
   exported.workload.extension_schema = readings.front()->schema;
   for (auto& [key, statement] : calls) exported.workload.statements.push_back(std::move(statement));
-  if (auto added = add_search_paths(servers->front().driver(), exported.workload); !added) {
-    return std::unexpected(added.error());
-  }
+  SYZYGY_TRY(add_search_paths(servers.front().driver(), exported.workload));
   exported.unnamed_replicas = unnamed_replicas(readings);
   return exported;
 }

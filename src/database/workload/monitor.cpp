@@ -12,10 +12,9 @@ Result<std::unique_ptr<UsageMonitor>> UsageMonitor::start(const std::string& url
   std::stop_source stop;
   const std::stop_callback quits(options.quit, [&stop] { stop.request_stop(); });
   options.quit = stop.get_token();
-  auto servers = ServerStatistics::open(url, options);
-  if (!servers) return std::unexpected(servers.error());
-  if (auto reading = servers->front().read(); !reading) return std::unexpected(reading.error());
-  return std::make_unique<UsageMonitor>(std::move(*servers), window, stop);
+  auto servers = SYZYGY_TRY(ServerStatistics::open(url, options));
+  SYZYGY_TRY(servers.front().read());
+  return std::make_unique<UsageMonitor>(std::move(servers), window, stop);
 }
 
 UsageMonitor::UsageMonitor(std::vector<ServerStatistics> servers, Duration window, std::stop_source stop)

@@ -40,20 +40,18 @@ UsageSampler::UsageSampler(std::vector<ServerStatistics> servers) {
 }
 
 Result<StatisticsReading> UsageSampler::read(Server& server) {
-  auto reading = server.statistics.read();
-  if (!reading) return reading;
-  std::erase_if(server.texts, [&](const auto& known) { return !reading->entries.contains(known.first); });
+  auto reading = SYZYGY_TRY(server.statistics.read());
+  std::erase_if(server.texts, [&](const auto& known) { return !reading.entries.contains(known.first); });
   std::vector<std::string> added;
-  for (const auto& [key, entry] : reading->entries) {
+  for (const auto& [key, entry] : reading.entries) {
     // An entry whose count has fallen was removed and created again, with the text of its next call.
     const auto known = server.texts.find(key);
     if (known == server.texts.end() || entry.calls < known->second.calls) added.push_back(key);
   }
-  const auto texts = server.statistics.texts(added);
-  if (!texts) return std::unexpected(texts.error());
+  const auto texts = SYZYGY_TRY(server.statistics.texts(added));
   for (const std::string& key : added) {
     Text& known = server.texts[key];
-    if (const auto text = texts->find(key); text != texts->end()) {
+    if (const auto text = texts.find(key); text != texts.end()) {
       known = {.label = scrubbed_label(text->second),
                .shape = shape_of(text->second),
                .mentions = mentions_of(text->second),
@@ -62,13 +60,13 @@ Result<StatisticsReading> UsageSampler::read(Server& server) {
                .was_counted = known.was_counted};
     }
   }
-  for (const auto& [key, entry] : reading->entries) {
+  for (const auto& [key, entry] : reading.entries) {
     Text& known = server.texts[key];
     known.called = std::exchange(known.stamp, entry.stamp) != entry.stamp && server.read_at;
     known.calls = entry.calls;
     known.recorded = std::max(known.recorded, entry.since);
   }
-  server.read_at = reading->at;
+  server.read_at = reading.at;
   return reading;
 }
 

@@ -151,15 +151,14 @@ Result<std::vector<ServerStatistics>> ServerStatistics::open(const std::string& 
   urls.insert(urls.begin(), url);
   std::vector<ServerStatistics> servers;
   for (const std::string& each : urls) {
-    auto db = db::postgres_driver(each, options);
-    if (!db) return std::unexpected(db.error());
-    servers.push_back(ServerStatistics(std::move(*db)));
+    auto db = SYZYGY_TRY(db::postgres_driver(each, options));
+    servers.push_back(ServerStatistics(std::move(db)));
   }
   return servers;
 }
 
 Result<void> ServerStatistics::check_setup(StatisticsReading& reading) {
-  if (auto connected = db_->connect(); !connected) return connected;
+  SYZYGY_TRY(db_->connect());
   const auto rows = db_->query(kSetupQuery);
   if (!rows) return statistics_error(rows.error(), *db_);
   const ServerSetup setup(rows->front());
@@ -179,7 +178,7 @@ Result<void> ServerStatistics::check_setup(StatisticsReading& reading) {
 
 Result<StatisticsReading> ServerStatistics::read() {
   StatisticsReading reading;
-  if (auto checked = check_setup(reading); !checked) return std::unexpected(checked.error());
+  SYZYGY_TRY(check_setup(reading));
   // Sessions come before entries, so that a statement that ends in between is in one of them.
   auto results = db_->query_all(
       {{kSessionsQuery, {last_read_}},

@@ -97,9 +97,8 @@ Result<void> check_later_migrations(const std::vector<Migration>& migrations, co
     const Migration* later = order.find(row.id);
     std::string why = planning::is_repeatable(row.id) ? "" : "this directory does not have it";
     if (later != nullptr) {
-      const auto up = planning::read_script(request, later->up);
-      if (!up) return std::unexpected(up.error());
-      why = why_in_order(file_footprint_of(request.dialect, up->statements, up->analyses, {}), removed);
+      const auto up = SYZYGY_TRY(planning::read_script(request, later->up));
+      why = why_in_order(file_footprint_of(request.dialect, up.statements, up.analyses, {}), removed);
     }
     if (why.empty()) continue;
     return cannot_abandon(abandoned, abandoned.id,
@@ -112,11 +111,10 @@ Result<void> check_later_migrations(const std::vector<Migration>& migrations, co
 
 // A validation reads a whole table and commits by itself, so it runs before the transaction that takes the locks.
 Result<Script> script_of_undo(Dialect dialect, const std::string& sql, const std::string& path) {
-  const auto statements = split_statements(dialect, sql, path);
-  if (!statements) return std::unexpected(statements.error());
+  const auto statements = SYZYGY_TRY(split_statements(dialect, sql, path));
   std::string validations;
   std::string changes;
-  for (const Statement& statement : *statements) {
+  for (const Statement& statement : statements) {
     const auto validation = read_validation(statement.text);
     if (validation) {  // its own failure would count as an unknown outcome
       validations +=
@@ -156,9 +154,8 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
                            : " is completely applied. Undo it in a new migration, or revert it with --revert-to"),
         {{"id", migration->id.value}});
   }
-  const auto undo = undo_of_steps(*migration, steps, abandonment, request.command_flags);
-  if (!undo) return std::unexpected(undo.error());
-  if (!abandonment.by_hand && !abandonment.ignore_gate && may_be_needed(migrations, steps, *undo)) {
+  const auto undo = SYZYGY_TRY(undo_of_steps(*migration, steps, abandonment, request.command_flags));
+  if (!abandonment.by_hand && !abandonment.ignore_gate && may_be_needed(migrations, steps, undo)) {
     return planning::refuse(
         "ABANDON_IN_USE",
         "the pre-deploy steps of migration " + migration->id.value +
@@ -168,15 +165,14 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
             suggest(suggested::kAbandon, request.command_flags, {migration->id.value, "--ignore-gate"}),
         {{"id", migration->id.value}});
   }
-  const auto script = script_of_undo(request.dialect, undo->sql, "the undo of " + original_of(*migration).up.path);
-  auto read = script ? planning::read_script(request, *script) : std::unexpected(script.error());
-  if (!read) return std::unexpected(read.error());
-  if (auto unused = check_later_migrations(migrations, applied, *migration, *read, request); !unused)
-    return std::unexpected(unused.error());
+  const auto script =
+      SYZYGY_TRY(script_of_undo(request.dialect, undo.sql, "the undo of " + original_of(*migration).up.path));
+  auto read = SYZYGY_TRY(planning::read_script(request, script));
+  SYZYGY_TRY(check_later_migrations(migrations, applied, *migration, read, request));
   MigrationPlan plan;
   plan.plan.target = request.target;
-  plan.steps.push_back(planning::planned(original_of(*migration), steps.front().id, Direction::kDown, *script,
-                                         std::move(*read), {Stage::kPreDeploy, StageSource::kInverse, "abandoned"},
+  plan.steps.push_back(planning::planned(original_of(*migration), steps.front().id, Direction::kDown, script,
+                                         std::move(read), {Stage::kPreDeploy, StageSource::kInverse, "abandoned"},
                                          PlanStage::kAll));
   plan.plan.steps.push_back(plan.steps.front().step);
   return plan;

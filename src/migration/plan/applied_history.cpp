@@ -146,7 +146,7 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
   if (request_.allow_out_of_order || decision.source == StageSource::kNoStatements) return {};
   // A branch cannot know which of the later merged migrations are applied.
   if (request_.for_author ? is_amended(migration.up) : is_withdrawn(migration.up)) return {};
-  if (auto visible = check_visible_to_gate(migration, decision); !visible) return visible;
+  SYZYGY_TRY(check_visible_to_gate(migration, decision));
   const StepId& id = migration.id;
   if (migration.any_order || incomplete_.contains(id)) return {};
   const AppliedStep* highest_step = nullptr;

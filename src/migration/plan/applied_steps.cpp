@@ -126,8 +126,7 @@ Result<void> check_steps(const std::vector<Migration>& migrations, const std::ve
     if (migration == nullptr) continue;
     const bool half_finished = whole.half_finished.contains(migration->id);
     const bool is_last = last_rows.at(migration->id) == &row;
-    if (auto same = check_applied_step(row, is_last, *migration, order.find(row.id), half_finished, flags); !same)
-      return same;
+    SYZYGY_TRY(check_applied_step(row, is_last, *migration, order.find(row.id), half_finished, flags));
   }
   std::set<StepId, IdOrder> begun;
   for (const AppliedStep& row : whole.applied) begun.insert(row.id);

@@ -29,9 +29,8 @@ class ForwardPlanner {
 
   Result<void> plan(const std::vector<AppliedStep>& applied) {
     note_backfills(applied);
-    const auto count = count_in_range();
-    if (!count) return std::unexpected(count.error());
-    auto placed = place_first(*count);
+    const auto count = SYZYGY_TRY(count_in_range());
+    auto placed = place_first(count);
     result_.plan.stage = stage_;
     return placed;
   }
@@ -92,12 +91,11 @@ class ForwardPlanner {
     all.reserve(count);
     for (const Migration& migration : std::span(migrations_).first(count)) {
       if (history_.contains(migration.id) || stages.is_replaced(migration)) continue;
-      auto read = read_script(request_, migration.up);
-      if (!read) return std::unexpected(read.error());
-      if (auto sound = check_script(request_, migration.up, *read); !sound) return sound;
-      if (auto its_own = history_.check_number(migration, *read); !its_own) return its_own;
-      StageDecision decision = stages.decide(migration, *read);
-      all.emplace_back(Pending{&migration, std::move(*read), std::move(decision), stage_});
+      auto read = SYZYGY_TRY(read_script(request_, migration.up));
+      SYZYGY_TRY(check_script(request_, migration.up, read));
+      SYZYGY_TRY(history_.check_number(migration, read));
+      StageDecision decision = stages.decide(migration, read);
+      all.emplace_back(Pending{&migration, std::move(read), std::move(decision), stage_});
     }
     result_.first_deployment_reason = why_first(all);
     if (stage_ == PlanStage::kPreDeploy && !result_.first_deployment_reason.empty()) include_both_stages(all);
@@ -106,7 +104,7 @@ class ForwardPlanner {
     std::optional<Error> refused;                     // the first dependency on a deferred migration
     for (Pending& pending : all) {
       const Migration& migration = *pending.migration;
-      if (auto ordered = history_.check_order(migration, pending.decision); !ordered) return ordered;
+      SYZYGY_TRY(history_.check_order(migration, pending.decision));
       const bool open = pending.stage != PlanStage::kAll && pending.decision.question;
       if (open) question.about.push_back({&migration, &pending.decision});
       if (!open) {
@@ -371,7 +369,7 @@ class ForwardPlanner {
         return {};
       }
     } else if (!wanted(pending.stage, pending.decision)) {
-      if (auto closed = check_access(pending, true); !closed) return closed;
+      SYZYGY_TRY(check_access(pending, true));
       hold_back(pending, std::string(to_string(pending.decision.stage)) + ", " + pending.decision.why);
       return {};
     } else if (obstacle) {
@@ -390,7 +388,7 @@ class ForwardPlanner {
                      {"depends_on_file", by.migration->up.path}});
     }
     if (waits_for_backfill(pending, wide_footprint)) return {};
-    if (auto closed = check_access(pending, false); !closed) return closed;
+    SYZYGY_TRY(check_access(pending, false));
     PlannedStep& step = result_.steps.emplace_back(planned(migration, migration.id, Direction::kUp, migration.up,
                                                            std::move(pending.read), pending.decision, stage_));
     step.overtakes = !result_.held_back.empty();

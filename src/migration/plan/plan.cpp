@@ -68,9 +68,9 @@ Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const 
     return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID",
                    "--to and --revert-to cannot be used together; pass only one");
   }
-  if (auto same = check_steps(migrations, applied, request.command_flags); !same) return std::unexpected(same.error());
+  SYZYGY_TRY(check_steps(migrations, applied, request.command_flags));
   const planning::AppliedHistory history(migrations, applied, request);
-  if (auto same = history.check_unchanged(); !same) return std::unexpected(same.error());
+  SYZYGY_TRY(history.check_unchanged());
   MigrationPlan result = without_steps(migrations, history, request);
   const auto done = request.revert_to ? plan_revert_as_written(migrations, applied, request, result)
                                       : planning::plan_forwards(migrations, applied, history, request, result);
@@ -78,7 +78,7 @@ Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const 
   if (!done) return std::unexpected(done.error());
   for (const PlannedStep& planned : result.steps) result.plan.steps.push_back(planned.step);
   if (result.plan.steps.empty()) return result;
-  if (auto checked = check_plan(result.plan); !checked) return std::unexpected(checked.error());
+  SYZYGY_TRY(check_plan(result.plan));
   return result;
 }
 

@@ -70,20 +70,17 @@ Result<void> check_syntax(const PlanRequest& request, const Script& script, cons
 
 Result<Read> read_script(const PlanRequest& request, const Script& script) {
   const Dialect dialect = request.dialect;
-  auto statements = statements_to_run(dialect, script);
-  if (!statements) return std::unexpected(statements.error());
-  Read read{
-      read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};
+  auto statements = SYZYGY_TRY(statements_to_run(dialect, script));
+  Read read{read_statements(dialect, std::move(statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};
   if (request.quit.stop_requested()) return stopped();
-  auto mode = script.captured.tool_reason ? TransactionMode{.atomic = false}
-                                          : transaction_mode(dialect, script, read.statements, read.analyses);
-  if (!mode) return std::unexpected(mode.error());
-  read.mode = *mode;
+  read.mode =
+      SYZYGY_TRY(script.captured.tool_reason ? TransactionMode{.atomic = false}
+                                             : transaction_mode(dialect, script, read.statements, read.analyses));
   return read;
 }
 
 Result<void> check_script(const PlanRequest& request, const Script& script, const Read& read) {
-  if (auto visible = check_characters(request, script, read); !visible) return visible;
+  SYZYGY_TRY(check_characters(request, script, read));
   return check_syntax(request, script, read);
 }
 

@@ -35,9 +35,7 @@ class RevertPlanner {
       reverted.insert(std::ranges::partition_point(reverted, is_earlier), &step);
     }
     Left left;
-    for (const AppliedStep* step : std::views::reverse(reverted)) {
-      if (auto done = revert(*step, left); !done) return done;
-    }
+    for (const AppliedStep* step : std::views::reverse(reverted)) SYZYGY_TRY(revert(*step, left));
     return {};
   }
 
@@ -54,8 +52,7 @@ class RevertPlanner {
                            "reverts a migration applied as " + std::string(to_string(*applied.stage))};
     }
     // It was adopted from another tool or applied without stages, so infer the stage now.
-    auto up = read_script(request_, migration.up);
-    if (!up) return std::unexpected(up.error());
+    SYZYGY_TRY(read_script(request_, migration.up));
     const StageDecision& decision = stages_.decision_of(migration);
     if (decision.question) {
       if (request_.stage == PlanStage::kAll) return decision;
@@ -86,9 +83,8 @@ class RevertPlanner {
   // The footprint of its up migration. Only a single-stage plan can leave migrations applied.
   Result<Footprint> touched_by(const Migration& migration) const {
     if (request_.stage == PlanStage::kAll) return Footprint{};
-    auto up = read_script(request_, migration.up);
-    if (!up) return std::unexpected(up.error());
-    return footprint_of(request_.dialect, up->statements, up->analyses, {});
+    auto up = SYZYGY_TRY(read_script(request_, migration.up));
+    return footprint_of(request_.dialect, up.statements, up.analyses, {});
   }
 
   // The down migration was written for a table in which every row was changed, so it does not run.
@@ -133,31 +129,28 @@ class RevertPlanner {
       down.path = migration.up.path;  // an empty migration needs no down migration
       down.content = sha256_hex("");
     }
-    auto read = read_script(request_, down);
-    if (!read) return std::unexpected(read.error());
-    auto decision = revert_stage(migration, applied, down, *read);
-    if (!decision) return std::unexpected(decision.error());
+    auto read = SYZYGY_TRY(read_script(request_, down));
+    auto decision = SYZYGY_TRY(revert_stage(migration, applied, down, read));
 
-    const auto footprint = touched_by(migration);
-    if (!footprint) return std::unexpected(footprint.error());
-    const Migration* child = child_in(left, migration, *footprint);
+    const auto footprint = SYZYGY_TRY(touched_by(migration));
+    const Migration* child = child_in(left, migration, footprint);
     const auto leave = [&](std::string why) {
-      if (!migration.depends) left.touched.add(left.migrations.size(), *footprint);
+      if (!migration.depends) left.touched.add(left.migrations.size(), footprint);
       left.migrations.push_back(&migration);
-      result_.held_back.push_back({migration.id, down.path, *decision, std::move(why)});
+      result_.held_back.push_back({migration.id, down.path, decision, std::move(why)});
     };
-    if (decision->source == StageSource::kNoStatements) {
+    if (decision.source == StageSource::kNoStatements) {
       if (child != nullptr) {
         leave("has no statements, and " + child->id.value + ", which stays applied, depends on it");
         return {};
       }
-    } else if (!wanted(request_.stage, *decision)) {
-      leave(std::string(to_string(decision->stage)) + ", " + decision->why);
+    } else if (!wanted(request_.stage, decision)) {
+      leave(std::string(to_string(decision.stage)) + ", " + decision.why);
       return {};
     } else if (child != nullptr) {
       const auto held = std::ranges::find(result_.held_back, child->id, &HeldBack::id);
       return refuse("REVERT_LEAVES_CHILD",
-                    "reverting migration " + named(migration.id, *decision) + " would leave its dependent " +
+                    "reverting migration " + named(migration.id, decision) + " would leave its dependent " +
                         named(child->id, held->decision) + " applied, because " + flag_of(request_.stage) +
                         " does not revert that one. Revert without " + flag_of(request_.stage) +
                         ", or change the stage of either revert with -- syzygy:stage in its down migration, or, if " +
@@ -167,7 +160,7 @@ class RevertPlanner {
     }
     // Use the id as the history spells it, which may differ from the directory's spelling.
     PlannedStep& step = result_.steps.emplace_back(
-        planned(migration, applied.id, Direction::kDown, down, std::move(*read), std::move(*decision), request_.stage));
+        planned(migration, applied.id, Direction::kDown, down, std::move(read), std::move(decision), request_.stage));
     if (step.backfill) step.backfill->background = false;  // the earlier down migrations must not overtake it
     return history_.check_backfill_edit(step);
   }

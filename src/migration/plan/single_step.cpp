@@ -33,17 +33,16 @@ Result<MigrationPlan> plan_only_up(const std::vector<Migration>& migrations, con
   PlanRequest up = without_range(request);
   up.to = migration.id;
   up.allow_out_of_order = true;
-  auto plan = make_plan(migrations, applied, up);
-  if (!plan) return plan;
-  std::erase_if(plan->steps, [&](const PlannedStep& step) { return !belongs_to(step.step.id, migration.id); });
-  if (plan->steps.empty()) {
+  auto plan = SYZYGY_TRY(make_plan(migrations, applied, up));
+  std::erase_if(plan.steps, [&](const PlannedStep& step) { return !belongs_to(step.step.id, migration.id); });
+  if (plan.steps.empty()) {
     return failure(ErrorCode::kFailedPrecondition, "PLAN_INVALID",
                    migration.up.path + ": migration " + migration.id.value +
                        " would not run in this database, because a baseline replaces it or it is a baseline that is "
                        "not needed; make the change in a new migration");
   }
-  plan->plan.steps.clear();
-  for (const PlannedStep& step : plan->steps) plan->plan.steps.push_back(step.step);
+  plan.plan.steps.clear();
+  for (const PlannedStep& step : plan.steps) plan.plan.steps.push_back(step.step);
   return plan;
 }
 
@@ -118,9 +117,8 @@ Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, s
   if (!revert && revert.error().reason != "DOWN_MISSING") return revert;
   // The second half is planned before the first runs, so that a mistake in the file reverts nothing.
   std::erase_if(applied, [&](const AppliedStep& step) { return belongs_to(step.id, last->id); });
-  auto again = plan_only_up(migrations, applied, *last, request);
-  if (!again) return again;
-  if (!revert || (has_effects && revert->steps.back().statements.empty() && !again->steps.front().statements.empty())) {
+  auto again = SYZYGY_TRY(plan_only_up(migrations, applied, *last, request));
+  if (!revert || (has_effects && revert->steps.back().statements.empty() && !again.steps.front().statements.empty())) {
     return failure(ErrorCode::kFailedPrecondition, "DOWN_MISSING",
                    original_of(*last).up.path + ": migration " + last->id.value +
                        " has no down migration, so it cannot be redone. Write the statements that undo it in the "
@@ -128,7 +126,7 @@ Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, s
                        "the change in a new migration",
                    {{"id", last->id.value}, {"file", last->up.path}});
   }
-  for (PlannedStep& step : again->steps) {
+  for (PlannedStep& step : again.steps) {
     revert->plan.steps.push_back(step.step);
     revert->steps.push_back(std::move(step));
   }

@@ -36,11 +36,10 @@ Result<std::string> Rewriter::guard_for(const Preconditions& preconditions, cons
                         ". Replace the function with one that names the columns, above this statement");
     }
   }
-  auto tolerated = tolerate_triggers(preconditions, what);
-  if (!tolerated) return std::unexpected(tolerated.error());
-  if (auto checked = check_publications(preconditions, what); !checked) return std::unexpected(checked.error());
-  tolerated->publications = options_.allow_published;
-  return guard_sql(preconditions, *tolerated);
+  auto tolerated = SYZYGY_TRY(tolerate_triggers(preconditions, what));
+  SYZYGY_TRY(check_publications(preconditions, what));
+  tolerated.publications = options_.allow_published;
+  return guard_sql(preconditions, tolerated);
 }
 
 const Attachments& Rewriter::initial_attachments() {

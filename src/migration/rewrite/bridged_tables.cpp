@@ -124,7 +124,7 @@ Result<void> check_bridged_tables(const SplitDraft& draft) {
       if (changes_bridged_table(draft, draft.pieces[i], bridge))
         return refuse_during_bridge(draft, draft.pieces[i], bridge);
     }
-    if (auto later = may_follow ? Result<void>{} : check_later_functions(draft, bridge); !later) return later;
+    if (!may_follow) SYZYGY_TRY(check_later_functions(draft, bridge));
   }
   return {};
 }

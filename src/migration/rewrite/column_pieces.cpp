@@ -201,11 +201,11 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
   if (!added) return not_taken_apart();
   const std::string table = table_of(action);
   const std::string column = sql_name(action.part);
-  auto guard = guard_for({.table = action.object, .table_sql = table, .column = action.part},
-                         "adds " + described(action) + " with a default that needs a backfill",
-                         "Add the column without a default, SET DEFAULT, and fill the existing rows yourself");
-  if (!guard) return std::unexpected(guard.error());
-  Pieces pieces{principal(pre(0, guarded_block(*guard, *added))),
+  auto guard =
+      SYZYGY_TRY(guard_for({.table = action.object, .table_sql = table, .column = action.part},
+                           "adds " + described(action) + " with a default that needs a backfill",
+                           "Add the column without a default, SET DEFAULT, and fill the existing rows yourself"));
+  Pieces pieces{principal(pre(0, guarded_block(guard, *added))),
                 pre(0, alter_column(action) + " SET DEFAULT " + expression),
                 backfill_piece(action, action.part,
                                {table, column + " = " + expression, column + " IS NULL", Filled::kByNobody})};

@@ -144,9 +144,8 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
                                     .column = name,
                                     .conversion = conversion,
                                     .helper = helper};
-  auto guard = guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
-                         "Pass --stage post_deploy to fill the column only after the deployment");
-  if (!guard) return std::unexpected(guard.error());
+  auto guard = SYZYGY_TRY(guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
+                                    "Pass --stage post_deploy to fill the column only after the deployment"));
 
   Derivation derivation{.column = sql_name(name),
                         .state = sql_name(helper),
@@ -202,7 +201,7 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
       guarded_block(drop_guard_sql(preconditions, helper, constraint_name(action, name, "verify")),
                     (proves_not_null ? alter + " SET NOT NULL;\n" : "") + bridge.remove());
 
-  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, finish);
+  Pieces pieces = bridge_pieces(action, preconditions, guard, bridge, verification, finish);
   pieces.front().purpose = column_purpose("compute", "compute {} on every write", action.object, name);
   pieces[kBackfillPiece].acts_as = analysis_of(action);  // later statements may read the filled column
   Piece& last = pieces.back();

@@ -9,9 +9,7 @@ namespace syzygy::migration {
 
 Result<Half> read_half(Dialect dialect, const Script& script) {
   Half half;
-  auto statements = statements_of(dialect, script);
-  if (!statements) return std::unexpected(statements.error());
-  half.statements = std::move(*statements);
+  half.statements = SYZYGY_TRY(statements_of(dialect, script));
   for (const Statement& statement : half.statements)
     half.analyses.push_back(analyze_statement(dialect, statement.text));
   auto mode = transaction_mode(dialect, script, half.statements, half.analyses);

@@ -371,9 +371,7 @@ Result<void> check_cleanups(const SplitDraft& draft) {
 }
 
 Result<void> first_refusal(const SplitDraft& draft, std::initializer_list<Result<void> (*)(const SplitDraft&)> checks) {
-  for (const auto check : checks) {
-    if (auto passed = check(draft); !passed) return passed;
-  }
+  for (const auto check : checks) SYZYGY_TRY(check(draft));
   return {};
 }
 

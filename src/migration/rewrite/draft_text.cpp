@@ -192,21 +192,20 @@ std::optional<std::size_t> file_undone_by(const SplitDraft& draft, const Analysi
 }
 
 Result<void> write_down(SplitDraft& draft) {
-  auto down = read_half(draft.options.dialect, *draft.migration.down);
-  if (!down) return std::unexpected(down.error());
+  auto down = SYZYGY_TRY(read_half(draft.options.dialect, *draft.migration.down));
   std::vector<std::string> texts(draft.files.size());
-  for (std::size_t i = down->first; i < down->last; ++i) {
-    const auto file = file_undone_by(draft, down->analyses[i]);
+  for (std::size_t i = down.first; i < down.last; ++i) {
+    const auto file = file_undone_by(draft, down.analyses[i]);
     if (!file) {
       return failure(ErrorCode::kFailedPrecondition, "SPLIT_DOWN",
-                     at(draft.migration.down->path, down->statements[i].place) +
+                     at(draft.migration.down->path, down.statements[i].place) +
                          ": cannot determine which split file this down statement reverts, because no up statement "
                          "uses the same object; split the migration manually, or remove the down migration and add "
                          "it to the split files afterwards",
-                     {{"file", draft.migration.down->path}, {"line", std::to_string(down->statements[i].place.line)}});
+                     {{"file", draft.migration.down->path}, {"line", std::to_string(down.statements[i].place.line)}});
     }
-    texts[*file] += ended(down->chunks.statements[i].text());
-    if (down->analyses[i].in_transaction == InTransaction::kRefused) draft.files[*file].part.down_no_transaction = true;
+    texts[*file] += ended(down.chunks.statements[i].text());
+    if (down.analyses[i].in_transaction == InTransaction::kRefused) draft.files[*file].part.down_no_transaction = true;
   }
   for (std::size_t f = 0; f < draft.files.size(); ++f) {
     std::string before;
@@ -231,13 +230,12 @@ Result<void> check_parts(const SplitDraft& draft) {
     for (const bool down : {false, true}) {
       script.text = down ? part.down : part.up;
       script.no_transaction = down ? part.down_no_transaction : part.no_transaction;
-      const auto statements = split_statements(draft.options.dialect, script.text, script.path);
-      if (!statements) return std::unexpected(statements.error());
+      const auto statements = SYZYGY_TRY(split_statements(draft.options.dialect, script.text, script.path));
       std::vector<Analysis> analyses;
-      for (const Statement& statement : *statements) {
+      for (const Statement& statement : statements) {
         analyses.push_back(analyze_statement(draft.options.dialect, statement.text));
       }
-      const auto mode = transaction_mode(draft.options.dialect, script, *statements, analyses);
+      const auto mode = transaction_mode(draft.options.dialect, script, statements, analyses);
       if (!mode && down && mode.error().reason == "NOT_IN_TRANSACTION") continue;  // as its author wrote it
       if (!mode) return std::unexpected(mode.error());
     }
@@ -250,9 +248,7 @@ Result<void> check_parts(const SplitDraft& draft) {
 Result<void> write_files(SplitDraft& draft) {
   write_up(draft);
   for (DraftFile& file : draft.files) file.part.undo = undo_of(draft, file);
-  if (draft.migration.down) {
-    if (auto down = write_down(draft); !down) return down;
-  }
+  if (draft.migration.down) SYZYGY_TRY(write_down(draft));
   return check_parts(draft);
 }
 

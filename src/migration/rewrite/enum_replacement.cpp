@@ -361,9 +361,7 @@ class EnumWriter {
 Result<bool> restate_enum_replacements(const SplitDraft& draft, std::vector<Restated>& statements) {
   bool found = false;
   while (auto replacement = first_replacement(draft.directory, statements)) {
-    auto restated = EnumWriter(draft, statements, std::move(*replacement)).write();
-    if (!restated) return std::unexpected(restated.error());
-    statements = std::move(*restated);
+    statements = SYZYGY_TRY(EnumWriter(draft, statements, std::move(*replacement)).write());
     found = true;
   }
   return found;

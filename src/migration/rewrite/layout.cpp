@@ -77,15 +77,12 @@ Result<std::vector<std::string>> free_numbers(const Listing& listing, const Form
       if (&format == &kFlyway && follow(own, own + ".1", next)) return numbers;
       if (follow(own, next_version(own), next)) return numbers;
     }
-    if (auto checked = check_moved(dialect, migrations, migration, parts); !checked) {
-      return std::unexpected(checked.error());
-    }
+    SYZYGY_TRY(check_moved(dialect, migrations, migration, parts));
   }
-  const auto last = last_version(listing, format, migrations);
-  if (!last) return std::unexpected(last.error());
-  if (follow(*last, last->empty() ? "0000" : next_version(*last), end)) return numbers;
+  const auto last = SYZYGY_TRY(last_version(listing, format, migrations));
+  if (follow(last, last.empty() ? "0000" : next_version(last), end)) return numbers;
   return failure(ErrorCode::kFailedPrecondition, "SPLIT_NO_NUMBER",
-                 migration.up.path + ": the numbers after " + *last +
+                 migration.up.path + ": the numbers after " + last +
                      " would not run in order; give the migration a number with more digits, and split again",
                  {{"file", migration.up.path}});
 }
@@ -148,9 +145,8 @@ class Layout {
         split_(split) {}
 
   Result<std::vector<LaidFile>> files() {
-    auto numbers = free_numbers(listing_, format_, dialect_, migrations_, migration_, parts_);
-    if (!numbers) return std::unexpected(numbers.error());
-    numbers->insert(numbers->begin(), migration_.id.value);
+    auto numbers = SYZYGY_TRY(free_numbers(listing_, format_, dialect_, migrations_, migration_, parts_));
+    numbers.insert(numbers.begin(), migration_.id.value);
     const SourceFile* up = file_of(migration_.up.path);
     if (up == nullptr) {
       return failure(ErrorCode::kFailedPrecondition, "SPLIT_NO_NUMBER",
@@ -158,26 +154,24 @@ class Layout {
     }
     const bool down_apart = migration_.down && migration_.down->path != migration_.up.path;
     const bool by_author = origin_of(dialect_, migration_.up.text) == FileOrigin::kAuthor;
-    const std::string lineage = by_author ? lineage_comment(migration_.up.content, *numbers) : "";
+    const std::string lineage = by_author ? lineage_comment(migration_.up.content, numbers) : "";
     std::vector<std::string> earlier;
     for (std::size_t i = 0; i < parts_.size(); ++i) {
       const SplitPart& part = parts_[i];
       const std::string title = file_name_for(part.purposes);
-      const std::string name = i == 0 ? up->name : renamed(up->name, (*numbers)[i], title);
+      const std::string name = i == 0 ? up->name : renamed(up->name, numbers[i], title);
       const std::string header = header_of(part, split_, i == 0 ? lineage : "") + depends_marker(migration_, earlier);
       add(name, up_text(part, header, !down_apart && migration_.down.has_value()), i == 0 ? up : nullptr, *up);
       if (&format_ == &kFlyway) add_settings(*up, name, part.no_transaction);
       if (down_apart) {
         const SourceFile* down = file_of(migration_.down->path);
-        const std::string down_name = i == 0 ? down->name : renamed(down->name, (*numbers)[i], title);
+        const std::string down_name = i == 0 ? down->name : renamed(down->name, numbers[i], title);
         add(down_name, down_text(part), i == 0 ? down : nullptr, *down);
         if (&format_ == &kFlyway) add_settings(*down, down_name, part.down_no_transaction);
       }
-      earlier.push_back((*numbers)[i]);
+      earlier.push_back(numbers[i]);
     }
-    if (auto listed = add_index(listing_, format_, dialect_, Instant{}, files_); !listed) {
-      return std::unexpected(listed.error());
-    }
+    SYZYGY_TRY(add_index(listing_, format_, dialect_, Instant{}, files_));
     return std::move(files_);
   }
 
@@ -287,9 +281,8 @@ bool tool_can_run(const Format& format, const SplitResult& split) {
 Result<std::vector<LaidFile>> lay_out(const Listing& listing, std::string_view format, Dialect dialect,
                                       const std::vector<Migration>& migrations, const Migration& migration,
                                       const SplitResult& split) {
-  const auto chosen = choose_format(listing, std::string(format));
-  if (!chosen) return std::unexpected(chosen.error());
-  return Layout(listing, **chosen, dialect, migrations, migration, split).files();
+  const auto chosen = SYZYGY_TRY(choose_format(listing, std::string(format)));
+  return Layout(listing, *chosen, dialect, migrations, migration, split).files();
 }
 
 }  // namespace syzygy::migration

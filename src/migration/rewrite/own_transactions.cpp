@@ -35,12 +35,10 @@ class TransactionSplitter {
   }
 
   Result<SplitResult> split() {
-    auto statements = statements_of(options_.dialect, migration_.up);
-    if (!statements) return std::unexpected(statements.error());
-    statements_ = std::move(*statements);
+    statements_ = SYZYGY_TRY(statements_of(options_.dialect, migration_.up));
     analyses_ = analyses_of(options_.dialect, statements_, directory_, migration_.schema);
     chunks_ = cut_chunks(options_.dialect, migration_.up.text, statements_);
-    if (auto separable = check_separable(); !separable) return std::unexpected(separable.error());
+    SYZYGY_TRY(check_separable());
     const StageDecision inferred = decide_unsplit(part_of_file(0, statements_.size()), options_.stages);
     if (!inferred.question) whole_ = inferred.stage;
     const StageDecision unsplit = decide_unsplit(migration_, file_rules_);
@@ -53,7 +51,7 @@ class TransactionSplitter {
       if (end == first + 1 && is_control(first) && (end < statements_.size() || !result_.parts.empty()))
         continue;  // a stray one
       const bool block = is_control(first) || is_control(end - 1);
-      if (auto added = add_parts(first, end, block); !added) return std::unexpected(added.error());
+      SYZYGY_TRY(add_parts(first, end, block));
     }
     if (!rewritten_ && result_.parts.front().stage == result_.parts.back().stage) {
       if (unsplit.question) return refuse(0, "TRANSACTION_CONTROL", "the file has no single stage: it " + unsplit.why);
@@ -127,12 +125,11 @@ class TransactionSplitter {
     const Migration part = part_of_file(first, end);
     std::vector<SplitPart> parts;
     if (!block) {
-      auto split = split_migration(part, directory_, options_);
-      if (!split) return std::unexpected(split.error());
-      parts = std::move(split->parts);
+      auto split = SYZYGY_TRY(split_migration(part, directory_, options_));
+      parts = std::move(split.parts);
       rewritten_ = rewritten_ || !parts.empty();
-      std::ranges::move(split->notes, std::back_inserter(result_.notes));
-      std::ranges::move(split->sources, std::back_inserter(result_.sources));
+      std::ranges::move(split.notes, std::back_inserter(result_.notes));
+      std::ranges::move(split.sources, std::back_inserter(result_.sources));
     }
     const auto slice = [&](const auto& all) {
       return std::vector(all.begin() + static_cast<std::ptrdiff_t>(first),

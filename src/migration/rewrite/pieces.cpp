@@ -205,9 +205,8 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     const auto i = static_cast<std::size_t>(action - analysis.actions.data());
     order.push_back(i);
     if (options_.organize) continue;
-    auto done = postgres ? treat(*action, classified.actions[i]) : treat_in_sqlite(*action, classified.actions[i]);
-    if (!done) return std::unexpected(done.error());
-    treated[i] = std::move(*done);
+    treated[i] =
+        SYZYGY_TRY(postgres ? treat(*action, classified.actions[i]) : treat_in_sqlite(*action, classified.actions[i]));
     any = any || treated[i].has_value();
     if (postgres) remember(*action, classified.actions[i], treated[i].has_value());
     if (analysis.alters_table) schema_.apply(*action);
@@ -269,10 +268,9 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     }
     const auto alone = analysis.actions.size() == 1 ? statement : only_command(statement, analysis.actions[i].position);
     if (!alone) return not_taken_apart();
-    auto kept = as_it_is(classified.actions[i].classification, *alone);
-    if (!kept) return std::unexpected(kept.error());
-    kept->command = commands_;
-    pieces.push_back(std::move(*kept));
+    auto kept = SYZYGY_TRY(as_it_is(classified.actions[i].classification, *alone));
+    kept.command = commands_;
+    pieces.push_back(std::move(kept));
   }
   return pieces;
 }

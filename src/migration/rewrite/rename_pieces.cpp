@@ -253,8 +253,8 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
                               .helper = new_name_of(action)};
   const std::vector<Dependent> indexes = indexes_for_new_name(action);
   for (const Dependent& index : indexes) preconditions.handled.push_back(renamed_index_name(index));
-  auto guard = guard_for(preconditions, renames, "Keep the column's name, and change only what the code calls it");
-  if (!guard) return std::unexpected(guard.error());
+  auto guard =
+      SYZYGY_TRY(guard_for(preconditions, renames, "Keep the column's name, and change only what the code calls it"));
   if (!answer_ && is_in_unique_key(schema_, action.object, action.part) &&
       is_in_unique_key(initial_, action.object, action.part))
     return ask_about_renamed_key(action, std::ranges::any_of(indexes, &Dependent::is_unique));
@@ -283,7 +283,7 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   std::string swap = guarded_block(
       drop_guard_sql(preconditions, new_name_of(action), constraint_name(action, new_name_of(action), "verify")),
       bridge.remove() + ";\n" + statement_);
-  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, bridge.verification(), std::move(swap));
+  Pieces pieces = bridge_pieces(action, preconditions, guard, bridge, bridge.verification(), std::move(swap));
   pieces.front().purpose = column_purpose("add", "add {} as a copy", action.object, new_name_of(action));
   pieces.front().purpose->phrase += " of " + action.part;
   pieces.back().acts_as = analysis_of(action);

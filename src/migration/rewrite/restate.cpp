@@ -166,9 +166,8 @@ Result<void> restate(SplitDraft& draft) {
   if (draft.options.bridge_renames) changed = postpone_renames(draft, statements) || changed;
   if (may_remove) {
     changed = keep_keys(draft, statements) || changed;
-    const auto replaced = restate_enum_replacements(draft, statements);
-    if (!replaced) return std::unexpected(replaced.error());
-    changed = changed || *replaced;
+    const auto replaced = SYZYGY_TRY(restate_enum_replacements(draft, statements));
+    changed = changed || replaced;
   }
   if (!changed) return {};
   replace_statements(draft.up, std::move(statements));

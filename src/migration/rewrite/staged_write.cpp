@@ -68,7 +68,7 @@ Result<void> stage(const fs::path& aside, const fs::path& directory, const std::
     const fs::perms mode = there ? status.permissions() : fs::perms(0666);
     fs::create_directories((aside / file.name).parent_path(), error);  // formats with a folder for each migration
     if (error) return failed(aside / file.name, "its folder cannot be created", error.value());
-    if (auto written = write_file(aside / file.name, file.bytes, mode); !written) return written;
+    SYZYGY_TRY(write_file(aside / file.name, file.bytes, mode));
   }
   return sync_directory(aside);
 }
@@ -115,8 +115,7 @@ Result<void> move_into_place(const fs::path& staged, const fs::path& directory, 
   for (const std::string& name : names) {
     std::error_code ignored;
     if (fs::is_directory(staged / name, ignored) && fs::exists(directory / name, ignored)) {
-      auto done = move_into_place(staged / name, directory / name, prefix + name + "/", moved);
-      if (!done) return done;
+      SYZYGY_TRY(move_into_place(staged / name, directory / name, prefix + name + "/", moved));
       continue;
     }
     if (::rename((staged / name).c_str(), (directory / name).c_str()) != 0) {
@@ -124,7 +123,7 @@ Result<void> move_into_place(const fs::path& staged, const fs::path& directory, 
     }
     moved.push_back(prefix + name);
   }
-  if (auto synced = sync_directory(directory); !synced) return synced;
+  SYZYGY_TRY(sync_directory(directory));
   if (::rmdir(staged.c_str()) != 0) return failed(staged, "the directory cannot be removed", errno);
   return {};
 }
@@ -136,12 +135,12 @@ Result<std::vector<std::string>> finish_staged_write(const fs::path& directory) 
   std::error_code error;
   std::vector<std::string> names;
   if (!fs::exists(staged, error)) return names;
-  if (auto moved = move_into_place(staged, directory, "", names); !moved) return std::unexpected(moved.error());
+  SYZYGY_TRY(move_into_place(staged, directory, "", names));
   return names;
 }
 
 Result<void> write_staged(const fs::path& directory, const std::vector<StagedFile>& files) {
-  if (auto committed = commit_staged_write(directory, files); !committed) return committed;
+  SYZYGY_TRY(commit_staged_write(directory, files));
   auto moved = finish_staged_write(directory);
   if (moved) return {};
   Error error = moved.error();

@@ -180,11 +180,10 @@ Result<void> Rewriter::check_column_users(const Action& action, const Preconditi
 // Returns the guard of the first file.
 Result<std::string> Rewriter::check_conversion(const Action& action, const Preconditions& preconditions) {
   const std::string changes = "changes the type of " + described(action);
-  if (auto unused = check_column_users(action, preconditions); !unused) return std::unexpected(unused.error());
+  SYZYGY_TRY(check_column_users(action, preconditions));
   const KnownTable* table = schema_.find_table(action.object);
   const bool hides_rows = table != nullptr && table->forces_row_security;
-  auto guard = guard_for(preconditions, changes, hides_rows ? kApplyUnsplit : kRemoveDependent);
-  if (!guard) return guard;
+  auto guard = SYZYGY_TRY(guard_for(preconditions, changes, hides_rows ? kApplyUnsplit : kRemoveDependent));
   if (!preconditions.conversion.problem.empty()) {
     const bool known = schema_.column(action.object, action.part) != nullptr;
     return refuse("SPLIT_REFUSED",
@@ -284,8 +283,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   const Result<Stage> stage = stage_of_swap(action);
   const bool late = stage.value_or(Stage::kPostDeploy) == Stage::kPostDeploy;
   const std::string copy = made_name({action.part, "syzygy_new"});
-  const auto followers = followers_of(action, copy, late);
-  if (!followers) return std::unexpected(followers.error());
+  const auto followers = SYZYGY_TRY(followers_of(action, copy, late));
 
   // An earlier SET NOT NULL of this migration waits for the deployment.
   const KnownColumn* initial = initial_.column(action.object, action.part);
@@ -296,33 +294,31 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
       .column = action.part,
       .conversion = analyze_conversion(schema_, action.object, value, action.get<op::AlterColumnType>().type),
       .not_null = known != nullptr && known->not_null && (late || initial == nullptr || initial->not_null),
-      .handled = followers->names,
-      .moves_sequence = followers->has_sequence,
+      .handled = followers.names,
+      .moves_sequence = followers.has_sequence,
       .recreated_views = recreated_views(),
       .helper = copy};
-  const auto guard = check_conversion(action, preconditions);
-  if (!guard) return std::unexpected(guard.error());
+  const auto guard = SYZYGY_TRY(check_conversion(action, preconditions));
   // The questions come last, because no answer overcomes the refusals above.
-  if (auto answered = ask_about_swap(action, *followers, stage); !answered) return std::unexpected(answered.error());
+  SYZYGY_TRY(ask_about_swap(action, followers, stage));
 
   const Bridge bridge = converting_bridge(action, copy, *type, value);
-  Swap swap = swap_with(*followers, action);
+  Swap swap = swap_with(followers, action);
   swap.copy = copy;
   swap.verified_by = constraint_name(action, action.part, "verify");
   swap.not_null = preconditions.not_null || (late && becomes_not_null(action));
   swap.type = type->name;
   if (swap.not_null) proved_not_null_.insert(apart_key(action.object, action.part));
-  std::vector<std::string> required = followers->conditions;
+  std::vector<std::string> required = followers.conditions;
   if (swap.not_null) required.push_back(bridge.column + " IS NOT NULL");
   const Validation verification = bridge.verification(fmt::format("{}", fmt::join(required, " AND ")));
   const char* lossless =
       late && is_lossless(action) ? "-- syzygy:ignore dropped-data because the copy has the same values\n" : "";
-  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification,
+  Pieces pieces = bridge_pieces(action, preconditions, guard, bridge, verification,
                                 lossless + swap_sql(swap, bridge, preconditions), *stage);
   Piece& last = pieces.back();
   last.swaps = true;
-  if (followers->has_sequence && is_serial(*known, migration_))
-    last.down += ";\n" + restore_sequence_sql(preconditions);
+  if (followers.has_sequence && is_serial(*known, migration_)) last.down += ";\n" + restore_sequence_sql(preconditions);
   last.acts_as = analysis_of(action);
   // The original statement converts the rows as they are at this point of the migration: an earlier UPDATE may remove
   // values that do not convert, and a later one may change the other columns that USING reads.
@@ -333,7 +329,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
     for (Piece& piece : pieces) piece.stage = Stage::kPostDeploy;
   }
   note_swap(action, *stage);
-  add_follower_pieces(pieces, action, copy, *followers);
+  add_follower_pieces(pieces, action, copy, followers);
   return pieces;
 }
 

@@ -88,8 +88,7 @@ LaidFile corrected_file(const SourceFile& file, const Amendment& amendment) {
 
 Result<std::string> journal_keeping(const Listing& listing, const Listing& merged, const std::string& tag) {
   const auto entries = read_journal(listing);
-  const auto merged_entries = entries ? read_journal(merged) : entries;
-  if (!merged_entries) return std::unexpected(merged_entries.error());
+  const auto merged_entries = SYZYGY_TRY(entries ? read_journal(merged) : entries);
   const std::string key(kDrizzleJournal);
   std::string text = listing.others.at(key);
   if (std::ranges::count(*entries, tag, &JournalEntry::tag) > 0) return text;
@@ -97,7 +96,7 @@ Result<std::string> journal_keeping(const Listing& listing, const Listing& merge
   // The text is edited in place, so that undoing a revert leaves no difference.
   const std::string& old = merged.others.at(key);
   const EntryText entry = find_entry(old, tag);
-  const JournalEntry* before = entry_before(*entries, *merged_entries, tag);
+  const JournalEntry* before = entry_before(*entries, merged_entries, tag);
   const std::size_t at = before != nullptr ? find_entry(text, before->tag).end : text.find('[') + 1;
   if (entry.begin == std::string::npos || at == 0) {
     const std::string path = (listing.path / key).string();

@@ -189,25 +189,20 @@ Result<bool> read_directives(const SourceFile& file) {
 }
 
 Result<std::vector<Migration>> read_atlas(const Listing& listing, const SourceOptions& options) {
-  auto sums = verified(listing);
-  if (!sums) return std::unexpected(sums.error());
-  const std::map<std::string, std::string> hashes(sums->of_files.begin(), sums->of_files.end());
+  auto sums = SYZYGY_TRY(verified(listing));
+  const std::map<std::string, std::string> hashes(sums.of_files.begin(), sums.of_files.end());
   std::vector<Migration> migrations;
   for (const SourceFile& file : listing.files) {
-    auto named = numbered_name(std::string_view(file.name).substr(0, file.name.size() - 4), file);
-    if (!named) return std::unexpected(named.error());
-    Migration migration = read_or_only_known(file, *named, [&]() -> Result<Migration> {
-      const auto none = read_directives(file);
-      if (!none) return std::unexpected(none.error());
+    auto named = SYZYGY_TRY(numbered_name(std::string_view(file.name).substr(0, file.name.size() - 4), file));
+    Migration migration = read_or_only_known(file, named, [&]() -> Result<Migration> {
+      const auto none = SYZYGY_TRY(read_directives(file));
       Sections sections;
       sections.tool = "Atlas";
       sections.up_end = file.text.size();
-      sections.up_no_transaction = *none;
-      auto read = read_sections(file, options.dialect, *named, sections);
-      if (!read) return read;
-      const auto statements = split_statements(options.dialect, read->up.text, read->up.path);
-      if (!statements) return std::unexpected(statements.error());
-      read->statements = statements->size();
+      sections.up_no_transaction = none;
+      auto read = SYZYGY_TRY(read_sections(file, options.dialect, named, sections));
+      const auto statements = SYZYGY_TRY(split_statements(options.dialect, read.up.text, read.up.path));
+      read.statements = statements.size();
       return read;
     });
     migration.baseline = directives(file.text).contains("checkpoint");

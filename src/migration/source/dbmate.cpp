@@ -77,8 +77,7 @@ Result<std::vector<Block>> blocks_of(const SourceFile& file) {
       if (blocks.empty() && stray == 0 && !text.empty() && !text.starts_with("--")) stray = line.number;
       continue;
     }
-    const auto none = no_transaction(file, line, found->options);
-    if (!none) return std::unexpected(none.error());
+    const auto none = SYZYGY_TRY(no_transaction(file, line, found->options));
     if (blocks.empty() && !found->up) {
       return bad(line.number, "-- migrate:down appears before -- migrate:up; put -- migrate:up first");
     }
@@ -88,7 +87,7 @@ Result<std::vector<Block>> blocks_of(const SourceFile& file) {
                              found->up ? "up" : "down", blocks.back().line.number, found->up ? "down" : "up"));
     }
     if (!blocks.empty()) blocks.back().body.remove_suffix(whole.size() - line.offset);
-    blocks.push_back({found->up, *none, line, whole.substr(std::min(line.after(), whole.size()))});
+    blocks.push_back({found->up, none, line, whole.substr(std::min(line.after(), whole.size()))});
   }
   if (blocks.empty()) {
     return bad(1,
@@ -111,21 +110,19 @@ std::string joined(std::span<const Block> blocks) {
 }
 
 Result<Migration> read_file(const SourceFile& file, Dialect dialect, const NumberedName& named) {
-  const auto blocks = blocks_of(file);
-  if (!blocks) return std::unexpected(blocks.error());
+  const auto blocks = SYZYGY_TRY(blocks_of(file));
   Sections sections;
   sections.tool = "dbmate";
   sections.down_directive = "-- migrate:down";
-  for (const Block& block : *blocks) {
+  for (const Block& block : blocks) {
     (block.up ? sections.up_no_transaction : sections.down_no_transaction) |= block.no_transaction;
   }
-  std::string& sorted =
-      sections.sorted_text.emplace(file.text.substr(0, blocks->front().line.after()) + joined(*blocks));
+  std::string& sorted = sections.sorted_text.emplace(file.text.substr(0, blocks.front().line.after()) + joined(blocks));
   sections.up_end = sorted.size();
-  if (blocks->size() > 1) {
+  if (blocks.size() > 1) {
     sections.down_start = sections.up_end;
-    sections.down_line = (*blocks)[1].line.number + 1;
-    sorted += joined(std::span(*blocks).subspan(1));
+    sections.down_line = blocks[1].line.number + 1;
+    sorted += joined(std::span(blocks).subspan(1));
   }
   return read_sections(file, dialect, named, sections);
 }

@@ -99,23 +99,20 @@ Result<Listing> list_or_empty(const std::filesystem::path& directory, const Sour
 Result<DetectedProject> detect_project(const std::filesystem::path& root, const std::filesystem::path& directory,
                                        const SourceOptions& options) {
   const std::vector<ProjectSign> signs = signs_in(root);
-  const auto found = directory.empty() ? find_directory(root, signs, options) : directory;
-  if (!found) return std::unexpected(found.error());
-  DetectedProject project{*found, "", ""};
-  const auto listing = list_or_empty(project.directory, options);
-  if (!listing) return std::unexpected(listing.error());
-  if (auto refused = refuse_other_tool(*listing, options)) return std::unexpected(std::move(*refused));
-  const auto format = choose_format(*listing, options.format);
-  if (!format) return std::unexpected(format.error());
-  project.format = (*format)->name;
+  const auto found = SYZYGY_TRY(directory.empty() ? find_directory(root, signs, options) : directory);
+  DetectedProject project{found, "", ""};
+  const auto listing = SYZYGY_TRY(list_or_empty(project.directory, options));
+  if (auto refused = refuse_other_tool(listing, options)) return std::unexpected(std::move(*refused));
+  const auto format = SYZYGY_TRY(choose_format(listing, options.format));
+  project.format = format->name;
   if (!options.format.empty()) return project;
 
-  const bool empty = listing->files.empty();
-  if (!empty || *format != &kPlain) project.evidence = project.directory.string();
-  if (is_certain(**format, *listing)) return project;
+  const bool empty = listing.files.empty();
+  if (!empty || format != &kPlain) project.evidence = project.directory.string();
+  if (is_certain(*format, listing)) return project;
   const auto sign = std::ranges::find_if(signs, [&](const ProjectSign& one) {
     // Of the tools whose files look plain, only sqlx leaves no sign in the directory.
-    return *format == &kPlain ? empty || one.format == kSqlx.name : one.looks_like == project.format;
+    return format == &kPlain ? empty || one.format == kSqlx.name : one.looks_like == project.format;
   });
   if (sign == signs.end()) return project;
   project.format = sign->format;

@@ -52,9 +52,9 @@ class Lister {
       return refuse(ErrorCode::kFailedPrecondition, "MIGRATIONS_MISSING", shown,
                     "this is a file, not a migrations directory; pass its directory with --dir");
     }
-    if (auto done = folder(listing_.path, "", 0); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(folder(listing_.path, "", 0));
     if (const fs::directory_entry journal(listing_.path / kDrizzleJournal, error); !deep_ && journal.exists(error)) {
-      if (auto done = take(journal, std::string(kDrizzleJournal)); !done) return std::unexpected(done.error());
+      SYZYGY_TRY(take(journal, std::string(kDrizzleJournal)));
     }
     std::ranges::sort(listing_.files, {}, &SourceFile::name);  // so that the same directory always gives the same error
     return std::move(listing_);
@@ -80,10 +80,10 @@ class Lister {
       }
       if (name.starts_with('.') && !may_be_steps_file(name)) continue;  // an editor's swap file, .gitkeep
       if (deep_ && depth < kDepthMax && entry.is_directory(error) && !entry.is_symlink(error)) {
-        if (auto done = folder(entry.path(), prefix + name + "/", depth + 1); !done) return done;
+        SYZYGY_TRY(folder(entry.path(), prefix + name + "/", depth + 1));
         continue;
       }
-      if (auto done = take(entry, prefix + name); !done) return done;
+      SYZYGY_TRY(take(entry, prefix + name));
     }
     return {};
   }
@@ -104,9 +104,8 @@ class Lister {
     if (ending != ".sql" || holds_sql(entry)) {
       std::error_code error;
       const bool wanted = wanted_beside(name) || (may_be_steps_file(name) && entry.is_regular_file(error));
-      auto bytes = wanted ? read(entry.path()) : Result<std::string>("");
-      if (!bytes) return std::unexpected(bytes.error());
-      listing_.others.emplace(holds_sql(entry) ? name + "/" : name, std::move(*bytes));
+      auto bytes = SYZYGY_TRY(wanted ? read(entry.path()) : Result<std::string>(""));
+      listing_.others.emplace(holds_sql(entry) ? name + "/" : name, std::move(bytes));
       return {};
     }
     SourceFile file{name, entry.path(), {}, {}};
@@ -148,9 +147,8 @@ class Lister {
   }
 
   Result<std::string> read(const fs::path& path) {
-    auto bytes = read_bytes(path);
-    if (!bytes) return bytes;
-    bytes_ += bytes->size();
+    auto bytes = SYZYGY_TRY(read_bytes(path));
+    bytes_ += bytes.size();
     if (bytes_ > kDirectoryBytesMax) {
       return refuse(ErrorCode::kResourceExhausted, "MIGRATIONS_TOO_LARGE", listing_.path.string(),
                     "the directory's files have more than " + std::to_string(kDirectoryBytesMax >> 20) +
@@ -213,7 +211,7 @@ Result<void> order_and_identify(std::vector<Migration>& migrations, const Format
   for (Migration& migration : migrations) {
     if (!migration.number.empty()) migration.id = long_id(migration);
   }
-  if (auto resolved = resolve_depends(migrations); !resolved) return resolved;
+  SYZYGY_TRY(resolve_depends(migrations));
   assign_ids(migrations);
   return {};
 }
@@ -305,29 +303,27 @@ void take_templates(const fs::path& directory, const SourceOptions& options, Lis
 }  // namespace
 
 Result<Listing> list_directory(const fs::path& directory, const SourceOptions& options) {
-  auto listing = list_files(directory, options);
-  if (!listing) return listing;
+  auto listing = SYZYGY_TRY(list_files(directory, options));
   const auto is = [&](const Format& format) {
-    return options.format.empty() ? format.recognises(*listing) : options.format == format.name;
+    return options.format.empty() ? format.recognises(listing) : options.format == format.name;
   };
   if (is(kFlyway)) {
-    listing->settings = find_settings(directory, {"flyway.conf", "flyway.toml", "flyway.user.toml"});
-    if (options.format.empty() && listing->settings.empty()) {
-      listing->settings = find_settings(directory, {"refinery.toml"});
+    listing.settings = find_settings(directory, {"flyway.conf", "flyway.toml", "flyway.user.toml"});
+    if (options.format.empty() && listing.settings.empty()) {
+      listing.settings = find_settings(directory, {"refinery.toml"});
     }
   } else if (is(kTern)) {
-    listing->settings = find_settings(directory, {"tern.conf"});
-    take_templates(directory, options, *listing);
-  } else if (options.format.empty() && may_be_hasura(*listing)) {
-    listing->settings = find_settings(directory, {"config.yaml"});
+    listing.settings = find_settings(directory, {"tern.conf"});
+    take_templates(directory, options, listing);
+  } else if (options.format.empty() && may_be_hasura(listing)) {
+    listing.settings = find_settings(directory, {"config.yaml"});
   }
   return listing;
 }
 
 Result<std::vector<Migration>> read_directory(const fs::path& directory, const SourceOptions& options) {
-  const auto listing = list_directory(directory, options);
-  if (!listing) return std::unexpected(listing.error());
-  return read_listing(*listing, options);
+  const auto listing = SYZYGY_TRY(list_directory(directory, options));
+  return read_listing(listing, options);
 }
 
 Result<std::vector<Migration>> read_listing(const Listing& listing, const SourceOptions& options) {
@@ -338,23 +334,21 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
         ErrorCode::kFailedPrecondition, "MIGRATIONS_EMPTY", directory.string(),
         "the directory contains no migrations (files such as 0001_name.sql or 0001_name.up.sql); check --dir");
   }
-  auto format = choose_format(listing, options.format);
-  if (!format) return std::unexpected(format.error());
-  auto migrations = (*format)->read(listing, options);
-  if (!migrations) return migrations;
-  tell_what_looks_like_sql(listing, options, **format);
-  if (migrations->empty()) {
+  auto format = SYZYGY_TRY(choose_format(listing, options.format));
+  auto migrations = SYZYGY_TRY(format->read(listing, options));
+  tell_what_looks_like_sql(listing, options, *format);
+  if (migrations.empty()) {
     return refuse(ErrorCode::kFailedPrecondition, "MIGRATIONS_EMPTY", directory.string(),
-                  "no file in the directory has a name that " + std::string((*format)->name) +
+                  "no file in the directory has a name that " + std::string(format->name) +
                       " reads, such as 0001_name.sql or 0001_name.up.sql; rename the files, or check --dir");
   }
-  if (migrations->size() > kMigrationsMax) {
+  if (migrations.size() > kMigrationsMax) {
     return refuse(ErrorCode::kResourceExhausted, "MIGRATIONS_TOO_LARGE", directory.string(),
-                  "the directory holds " + std::to_string(migrations->size()) + " migrations; the limit is " +
+                  "the directory holds " + std::to_string(migrations.size()) + " migrations; the limit is " +
                       std::to_string(kMigrationsMax) + "; squash the old ones into one");
   }
-  if (auto done = order_and_identify(*migrations, **format); !done) return std::unexpected(done.error());
-  take_steps_files(listing, options.dialect, *migrations);
+  SYZYGY_TRY(order_and_identify(migrations, *format));
+  take_steps_files(listing, options.dialect, migrations);
   return migrations;
 }
 

@@ -48,10 +48,9 @@ void end_at_breakpoints(Dialect dialect, Script& script) {
 bool recognises_drizzle(const Listing& listing) { return listing.others.contains(std::string(kDrizzleJournal)); }
 
 Result<std::vector<Migration>> read_drizzle(const Listing& listing, const SourceOptions& options) {
-  const auto journal = read_journal(listing);
-  if (!journal) return std::unexpected(journal.error());
+  const auto journal = SYZYGY_TRY(read_journal(listing));
   std::map<std::string_view, std::size_t> places;
-  for (const JournalEntry& entry : *journal) {
+  for (const JournalEntry& entry : journal) {
     if (!places.emplace(entry.tag, places.size()).second) {
       return bad_journal(listing, legible(entry.tag) + " is listed twice; remove one of its entries");
     }
@@ -66,7 +65,7 @@ Result<std::vector<Migration>> read_drizzle(const Listing& listing, const Source
   std::map<std::string, Migration*> by_file;
   for (Migration& migration : *read) by_file.emplace(migration.script, &migration);
   std::vector<Migration> migrations;
-  for (const JournalEntry& entry : *journal) {
+  for (const JournalEntry& entry : journal) {
     const std::string name = entry.tag + ".sql";
     const auto found = by_file.find(name);
     if (found == by_file.end()) {
@@ -117,17 +116,16 @@ Result<std::string> journal_with(const Listing& listing, Dialect dialect, const 
   text = recognises_drizzle(listing) ? listing.others.at(key)
                                      : std::string("{\n  \"version\": \"7\",\n  \"dialect\": \"") +
                                            (sqlite ? "sqlite" : "postgresql") + "\",\n  \"entries\": [\n  ]\n}\n";
-  const auto before = read_journal(after);
-  if (!before) return std::unexpected(before.error());
+  const auto before = SYZYGY_TRY(read_journal(after));
   std::int64_t index = 0;
   std::int64_t when = now.ms;
-  for (const JournalEntry& entry : *before) {
+  for (const JournalEntry& entry : before) {
     index = std::max(index, entry.index + 1);
     when = std::max(when, entry.when + 1);
   }
   std::string added;
   for (const std::string& tag : tags) {
-    added += before->empty() && added.empty() ? "\n" : ",\n";
+    added += before.empty() && added.empty() ? "\n" : ",\n";
     added += "    {\n      \"idx\": " + std::to_string(index++) + ",\n      \"version\": \"" + (sqlite ? "6" : "7") +
              "\",\n      \"when\": " + std::to_string(when++) + ",\n      \"tag\": \"";
     for (const char c : tag) {
@@ -139,7 +137,7 @@ Result<std::string> journal_with(const Listing& listing, Dialect dialect, const 
   // The text is edited in place, so that a diff shows only the new entries.
   text.insert(text.find_last_not_of(" \t\r\n", text.rfind(']') - 1) + 1, added);
   const auto written = read_journal(after);
-  if (!written || written->size() != before->size() + tags.size()) {
+  if (!written || written->size() != before.size() + tags.size()) {
     return bad_journal(listing, "cannot add an entry; make \"entries\" the last key, as drizzle-kit does");
   }
   return text;

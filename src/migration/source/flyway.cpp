@@ -108,8 +108,7 @@ Result<FlywaySettings> directory_settings(const Listing& listing, const SourceOp
   FlywaySettings settings;
   for (const SourceFile& file : listing.settings) {
     if (file.name.ends_with(".toml")) {
-      auto read = read_flyway_toml(file.text, file.path.string(), options.environment, settings);
-      if (!read) return std::unexpected(read.error());
+      SYZYGY_TRY(read_flyway_toml(file.text, file.path.string(), options.environment, settings));
     } else {
       read_flyway_conf(file.text, options.environment, settings);
     }
@@ -195,31 +194,28 @@ Result<std::string> filled(const SourceFile& file, const FlywaySettings& setting
 
 Result<Marked> read_one(const Listing& listing, const SourceFile& file, Dialect dialect, const FlywaySettings& flyway) {
   if (file.refused) return std::unexpected(*file.refused);
-  auto settings = read_settings(listing, file);
-  if (!settings) return std::unexpected(settings.error());
-  const auto text = settings->fills_placeholders.value_or(flyway.placeholders.filled_in)
-                        ? filled(file, flyway)
-                        : Result<std::string>(file.text);
-  if (!text) return std::unexpected(text.error());
-  auto marked = read_markers(dialect, *text, file.path.string());
-  if (!marked) return marked;
+  auto settings = SYZYGY_TRY(read_settings(listing, file));
+  const auto text =
+      SYZYGY_TRY(settings.fills_placeholders.value_or(flyway.placeholders.filled_in) ? filled(file, flyway)
+                                                                                     : Result<std::string>(file.text));
+  auto marked = SYZYGY_TRY(read_markers(dialect, text, file.path.string()));
   // A repeatable migration reruns when a value changes; the others do not.
   if (parse(file.name)->prefix != 'R') {
-    marked->up.content = content_of_filled(sha256_hex(file.text), marked->up.content);
+    marked.up.content = content_of_filled(sha256_hex(file.text), marked.up.content);
   }
-  if (marked->down) {
-    return bad_line("MIGRATIONS_BAD_MARKER", file, marked->down_line,
+  if (marked.down) {
+    return bad_line("MIGRATIONS_BAD_MARKER", file, marked.down_line,
                     "-- syzygy:down is not allowed in Flyway's format; the down migration is the file U" +
                         parse(file.name)->version + "__....sql");
   }
-  if (marked->depends && parse(file.name)->prefix == 'U') {
-    return bad_line("MIGRATIONS_BAD_MARKER", file, marked->depends_line,
+  if (marked.depends && parse(file.name)->prefix == 'U') {
+    return bad_line("MIGRATIONS_BAD_MARKER", file, marked.depends_line,
                     "-- syzygy:depends is not allowed in a down migration; move it to the V file");
   }
   // Without a setting, Flyway detects statements that cannot run in a transaction.
   const bool outside =
-      settings->in_transaction ? !*settings->in_transaction : only_outside_transaction(dialect, marked->up);
-  marked->up.no_transaction = marked->up.no_transaction || outside;
+      settings.in_transaction ? !*settings.in_transaction : only_outside_transaction(dialect, marked.up);
+  marked.up.no_transaction = marked.up.no_transaction || outside;
   return marked;
 }
 
@@ -245,8 +241,7 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
     const auto [at, is_new] = found.try_emplace(without_zeros(migration->id.value), std::move(*migration));
     if (!is_new) return two_of_one_number(at->second.id.value, at->second.up.path, path);
   }
-  const auto flyway = directory_settings(listing, options);
-  if (!flyway) return std::unexpected(flyway.error());
+  const auto flyway = SYZYGY_TRY(directory_settings(listing, options));
   std::set<std::string> skipped;  // versions
   std::map<std::string, std::pair<const SourceFile*, Script>> downs;
   std::vector<Migration> migrations;
@@ -257,15 +252,15 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
                       "the other files of this directory are Flyway's (V1__name.sql, U1__name.sql, R__name.sql), and "
                       "this one is not; rename it, or move it elsewhere (callbacks are not run by syzygy)");
     }
-    const auto executes = should_execute(listing, file, *flyway);
+    const auto executes = should_execute(listing, file, flyway);
     if (executes && !*executes) {
       note_skipped(options, file.path, "disabled by shouldExecute in its .conf");
       if (name->prefix == 'V') skipped.insert(without_zeros(name->version));
       continue;
     }
-    Marked marked = or_cannot_run(executes ? read_one(listing, file, options.dialect, *flyway)
-                                           : Result<Marked>(std::unexpected(executes.error())),
-                                  file.path.string());
+    Marked marked = or_cannot_run(
+        executes ? read_one(listing, file, options.dialect, flyway) : Result<Marked>(std::unexpected(executes.error())),
+        file.path.string());
     Migration migration;
     migration.name = name->description;
     migration.script = file.name;
@@ -312,7 +307,7 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
   }
   for (auto& [version, migration] : found) migrations.push_back(std::move(migration));
   if (options.dialect == Dialect::kPostgres) {
-    for (Migration& migration : migrations) migration.schema = flyway->first_schema();
+    for (Migration& migration : migrations) migration.schema = flyway.first_schema();
   }
   return migrations;
 }

@@ -32,18 +32,17 @@ const SourceFile* file_in(const Listing& listing, std::string_view folder, std::
 // Reads a whole file as one direction of a migration.
 Result<Marked> read_whole(const SourceFile& file, const SourceOptions& options, bool up) {
   if (file.refused) return std::unexpected(*file.refused);
-  auto marked = read_markers(options.dialect, file.text, file.path.string());
-  if (!marked) return marked;
-  if (marked->down) {
-    return bad_line("MIGRATIONS_BAD_MARKER", file, marked->down_line,
+  auto marked = SYZYGY_TRY(read_markers(options.dialect, file.text, file.path.string()));
+  if (marked.down) {
+    return bad_line("MIGRATIONS_BAD_MARKER", file, marked.down_line,
                     "-- syzygy:down is not allowed here; the down migration is the file down.sql beside it");
   }
-  if (!up && marked->depends) {
-    return bad_line("MIGRATIONS_BAD_MARKER", file, marked->depends_line,
+  if (!up && marked.depends) {
+    return bad_line("MIGRATIONS_BAD_MARKER", file, marked.depends_line,
                     "-- syzygy:depends is not allowed in a down migration; put it in the up migration");
   }
   // Both tools send the file unchanged, so a single statement runs outside a transaction.
-  marked->up.no_transaction = marked->up.no_transaction || only_outside_transaction(options.dialect, marked->up);
+  marked.up.no_transaction = marked.up.no_transaction || only_outside_transaction(options.dialect, marked.up);
   return marked;
 }
 

@@ -124,21 +124,20 @@ Result<Migration> read_sections(const SourceFile& file, Dialect dialect, const N
   migration.id = StepId{named.number};
   migration.name = named.name;
   migration.script = file.name;
-  auto up = read_markers(dialect, text.substr(0, sections.up_end), path, {sections.tool, 1});
-  if (!up) return std::unexpected(up.error());
-  if (up->down) return no_syzygy_down(*up);
-  migration.up = std::move(up->up);
+  auto up = SYZYGY_TRY(read_markers(dialect, text.substr(0, sections.up_end), path, {sections.tool, 1}));
+  if (up.down) return no_syzygy_down(up);
+  migration.up = std::move(up.up);
   migration.up.no_transaction = migration.up.no_transaction || sections.up_no_transaction;
-  migration.depends = up->depends;
+  migration.depends = up.depends;
   if (!sections.down_start) return migration;
-  auto down = read_markers(dialect, text.substr(*sections.down_start), path, {sections.tool, sections.down_line});
-  if (!down) return std::unexpected(down.error());
-  if (down->down) return no_syzygy_down(*down);
-  if (down->depends) {
-    return misplaced(down->depends_line, "-- syzygy:depends belongs to the whole migration; write it above " +
-                                             std::string(sections.down_directive));
+  auto down =
+      SYZYGY_TRY(read_markers(dialect, text.substr(*sections.down_start), path, {sections.tool, sections.down_line}));
+  if (down.down) return no_syzygy_down(down);
+  if (down.depends) {
+    return misplaced(down.depends_line, "-- syzygy:depends belongs to the whole migration; write it above " +
+                                            std::string(sections.down_directive));
   }
-  migration.down = std::move(down->up);
+  migration.down = std::move(down.up);
   migration.down->no_transaction = migration.down->no_transaction || sections.down_no_transaction;
   return migration;
 }
@@ -147,12 +146,10 @@ Result<std::vector<Migration>> read_each(const Listing& listing, const SourceOpt
                                          const std::function<Result<Sections>(const SourceFile&)>& cut) {
   std::vector<Migration> migrations;
   for (const SourceFile& file : listing.files) {
-    auto named = numbered_name(std::string_view(file.name).substr(0, file.name.size() - 4), file);
-    if (!named) return std::unexpected(named.error());
-    migrations.push_back(read_or_only_known(file, *named, [&]() -> Result<Migration> {
-      auto sections = cut(file);
-      if (!sections) return std::unexpected(sections.error());
-      return read_sections(file, options.dialect, *named, *sections);
+    auto named = SYZYGY_TRY(numbered_name(std::string_view(file.name).substr(0, file.name.size() - 4), file));
+    migrations.push_back(read_or_only_known(file, named, [&]() -> Result<Migration> {
+      auto sections = SYZYGY_TRY(cut(file));
+      return read_sections(file, options.dialect, named, sections);
     }));
   }
   return migrations;

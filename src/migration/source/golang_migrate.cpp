@@ -25,21 +25,20 @@ struct ByValue {
 // One direction of a migration, which is a file of its own.
 Result<Marked> read_one(const SourceFile& file, Dialect dialect, bool up, const NumberedName& named) {
   if (file.refused) return std::unexpected(*file.refused);
-  auto marked = read_markers(dialect, file.text, file.path.string(), {.tool = {}, .sqlx = true});
-  if (!marked) return marked;
+  auto marked = SYZYGY_TRY(read_markers(dialect, file.text, file.path.string(), {.tool = {}, .sqlx = true}));
   // golang-migrate sends the file unchanged, so a single statement runs outside a transaction.
-  marked->up.no_transaction = marked->up.no_transaction || only_outside_transaction(dialect, marked->up);
+  marked.up.no_transaction = marked.up.no_transaction || only_outside_transaction(dialect, marked.up);
   const auto misplaced = [&](std::string_view marker, std::size_t line, std::string_view where) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, line,
                     std::string(marker) + " is not allowed here; " + std::string(where));
   };
-  if (marked->down) {
+  if (marked.down) {
     return misplaced(
-        "-- syzygy:down", marked->down_line,
+        "-- syzygy:down", marked.down_line,
         "in this format the down migration is the file " + named.number + "_" + named.name + std::string(kDownSuffix));
   }
-  if (!up && marked->depends) {
-    return misplaced("-- syzygy:depends", marked->depends_line, "write it in the .up.sql file");
+  if (!up && marked.depends) {
+    return misplaced("-- syzygy:depends", marked.depends_line, "write it in the .up.sql file");
   }
   return marked;
 }
@@ -59,22 +58,22 @@ Result<std::vector<Migration>> read_golang_migrate(const Listing& listing, const
     // 0004_title.sql among up/down pairs is an sqlx migration without a down migration.
     const std::string_view ending = down ? kDownSuffix : paired ? kUpSuffix : std::string_view(".sql");
     const bool up = !down;
-    auto named = numbered_name(std::string_view(file.name).substr(0, file.name.size() - ending.size()), file);
-    if (!named) return std::unexpected(named.error());
-    Marked marked = or_cannot_run(read_one(file, options.dialect, up, *named), file.path.string());
+    auto named =
+        SYZYGY_TRY(numbered_name(std::string_view(file.name).substr(0, file.name.size() - ending.size()), file));
+    Marked marked = or_cannot_run(read_one(file, options.dialect, up, named), file.path.string());
     if (up) {
       Migration migration;
-      migration.id = StepId{named->number};
-      migration.name = named->name;
+      migration.id = StepId{named.number};
+      migration.name = named.name;
       migration.script = file.name;
       migration.checksum = sqlx_sum(file);
       migration.up = std::move(marked.up);
       migration.depends = std::move(marked.depends);
-      const auto [at, is_new] = found.try_emplace(named->number, std::move(migration));
-      if (!is_new) return two_of_one_number(named->number, at->second.up.path, file.path.string());
+      const auto [at, is_new] = found.try_emplace(named.number, std::move(migration));
+      if (!is_new) return two_of_one_number(named.number, at->second.up.path, file.path.string());
     } else {
-      const auto [at, is_new] = downs.try_emplace(named->number, std::move(marked.up));
-      if (!is_new) return two_of_one_number(named->number, at->second.path, file.path.string());
+      const auto [at, is_new] = downs.try_emplace(named.number, std::move(marked.up));
+      if (!is_new) return two_of_one_number(named.number, at->second.path, file.path.string());
     }
   }
   std::vector<Migration> migrations;

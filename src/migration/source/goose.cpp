@@ -44,7 +44,7 @@ class SectionReader {
     for (const Line& line : lines_of(file_.text)) {
       const auto found = goose_directive(line.text);
       if (found) {
-        if (auto done = apply(*found, line); !done) return std::unexpected(done.error());
+        SYZYGY_TRY(apply(*found, line));
       } else if (up_line_ == 0 && stray == 0 && !trimmed(line.text).empty() && !trimmed(line.text).starts_with("--")) {
         stray = line.number;
       }
@@ -123,9 +123,8 @@ class SectionReader {
 };
 
 Result<Migration> read_filled(const SourceFile& file, Dialect dialect, const NumberedName& named) {
-  const auto sections = SectionReader(file).read();
-  if (!sections) return std::unexpected(sections.error());
-  return read_sections(file, dialect, named, *sections);
+  const auto sections = SYZYGY_TRY(SectionReader(file).read());
+  return read_sections(file, dialect, named, sections);
 }
 
 Result<Migration> read_one(const SourceFile& file, const SourceOptions& options, const NumberedName& named) {
@@ -140,11 +139,10 @@ Result<Migration> read_one(const SourceFile& file, const SourceOptions& options,
   if (!written || *filled == file.text) return written;
   SourceFile as_filled = file;
   as_filled.text = *filled;
-  auto migration = read_filled(as_filled, options.dialect, named);
-  if (!migration) return migration;
-  migration->up.content = content_of_filled(written->up.content, migration->up.content);
-  if (migration->down && written->down) {
-    migration->down->content = content_of_filled(written->down->content, migration->down->content);
+  auto migration = SYZYGY_TRY(read_filled(as_filled, options.dialect, named));
+  migration.up.content = content_of_filled(written->up.content, migration.up.content);
+  if (migration.down && written->down) {
+    migration.down->content = content_of_filled(written->down->content, migration.down->content);
   }
   return migration;
 }
@@ -167,9 +165,8 @@ Result<std::vector<Migration>> read_goose(const Listing& listing, const SourceOp
       note_skipped(options, file.path, "goose reads only names such as 00004_title.sql");
       continue;
     }
-    auto named = numbered_name(std::string_view(file.name).substr(0, file.name.size() - 4), file);
-    if (!named) return std::unexpected(named.error());
-    migrations.push_back(read_or_only_known(file, *named, [&] { return read_one(file, options, *named); }));
+    auto named = SYZYGY_TRY(numbered_name(std::string_view(file.name).substr(0, file.name.size() - 4), file));
+    migrations.push_back(read_or_only_known(file, named, [&] { return read_one(file, options, named); }));
   }
   return migrations;
 }

@@ -57,14 +57,14 @@ class MarkerReader {
                                                    text_.begin() + static_cast<std::ptrdiff_t>(token->offset), '\n'));
       counted = token->offset;
       if (token->kind == LexemeKind::kBlockComment) {
-        if (auto checked = check_block(token->text); !checked) return std::unexpected(checked.error());
+        SYZYGY_TRY(check_block(token->text));
         continue;
       }
       if (token->kind != LexemeKind::kLineComment) continue;
       const std::string_view body = trimmed(token->text.substr(2));
       if (options_.sqlx && token->offset == 0 && body.starts_with("no-transaction")) script_->no_transaction = true;
       if (!body.starts_with(kPrefix)) {
-        if (auto checked = check_remark(*token, body); !checked) return std::unexpected(checked.error());
+        SYZYGY_TRY(check_remark(*token, body));
         continue;
       }
       const std::string_view marker = trimmed(body.substr(kPrefix.size()));
@@ -89,7 +89,7 @@ class MarkerReader {
         return std::unexpected(done.error());
       }
     }
-    if (auto checked = check_tool_step(); !checked) return std::unexpected(checked.error());
+    SYZYGY_TRY(check_tool_step());
     finish(marked_.up, 0, up_end, options_.first_line);
     if (marked_.down) finish(*marked_.down, down_start, text_.size(), marked_.down_line + 1);
     return std::move(marked_);

@@ -117,40 +117,33 @@ Naming naming_of(const Format& format, const std::vector<Migration>& migrations)
 
 Result<NewMigration> new_migration(const std::filesystem::path& directory, const SourceOptions& options,
                                    std::string_view name, Instant now) {
-  const auto title = title_of(name);
-  if (!title) return std::unexpected(title.error());
-  const auto project = detect_project(".", directory, options);
-  if (!project) return std::unexpected(project.error());
+  const auto title = SYZYGY_TRY(title_of(name));
+  const auto project = SYZYGY_TRY(detect_project(".", directory, options));
   SourceOptions of_format = options;
-  of_format.format = project->format;
-  const auto listing = list_or_empty(directory, of_format);
-  if (!listing) return std::unexpected(listing.error());
-  const auto chosen = choose_format(*listing, project->format);
-  if (!chosen) return std::unexpected(chosen.error());
-  const Format& format = **chosen;
+  of_format.format = project.format;
+  const auto listing = SYZYGY_TRY(list_or_empty(directory, of_format));
+  const auto chosen = SYZYGY_TRY(choose_format(listing, project.format));
+  const Format& format = *chosen;
   std::vector<Migration> migrations;
-  if (auto read = read_listing(*listing, of_format)) {
+  if (auto read = read_listing(listing, of_format)) {
     migrations = as_written(std::move(*read));
   } else if (read.error().reason != "MIGRATIONS_EMPTY") {
     return std::unexpected(read.error());
   }
-  const auto last = last_version(*listing, format, migrations);
-  if (!last) return std::unexpected(last.error());
+  const auto last = SYZYGY_TRY(last_version(listing, format, migrations));
 
   const Naming naming = naming_of(format, migrations);
-  NewMigration made{StepId{number_after(*last, format, naming, now)}, project->format, {}};
+  NewMigration made{StepId{number_after(last, format, naming, now)}, project.format, {}};
   const auto add = [&](std::string_view pattern, std::string text) {
     std::string file(pattern);
-    file.replace(file.find('*'), 1, *title);
+    file.replace(file.find('*'), 1, title);
     file.replace(file.find('#'), 1, &format == &kDiesel ? with_dashes(made.id.value) : made.id.value);
     made.files.push_back({std::move(file), std::move(text), false, ""});
   };
   const auto down = naming.down_section ? std::optional(Section{kDownTemplate}) : std::nullopt;
   add(naming.up, migration_text(format.name, {kUpTemplate}, down));
   if (!naming.down.empty()) add(naming.down, kDownTemplate);
-  if (auto listed = add_index(*listing, format, options.dialect, now, made.files); !listed) {
-    return std::unexpected(listed.error());
-  }
+  SYZYGY_TRY(add_index(listing, format, options.dialect, now, made.files));
   return made;
 }
 

@@ -89,20 +89,18 @@ std::string sort_number(const Migration& migration) {
 }
 
 Result<std::vector<Migration>> read_node_pg_migrate(const Listing& listing, const SourceOptions& options) {
-  auto migrations = read_each(listing, options, cut_node_pg_migrate);
-  if (!migrations) return migrations;
+  auto migrations = SYZYGY_TRY(read_each(listing, options, cut_node_pg_migrate));
   for (const auto& [name, unused] : listing.others) {
     if (tool_that_runs(name) != kNodePgMigrate.name) continue;
     const SourceFile file{name, listing.path / name, {}, {}};
-    const auto named = numbered_name(std::string_view(name).substr(0, name.rfind('.')), file);
-    if (!named) return std::unexpected(named.error());
-    migrations->push_back(only_known(file, *named,
-                                     bad_name(file,
-                                              "a migration written in JavaScript, which only node-pg-migrate can run; "
-                                              "write it as SQL, or run node-pg-migrate under syzygy exec")
-                                         .error()));
+    const auto named = SYZYGY_TRY(numbered_name(std::string_view(name).substr(0, name.rfind('.')), file));
+    migrations.push_back(only_known(file, named,
+                                    bad_name(file,
+                                             "a migration written in JavaScript, which only node-pg-migrate can run; "
+                                             "write it as SQL, or run node-pg-migrate under syzygy exec")
+                                        .error()));
   }
-  std::ranges::sort(*migrations, [](const Migration& a, const Migration& b) {
+  std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
     const auto order = compare_ids(sort_number(a), sort_number(b));
     return (order != 0 ? order : compare_as_javascript(a.script, b.script, true)) < 0;
   });

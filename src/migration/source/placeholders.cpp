@@ -42,9 +42,8 @@ class LineFiller {
         filled += '$';
         at_ += 2;
       } else if (line_[at_] == '$' && at_ + 1 < line_.size()) {
-        auto value = variable(depth, used);
-        if (!value) return value;
-        filled += *value;
+        auto value = SYZYGY_TRY(variable(depth, used));
+        filled += value;
       } else {
         filled += line_[at_++];
       }
@@ -81,12 +80,11 @@ class LineFiller {
       const bool also_empty = rest().starts_with(':');
       at_ += also_empty ? 2 : 1;
       const bool taken = also_empty ? value.empty() : !set;
-      auto other = text("}", depth + 1, used && taken);
-      if (!other) return other;
-      if (taken) result = std::move(*other);
+      auto other = SYZYGY_TRY(text("}", depth + 1, used && taken));
+      if (taken) result = std::move(other);
     } else if (rest().starts_with('?')) {
       ++at_;
-      if (auto why = text("}", depth + 1, false); !why) return why;
+      SYZYGY_TRY(text("}", depth + 1, false));
       if (!set && used) return not_set();
     } else if (rest().starts_with(':')) {
       ++at_;

@@ -32,9 +32,8 @@ Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOp
   if (kDiesel.recognises(listing)) return kDiesel.read(listing, options);
   return read_plain_files(listing, options,
                           [](std::string_view stem, const SourceFile& file) -> Result<std::optional<NumberedName>> {
-                            auto named = numbered_name(stem, file);
-                            if (!named) return std::unexpected(named.error());
-                            return std::move(*named);
+                            auto named = SYZYGY_TRY(numbered_name(stem, file));
+                            return named;
                           });
 }
 
@@ -57,17 +56,16 @@ Result<std::vector<Migration>> read_plain_files(const Listing& listing, const So
                       "N_name.sql, or let the format be detected");
     }
     const auto stem = std::string_view(file.name).substr(0, file.name.size() - (down ? kDown : kSql).size());
-    const auto named = name_of(stem, file);
-    if (!named) return std::unexpected(named.error());
-    if (!*named) continue;
+    const auto named = SYZYGY_TRY(name_of(stem, file));
+    if (!named) continue;
     Marked marked = or_cannot_run(read_one(file, options.dialect, down, stem), file.path.string());
     if (down) {
       downs.emplace(stem, Down{&file, std::move(marked.up), false});
       continue;
     }
     Migration migration;
-    migration.id = StepId{(*named)->number};
-    migration.name = (*named)->name;
+    migration.id = StepId{named->number};
+    migration.name = named->name;
     migration.script = file.name;
     migration.checksum = sqlx_sum(file);
     migration.up = std::move(marked.up);

@@ -43,7 +43,7 @@ class SectionReader {
     std::size_t stray = 0;  // the first line of a statement outside any section
     for (const Line& line : lines_of(file_.text)) {
       if (const auto words = directive(line.text)) {
-        if (auto done = apply(*words, line); !done) return std::unexpected(done.error());
+        SYZYGY_TRY(apply(*words, line));
       } else if (up_line_ == 0 && !sections_.down_start && stray == 0 && line.after() > first) {
         stray = line.number;
       }

@@ -27,14 +27,13 @@ bool recognises_sqlx(const Listing& listing) {
 
 Result<Marked> read_one(const SourceFile& file, Dialect dialect, std::string_view ending) {
   if (file.refused) return std::unexpected(*file.refused);
-  auto marked = read_markers(dialect, file.text, file.path.string(), {.tool = {}, .sqlx = true});
-  if (!marked) return marked;
-  if (marked->down && ending != ".sql") {
-    return bad_line("MIGRATIONS_BAD_MARKER", file, marked->down_line,
+  auto marked = SYZYGY_TRY(read_markers(dialect, file.text, file.path.string(), {.tool = {}, .sqlx = true}));
+  if (marked.down && ending != ".sql") {
+    return bad_line("MIGRATIONS_BAD_MARKER", file, marked.down_line,
                     "-- syzygy:down is not allowed here; the down migration is the .down.sql file");
   }
-  if (marked->depends && ending == kDownFile) {
-    return bad_line("MIGRATIONS_BAD_MARKER", file, marked->depends_line,
+  if (marked.depends && ending == kDownFile) {
+    return bad_line("MIGRATIONS_BAD_MARKER", file, marked.depends_line,
                     "-- syzygy:depends is not allowed in a down migration; move it to the .up.sql file");
   }
   return marked;
@@ -52,17 +51,17 @@ Result<std::vector<Migration>> read_sqlx(const Listing& listing, const SourceOpt
     const std::string_view ending = down                           ? kDownFile
                                     : file.name.ends_with(kUpFile) ? kUpFile
                                                                    : std::string_view(".sql");
-    auto named = numbered_name(std::string_view(file.name).substr(0, file.name.size() - ending.size()), file);
-    if (!named) return std::unexpected(named.error());
+    auto named =
+        SYZYGY_TRY(numbered_name(std::string_view(file.name).substr(0, file.name.size() - ending.size()), file));
     Marked marked = or_cannot_run(read_one(file, options.dialect, ending), file.path.string());
     if (down) {
-      const auto [at, is_new] = downs.try_emplace(named->number, &file, std::move(marked.up));
-      if (!is_new) return two_of_one_number(named->number, at->second.first->path.string(), file.path.string());
+      const auto [at, is_new] = downs.try_emplace(named.number, &file, std::move(marked.up));
+      if (!is_new) return two_of_one_number(named.number, at->second.first->path.string(), file.path.string());
       continue;
     }
     Migration migration;
-    migration.id = StepId{named->number};
-    migration.name = named->name;
+    migration.id = StepId{named.number};
+    migration.name = named.name;
     migration.script = file.name;
     migration.checksum = sqlx_sum(file);
     migration.up = std::move(marked.up);

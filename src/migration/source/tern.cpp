@@ -77,11 +77,10 @@ Result<Migration> read_one(const SourceFile& file, Dialect dialect, const Number
   if (*filled == file.text) return read_sections(file, dialect, named, cut_tern(file));
   SourceFile as_filled = file;
   as_filled.text = *filled;
-  auto migration = read_sections(as_filled, dialect, named, cut_tern(as_filled));
-  if (!migration) return migration;
+  auto migration = SYZYGY_TRY(read_sections(as_filled, dialect, named, cut_tern(as_filled)));
   const std::string written = sha256_hex(file.text);
-  migration->up.content = content_of_filled(written, migration->up.content);
-  if (migration->down) migration->down->content = content_of_filled(written, migration->down->content);
+  migration.up.content = content_of_filled(written, migration.up.content);
+  if (migration.down) migration.down->content = content_of_filled(written, migration.down->content);
   return migration;
 }
 

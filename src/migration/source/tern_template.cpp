@@ -66,9 +66,8 @@ class TemplateAction {
     if (!is_known) return function == "env" ? value() : operand(depth);
     std::vector<std::string> operands;
     while (!at_end() && !rest_.starts_with(')')) {
-      auto one = operand(depth);
-      if (!one) return one;
-      operands.push_back(std::move(*one));
+      auto one = SYZYGY_TRY(operand(depth));
+      operands.push_back(std::move(one));
     }
     return apply(function, operands);
   }
@@ -90,8 +89,7 @@ class TemplateAction {
   Evaluated operand(int depth) {
     if (!rest_.starts_with('(') || depth == kParenthesesMax) return plain_value();
     skip(1);
-    auto inner = condition(depth + 1);
-    if (!inner) return inner;
+    auto inner = SYZYGY_TRY(condition(depth + 1));
     if (!rest_.starts_with(')')) return std::unexpected(kOnlyTern);
     skip(1);
     return inner;
@@ -168,10 +166,9 @@ class TemplateFiller {
     const bool right = inside.size() > 1 && inside.back() == '-' && kTemplateBlanks.contains(inside[inside.size() - 2]);
     inside = inside.substr(left ? 1 : 0, inside.size() - (left ? 1 : 0) - (right ? 1 : 0));
     const bool was_writing = is_writing();
-    const auto value = evaluate({inside, data_}, at);
-    if (!value) return std::unexpected(value.error());
+    const auto value = SYZYGY_TRY(evaluate({inside, data_}, at));
     if (left && was_writing) filled_.resize(filled_.find_last_not_of(kTemplateBlanks) + 1);
-    write(*value);
+    write(value);
     done_ = right ? std::min(text_.find_first_not_of(kTemplateBlanks, end + 2), text_.size()) : end + 2;
     return {};
   }
@@ -211,10 +208,9 @@ class TemplateFiller {
 
   Evaluated choose(TemplateAction& action) {
     if (open_.back().branch != Branch::kNotFound) return "";
-    auto holds = action.condition();
-    if (!holds) return holds;
+    auto holds = SYZYGY_TRY(action.condition());
     if (!action.at_end()) return std::unexpected(kOnlyTern);
-    if (!holds->empty()) open_.back().branch = Branch::kWritten;
+    if (!holds.empty()) open_.back().branch = Branch::kWritten;
     return "";
   }
 
@@ -224,14 +220,13 @@ class TemplateFiller {
     if (!name || !action.at_end() || (!passes_data && in_comment(text_, at))) return std::unexpected(kOnlyTern);
     if (within_.contains(*name))
       return std::unexpected("names a file that includes itself; remove the circular include");
-    auto shared = look_up_in(data_.shared, *name,
-                             "names a file that no folder of the directory has; add the file, or correct its path");
-    if (!shared) return shared;
+    auto shared = SYZYGY_TRY(look_up_in(
+        data_.shared, *name, "names a file that no folder of the directory has; add the file, or correct its path"));
     auto inner = within_;
     inner.insert(*name);
     std::optional<TernData> without_values;
-    if (!passes_data && shared->contains("{{")) without_values = TernData{{}, data_.shared, data_.environment};
-    auto filled = TemplateFiller(*shared, without_values ? *without_values : data_, std::move(inner)).fill();
+    if (!passes_data && shared.contains("{{")) without_values = TernData{{}, data_.shared, data_.environment};
+    auto filled = TemplateFiller(shared, without_values ? *without_values : data_, std::move(inner)).fill();
     if (!filled) return std::unexpected("holds " + filled.error().what + ", which " + filled.error().why);
     return std::move(*filled);
   }

@@ -112,9 +112,8 @@ Result<void> add_index(const Listing& listing, const Format& format, Dialect dia
     if (!file.replaces && !file.name.ends_with(".down.sql")) tags.push_back(file.name.substr(0, file.name.rfind('.')));
   }
   if (tags.empty()) return {};
-  auto journal = journal_with(listing, dialect, tags, now);
-  if (!journal) return std::unexpected(journal.error());
-  files.push_back(index_file(listing, std::string(kDrizzleJournal), std::move(*journal)));
+  auto journal = SYZYGY_TRY(journal_with(listing, dialect, tags, now));
+  files.push_back(index_file(listing, std::string(kDrizzleJournal), std::move(journal)));
   return {};
 }
 

@@ -31,25 +31,23 @@ Parsed read_answer(const char* answer) {
 
 // The statements in it.
 Parsed read_script(const char* answer) {
-  auto tree = read_answer(answer);
-  if (!tree) return tree;
-  const JsonValue* statements = tree->root().find("stmts");
+  auto tree = SYZYGY_TRY(read_answer(answer));
+  const JsonValue* statements = tree.root().find("stmts");
   if (statements == nullptr || !statements->is_array()) return unreadable_answer();
-  tree->enter(*statements);
+  tree.enter(*statements);
   return tree;
 }
 
 // The one statement in it.
 Parsed read_tree(const char* answer) {
-  auto tree = read_script(answer);
-  if (!tree) return tree;
-  const JsonValue& statements = tree->root();
+  auto tree = SYZYGY_TRY(read_script(answer));
+  const JsonValue& statements = tree.root();
   if (statements.size() > 1) {
     return std::unexpected(NotParsed{NotParsed::Why::kSyntax, "several statements where one was expected", 0});
   }
   const JsonValue* statement = statements.empty() ? nullptr : statements.front().find("stmt");
   if (statement == nullptr) return JsonTree();
-  tree->enter(*statement);
+  tree.enter(*statement);
   return tree;
 }
 

@@ -110,7 +110,7 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                    at(script.path, statement.place) + ": " + std::move(why),
                    {{"file", script.path}, {"line", std::to_string(statement.place.line)}});
   };
-  if (auto checked = check_backfill(dialect, script, statements); !checked) return std::unexpected(checked.error());
+  SYZYGY_TRY(check_backfill(dialect, script, statements));
   if (script.backfill) return TransactionMode{false, false};
   std::size_t first = 0;
   std::size_t last = statements.size();

@@ -158,15 +158,15 @@ class Reader {
       return refuse("it contains a line break, tab or other control character. Put the URL on one line");
     }
     const Parts parts = parts_of(url.substr(std::min(url.find("://"), url.size() - 3) + 3));
-    if (auto done = take_place(parts); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(take_place(parts));
     const std::vector<Parameter> parameters = parameters_of(parts.query);
     for (std::size_t i = 0; i < parameters.size(); ++i) {
       // A name that precedes an "@" may be part of a password, so it is never printed.
       const auto from = static_cast<std::size_t>(parameters[i].name.data() - parts.query.data());
       const bool may_be_secret = parts.query.find('@', from) != std::string_view::npos;
-      if (auto done = take(parameters[i], may_be_secret); !done) return std::unexpected(done.error());
+      SYZYGY_TRY(take(parameters[i], may_be_secret));
     }
-    if (auto done = take_system_authorities(); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(take_system_authorities());
     finish();
     return std::move(address_);
   }

@@ -136,9 +136,7 @@ Result<Sqlite> read_sqlite(std::string_view url) {
   if (path.empty() || path.ends_with('/') || path == ":memory:" || path.contains('\0')) {
     return refuse("it does not name a file. Add the path of the database file");
   }
-  for (const Parameter& parameter : parameters_of(query)) {
-    if (auto taken = take(parameter, address); !taken) return std::unexpected(taken.error());
-  }
+  for (const Parameter& parameter : parameters_of(query)) SYZYGY_TRY(take(parameter, address));
   return address;
 }
 

@@ -76,7 +76,7 @@ Result<void> check_plan(const Plan& plan) {
   }
   std::set<std::pair<StepId, Direction>> seen;
   for (const Step& step : plan.steps) {
-    if (auto named = check_name("step", step.id.value); !named) return std::unexpected(named.error());
+    SYZYGY_TRY(check_name("step", step.id.value));
     if (!seen.emplace(step.id, step.direction).second) {
       return refuse("the plan contains step " + printable(step.id.value) + " twice");
     }

@@ -182,17 +182,15 @@ std::expected<CapturedOutput, std::error_code> capture_output(const std::vector<
   const OwnedFd reader(ends[0]);
   OwnedFd writer(ends[1]);
   ::fcntl(reader.get(), F_SETFL, O_NONBLOCK);
-  const auto pid = start_process(command, options, writer.get());
-  if (!pid) return std::unexpected(pid.error());
+  const auto pid = SYZYGY_TRY(start_process(command, options, writer.get()));
   writer.close();
 
-  auto collected = collect(*pid, reader.get(), limits);
-  if (!collected) return std::unexpected(collected.error());
-  if (!collected->reaped) {
-    ::kill(options.isolation == ProcessIsolation::kNone ? *pid : -*pid, SIGKILL);
-    reap(*pid);
+  auto collected = SYZYGY_TRY(collect(pid, reader.get(), limits));
+  if (!collected.reaped) {
+    ::kill(options.isolation == ProcessIsolation::kNone ? pid : -pid, SIGKILL);
+    reap(pid);
   }
-  return std::move(collected->output);
+  return std::move(collected.output);
 }
 
 std::string host_name() {

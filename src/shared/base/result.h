@@ -51,3 +51,12 @@ inline std::unexpected<Error> failure(ErrorCode code, std::string reason, std::s
 }
 
 }  // namespace syzygy
+
+// The value of a std::expected. If that holds an error, the enclosing function returns the error instead. Use it as a
+// whole statement or a whole right-hand side, because some compilers leak the temporaries of an unfinished expression.
+#define SYZYGY_TRY(...)                                                         \
+  __extension__({                                                               \
+    auto syzygy_tried = (__VA_ARGS__);                                          \
+    if (!syzygy_tried) return std::unexpected(std::move(syzygy_tried).error()); \
+    std::move(syzygy_tried).value();                                            \
+  })

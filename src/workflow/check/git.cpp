@@ -67,7 +67,7 @@ class Git {
     std::string left_at;
   };
   [[nodiscard]] Result<Base> base(const std::string& revision) const {
-    if (auto usable = check_work_tree(); !usable) return std::unexpected(usable.error());
+    SYZYGY_TRY(check_work_tree());
     const Output commit = (*this)({"rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"});
     if (commit.code != 0) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_REVISION",
@@ -124,20 +124,16 @@ class Git {
 
 Result<std::set<std::string>> changed_since(const std::string& directory, const std::string& revision) {
   const Git git(directory, "--since");
-  const auto base = git.base(revision);
-  if (!base) return std::unexpected(base.error());
-  auto changed = git.differing("AMT", {base->left_at});
-  if (!changed) return changed;
-  auto untracked = git.untracked();
-  if (!untracked) return untracked;
-  changed->merge(*untracked);
+  const auto base = SYZYGY_TRY(git.base(revision));
+  auto changed = SYZYGY_TRY(git.differing("AMT", {base.left_at}));
+  auto untracked = SYZYGY_TRY(git.untracked());
+  changed.merge(untracked);
   return changed;
 }
 
 Result<BranchFiles> branch_files(const std::string& directory, const std::string& revision) {
   const Git git(directory, "--base");
-  const auto base = git.base(revision);
-  if (!base) return std::unexpected(base.error());
+  const auto base = SYZYGY_TRY(git.base(revision));
   BranchFiles files;
   struct Wanted {
     const char* filter;
@@ -145,19 +141,13 @@ Result<BranchFiles> branch_files(const std::string& directory, const std::string
   };
   for (const auto& [filter, into] :
        {Wanted{"A", &files.added}, Wanted{"MT", &files.changed}, Wanted{"D", &files.removed}}) {
-    auto found = git.differing(filter, {base->left_at});
-    if (!found) return std::unexpected(found.error());
-    *into = std::move(*found);
+    *into = SYZYGY_TRY(git.differing(filter, {base.left_at}));
   }
-  auto untracked = git.untracked();
-  if (!untracked) return std::unexpected(untracked.error());
+  auto untracked = SYZYGY_TRY(git.untracked());
   // git calls a file removed if a commit has removed it, even when it is back in the work tree.
-  for (const std::string& name : *untracked) (files.removed.erase(name) > 0 ? files.changed : files.added).insert(name);
-  const auto merged = git.differing("A", {base->left_at, base->commit});
-  if (!merged) return std::unexpected(merged.error());
-  auto contents = git.contents(base->commit, *merged);
-  if (!contents) return std::unexpected(contents.error());
-  files.merged = std::move(*contents);
+  for (const std::string& name : untracked) (files.removed.erase(name) > 0 ? files.changed : files.added).insert(name);
+  const auto merged = SYZYGY_TRY(git.differing("A", {base.left_at, base.commit}));
+  files.merged = SYZYGY_TRY(git.contents(base.commit, merged));
   return files;
 }
 
@@ -165,14 +155,13 @@ Result<std::map<std::string, std::string>> contents_at_merge_base(const std::str
                                                                   const std::string& revision,
                                                                   const std::set<std::string>& names) {
   const Git git(directory, "--base");
-  const auto base = git.base(revision);
-  if (!base) return std::unexpected(base.error());
-  return git.contents(base->left_at, names);
+  const auto base = SYZYGY_TRY(git.base(revision));
+  return git.contents(base.left_at, names);
 }
 
 Result<std::string> default_base(const std::string& directory) {
   const Git git(directory, "syzygy check");
-  if (auto usable = git.check_work_tree(); !usable) return std::unexpected(usable.error());
+  SYZYGY_TRY(git.check_work_tree());
   for (const auto& [variable, prefix] :
        {std::pair{"GITHUB_BASE_REF", "origin/"}, std::pair{"CI_MERGE_REQUEST_DIFF_BASE_SHA", ""}}) {
     const char* value = std::getenv(variable);

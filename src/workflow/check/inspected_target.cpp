@@ -16,17 +16,15 @@ Result<InspectedTarget> open_for_inspection(const Context& context, const Projec
   options.schemas = files.project.schemas;
   options.reads_only = true;
   const auto open = [&]() -> Result<InspectedTarget> {
-    auto target = applier::open_target(context.config.database, options);
-    if (!target) return std::unexpected(target.error());
-    return InspectedTarget{options, std::move(*target)};
+    auto target = SYZYGY_TRY(applier::open_target(context.config.database, options));
+    return InspectedTarget{options, std::move(target)};
   };
   auto captured = history::captured_table_of(files.directory);
   auto opened = captured ? open() : std::unexpected(captured.error());
   if (!opened || !*captured) return opened;
   // The role may be unable to read the tool's table, which matters only until that is adopted.
-  const auto snapshot = opened->target->snapshot();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  if (!snapshot->applied.empty()) return opened;
+  const auto snapshot = SYZYGY_TRY(opened->target->snapshot());
+  if (!snapshot.applied.empty()) return opened;
   options.captured_table = std::move(*captured);
   return open();
 }
@@ -41,25 +39,20 @@ Result<std::vector<migration::AppliedStep>> applied_in(const InspectedTarget& da
 }
 
 Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Duration time_limit) {
-  auto files = read_project(context);
-  auto database = files ? open_for_inspection(context, *files) : std::unexpected(files.error());
-  if (!database) return std::unexpected(database.error());
-  auto snapshot = database->target->snapshot();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  snapshot->backfills.clear();  // a queued one has yet to write its rows, so it counts as pending
-  const auto applied = applied_in(*database, *snapshot, files->directory);
-  if (!applied) return std::unexpected(applied.error());
+  auto files = SYZYGY_TRY(read_project(context));
+  auto database = SYZYGY_TRY(open_for_inspection(context, files));
+  auto snapshot = SYZYGY_TRY(database.target->snapshot());
+  snapshot.backfills.clear();  // a queued one has yet to write its rows, so it counts as pending
+  const auto applied = SYZYGY_TRY(applied_in(database, snapshot, files.directory));
   // The author's statements say what the rows must satisfy.
   const auto has_not_begun = [&](const StepId& id) {
-    return std::ranges::none_of(*applied, [&](const migration::AppliedStep& row) { return same_id(row.id, id); });
+    return std::ranges::none_of(applied, [&](const migration::AppliedStep& row) { return same_id(row.id, id); });
   };
-  files->directory = migration::as_written(std::move(files->directory), has_not_begun);
-  const auto pending = schema::pending_steps(files->directory, *applied, replay_request(context));
-  if (!pending) return std::unexpected(pending.error());
-  const auto default_schema = database->target->default_schema();
-  if (!default_schema) return std::unexpected(default_schema.error());
-  database->options.schemas.first = schema::migrated_schema(*snapshot).value_or(*default_schema);
-  return rows::check_rows(*pending, context.config.database, database->options, time_limit);
+  files.directory = migration::as_written(std::move(files.directory), has_not_begun);
+  const auto pending = SYZYGY_TRY(schema::pending_steps(files.directory, applied, replay_request(context)));
+  const auto default_schema = SYZYGY_TRY(database.target->default_schema());
+  database.options.schemas.first = schema::migrated_schema(snapshot).value_or(default_schema);
+  return rows::check_rows(pending, context.config.database, database.options, time_limit);
 }
 
 }  // namespace syzygy::workflow

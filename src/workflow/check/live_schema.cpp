@@ -248,10 +248,9 @@ std::map<std::string, migration::KnownTable> query_tables(CatalogQueries& querie
 }  // namespace
 
 Result<LiveSchema> read_live_schema(const std::string& database_url, const std::string& password_command) {
-  auto address = db::read_postgres_url(database_url, kConnectMax);
-  if (!address) return std::unexpected(address.error());
-  address->password_command = password_command;
-  const auto connected = db::connect_postgres(*address, {});
+  auto address = SYZYGY_TRY(db::read_postgres_url(database_url, kConnectMax));
+  address.password_command = password_command;
+  const auto connected = db::connect_postgres(address, {});
   if (!connected) return unreachable(connected.error().message);
 
   LiveSchema live;

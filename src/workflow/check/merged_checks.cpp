@@ -194,9 +194,8 @@ class MergedChecker {
 Result<std::vector<CheckProblem>> check_merged(const Config& config, const std::string& base, const BranchFiles& files,
                                                const migration::Listing& listing) {
   if (files.changed.empty() && files.removed.empty()) return {};
-  auto earlier = listing_at_merge_base(config, base, files, listing);
-  if (!earlier) return std::unexpected(earlier.error());
-  const auto merged = read_edited(config, std::move(*earlier));
+  auto earlier = SYZYGY_TRY(listing_at_merge_base(config, base, files, listing));
+  const auto merged = read_edited(config, std::move(earlier));
   MergedChecker checker(config, base, files, listing);
   return merged ? std::move(checker).compare(*merged) : std::move(checker).compare_files(merged.error());
 }

@@ -29,13 +29,12 @@ std::set<std::string> edited_files(const Config& config, const BranchFiles& file
 
 Result<migration::Listing> listing_at_merge_base(const Config& config, const std::string& base,
                                                  const BranchFiles& files, migration::Listing listing) {
-  const auto earlier = contents_at_merge_base(config.dir, base, edited_files(config, files));
-  if (!earlier) return std::unexpected(earlier.error());
+  const auto earlier = SYZYGY_TRY(contents_at_merge_base(config.dir, base, edited_files(config, files)));
   const auto in_folder = [](const migration::SourceFile& file) { return file.name.contains('/'); };
   const bool reads_folders = listing.files.empty() || std::ranges::any_of(listing.files, in_folder);
   std::erase_if(listing.files, [&](const migration::SourceFile& file) { return files.added.contains(file.name); });
   std::erase_if(listing.others, [&](const auto& other) { return files.added.contains(other.first); });
-  for (const auto& [name, bytes] : *earlier) {
+  for (const auto& [name, bytes] : earlier) {
     if (name.ends_with(".sql") && (reads_folders || !name.contains('/'))) {
       migration::put_file(listing, name, bytes);
     } else {
@@ -50,9 +49,8 @@ Result<std::vector<migration::Migration>> read_edited(const Config& config, migr
   migration::SourceOptions options = source_options(config);
   for (const std::string& name : removed) options.leave_out.insert((listing.path / name).string());
   if (listing.others.contains("atlas.sum")) listing.others["atlas.sum"] = migration::atlas_sum(listing);
-  auto read = migration::read_listing(listing, options);
-  if (!read) return read;
-  return migration::as_written(std::move(*read));
+  auto read = SYZYGY_TRY(migration::read_listing(listing, options));
+  return migration::as_written(std::move(read));
 }
 
 const migration::Migration* with_same_file(const std::vector<migration::Migration>& directory,

@@ -43,9 +43,7 @@ Result<ProjectFiles> read_project(const Context& context) {
   if (!directory) return std::unexpected(directory.error());
   ProjectFiles files{std::move(*directory), migration::project_of(*listing, source)};
   if (context.config.setup_file.empty()) return files;
-  auto setup = read_sql_file("--setup-file", context.config.setup_file);
-  if (!setup) return std::unexpected(setup.error());
-  files.setup = std::move(*setup);
+  files.setup = SYZYGY_TRY(read_sql_file("--setup-file", context.config.setup_file));
   return files;
 }
 

@@ -19,11 +19,9 @@ struct SchemaFileState {
 };
 
 Result<SchemaFileState> schema_file_state(const Context& context, Replay replay) {
-  auto file = schema::read_schema_file(context.config.schema_file);
-  if (!file) return std::unexpected(file.error());
-  auto current = schema_text(context, *file, FileVersion::kRequired, replay);
-  if (!current) return std::unexpected(current.error());
-  return SchemaFileState{std::move(*file), std::move(*current)};
+  auto file = SYZYGY_TRY(schema::read_schema_file(context.config.schema_file));
+  auto current = SYZYGY_TRY(schema_text(context, file, FileVersion::kRequired, replay));
+  return SchemaFileState{std::move(file), std::move(current)};
 }
 
 std::string write_command(const Config& config) {
@@ -42,17 +40,14 @@ Result<std::string> schema_text(const Context& context, const schema::SchemaFile
   }
   config.database.clear();  // the text must not depend on one database, as it would through Flyway's placeholders
   const Context neutral = context.with(config);
-  const auto files = read_project(neutral);
-  if (!files) return std::unexpected(files.error());
-  const SchemaStamp stamp(file.path, *files);
+  const auto files = SYZYGY_TRY(read_project(neutral));
+  const SchemaStamp stamp(file.path, files);
   if (replay == Replay::kIfChanged && stamp.builds(file.text)) return file.text;
-  const auto steps = schema::pending_steps(files->directory, {}, replay_request(neutral));
-  if (!steps) return std::unexpected(steps.error());
-  schema::ReplayOptions options = replay_options(neutral, *files);
+  const auto steps = SYZYGY_TRY(schema::pending_steps(files.directory, {}, replay_request(neutral)));
+  schema::ReplayOptions options = replay_options(neutral, files);
   options.scratch.version = {file.major, version == FileVersion::kRequired && file.major != 0 ? shown(file.path) : ""};
-  const auto description = schema::describe_steps(*steps, std::move(options));
-  if (!description) return std::unexpected(description.error());
-  std::string text = schema::to_text(*description);
+  const auto description = SYZYGY_TRY(schema::describe_steps(steps, std::move(options)));
+  std::string text = schema::to_text(description);
   if (!file.path.empty()) stamp.remember(text);
   return text;
 }
@@ -72,11 +67,10 @@ void refresh_schema_file(const Context& context) {
 Result<std::optional<CheckProblem>> check_schema_file(const Context& context) {
   const std::string path = shown(context.config.schema_file);
   if (path.empty()) return std::nullopt;
-  const auto state = schema_file_state(context, Replay::kAlways);
-  if (!state) return std::unexpected(state.error());
-  const std::string& text = state->file.text;
-  if (text == state->current) return std::nullopt;
-  const auto first_change = std::ranges::mismatch(text, state->current).in1;
+  const auto state = SYZYGY_TRY(schema_file_state(context, Replay::kAlways));
+  const std::string& text = state.file.text;
+  if (text == state.current) return std::nullopt;
+  const auto first_change = std::ranges::mismatch(text, state.current).in1;
   const std::string line = std::to_string(1 + std::count(text.begin(), first_change, '\n'));
   const std::string what = text.empty() ? ": the schema file is missing or empty"
                                         : ":" + line + ": the schema file is not what the migrations build";

@@ -48,7 +48,7 @@ std::vector<GuardedBlock> guarded_blocks(const migration::SplitResult& split, bo
 // The message of the block's guard; empty if that passes, or if the table does not exist yet. The transaction is
 // read-only, so the server refuses the first statement after the guard without taking its lock.
 db::Sql<std::string> obstacle_of(db::Driver& database, const GuardedBlock& block) {
-  if (auto begun = database.begin_read(); !begun) return std::unexpected(begun.error());
+  SYZYGY_TRY(database.begin_read());
   auto done = database.query(block.text);
   database.rollback();
   if (done) return "";
@@ -75,15 +75,14 @@ Result<void> run_split_guards(const Context& context, const migration::Migration
   if (blocks.empty()) return {};
   db::TargetOptions options = target_options(context);
   options.schemas.first = original.schema;
-  const auto database = db::postgres_driver(context.config.database, options);
-  if (!database) return std::unexpected(database.error());
-  if (auto connected = (*database)->connect(); !connected) return connected;
+  const auto database = SYZYGY_TRY(db::postgres_driver(context.config.database, options));
+  SYZYGY_TRY(database->connect());
   for (const GuardedBlock& block : blocks) {
-    const auto obstacle = obstacle_of(**database, block);
-    if (!obstacle) return std::unexpected(db::to_error(obstacle.error(), **database, "check the preconditions"));
+    const auto obstacle = obstacle_of(*database, block);
+    if (!obstacle) return std::unexpected(db::to_error(obstacle.error(), *database, "check the preconditions"));
     if (obstacle->empty()) continue;
     const std::string found =
-        shown(original.up.path + ": the split would stop in " + (*database)->describe() + ": " + *obstacle);
+        shown(original.up.path + ": the split would stop in " + database->describe() + ": " + *obstacle);
     if (block.is_settled) {
       return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
                      found + ". Remove the cause, or apply the statement unsplit during a maintenance window",

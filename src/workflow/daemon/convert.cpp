@@ -80,10 +80,9 @@ Plan from_proto(const TargetName& target, const v1::Plan& plan) {
 }
 
 Result<ClientOptions> client_options(const Config& config) {
-  auto endpoints = parse_endpoints(config.daemon);
-  if (!endpoints) return std::unexpected(std::move(endpoints.error()));
+  auto endpoints = SYZYGY_TRY(parse_endpoints(config.daemon));
   ClientOptions options;
-  options.endpoints = *std::move(endpoints);
+  options.endpoints = std::move(endpoints);
   options.tls = config.tls;
   options.ca_file = config.ca_file;
   options.cert_file = config.cert_file;

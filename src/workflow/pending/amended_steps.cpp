@@ -68,9 +68,8 @@ Result<void> check_amended_not_begun(const std::vector<migration::Migration>& di
   for (const history::BegunStep& mark : snapshot.begun) {
     const migration::Migration* file = amended_file(directory, {mark.id, mark.direction, Stage::kUnknown, "", false});
     if (file == nullptr || history::is_of_keyed_backfill(mark)) continue;
-    const auto audit = target.audit();
-    if (!audit) return std::unexpected(audit.error());
-    if (!began_as(*file, mark, *audit)) return amended_but(*file, begun_repair(*file, flags));
+    const auto audit = SYZYGY_TRY(target.audit());
+    if (!began_as(*file, mark, audit)) return amended_but(*file, begun_repair(*file, flags));
   }
   return {};
 }

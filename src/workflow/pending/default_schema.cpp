@@ -27,16 +27,14 @@ Result<DefaultSchemaCheck> DefaultSchemaCheck::read(applier::Target& target, con
   DefaultSchemaCheck result;
   const auto [value, is_guess] = source.placeholders.try_emplace(kSchemaPlaceholder, "public");
   if (source.dialect != migration::Dialect::kPostgres || (!is_guess && value->second != "$user")) return result;
-  auto actual = target.default_schema();
-  if (!actual) return std::unexpected(actual.error());
-  if (actual->empty() || *actual == value->second) return result;
+  auto actual = SYZYGY_TRY(target.default_schema());
+  if (actual.empty() || actual == value->second) return result;
 
-  result.actual_ = *actual;
-  result.assumed_ = std::exchange(value->second, std::move(*actual));
+  result.actual_ = actual;
+  result.assumed_ = std::exchange(value->second, std::move(actual));
   source.notes = nullptr;
-  const auto corrected = migration::read_directory(config.dir, source);
-  if (!corrected) return std::unexpected(corrected.error());
-  auto checksums = checksums_by_file(*corrected);
+  const auto corrected = SYZYGY_TRY(migration::read_directory(config.dir, source));
+  auto checksums = checksums_by_file(corrected);
   for (const auto& [file, checksum] : checksums_by_file(directory)) {
     if (checksums[file] != checksum) result.files_.insert(file);
   }

@@ -48,14 +48,12 @@ Result<void> record_split(const Context& context, Migrations& migrations, const 
     append_item(ids, ", ", id.value);
     if (std::ranges::any_of(applied, [&](const migration::AppliedStep& step) { return same_id(step.id, id); }))
       continue;
-    const auto step = migration::step_to_mark(migrations.directory(), applied, id, request);
-    if (!step) return std::unexpected(step.error());
-    if (auto marked = migrations.target().mark_applied(run, *step, reason); !marked) return marked;
-    applied.push_back({step->id, step->content, step->stage});
+    const auto step = SYZYGY_TRY(migration::step_to_mark(migrations.directory(), applied, id, request));
+    SYZYGY_TRY(migrations.target().mark_applied(run, step, reason));
+    applied.push_back({step.id, step.content, step.stage});
   }
   // Last, because the old checksum is what tells the next run that this is not finished.
-  const auto accepted = migrations.target().accept(original.first->id, original.first->up.content, run.who, reason);
-  if (!accepted) return std::unexpected(accepted.error());
+  SYZYGY_TRY(migrations.target().accept(original.first->id, original.first->up.content, run.who, reason));
   context.reporter.info(
       shown(original.first->id.value + " was split after this database applied it; recorded " + ids + " as applied"));
   return {};
@@ -82,12 +80,11 @@ Result<void> record_splits(const Context& context, Migrations& migrations) {
     return migration::lineage_of(file.up.text).has_value();
   };
   if (std::ranges::none_of(migrations.directory(), was_split)) return {};
-  const auto snapshot = migrations.read_history();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  std::vector<migration::AppliedStep> applied = history::applied_steps(*snapshot);
+  const auto snapshot = SYZYGY_TRY(migrations.read_history());
+  std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   for (const SplitOriginal& original : take_split_originals(migrations.directory(), applied)) {
-    if (auto prepared = migrations.target().prepare(); !prepared) return prepared;
-    if (auto recorded = record_split(context, migrations, original, applied); !recorded) return recorded;
+    SYZYGY_TRY(migrations.target().prepare());
+    SYZYGY_TRY(record_split(context, migrations, original, applied));
   }
   return {};
 }

@@ -103,9 +103,7 @@ namespace {
 
 Result<void> add_captured_tool(const Config& config, const std::vector<migration::Migration>& directory,
                                db::TargetOptions& options) {
-  auto table = history::captured_table_of(directory);
-  if (!table) return std::unexpected(table.error());
-  options.captured_table = std::move(*table);
+  options.captured_table = SYZYGY_TRY(history::captured_table_of(directory));
   if (!options.captured_table) return {};
   options.run_tool = [tool = config.tool, url = config.database, options](const db::ToolRun& run) {
     return capture::run_tool_step(tool, url, options, run);
@@ -222,25 +220,19 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   migrations.options_.new_table = history::new_table_for(project, migrations.directory_, dialect_of(config.database),
                                                          schema_in_address(config).has_value());
   migrations.tool_rules_ = tool_step_rules(config);
-  if (auto added = add_captured_tool(config, migrations.directory_, migrations.options_); !added) {
-    return std::unexpected(added.error());
-  }
+  SYZYGY_TRY(add_captured_tool(config, migrations.directory_, migrations.options_));
   const bool may_create = config.local && reach == Reach::kWithRetries && config.revert_to.empty();
-  auto target = may_create ? open_or_create(context, migrations.options_)
-                           : applier::open_target(config.database, migrations.options_);
-  if (!target) return std::unexpected(target.error());
-  migrations.target_ = std::move(*target);
+  migrations.target_ = SYZYGY_TRY(may_create ? open_or_create(context, migrations.options_)
+                                             : applier::open_target(config.database, migrations.options_));
   if (project.format == migration::kFlyway.name && migrations.options_.schemas.first.empty()) {
-    auto check = DefaultSchemaCheck::read(*migrations.target_, config, source, migrations.directory_);
-    if (!check) return std::unexpected(check.error());
-    migrations.default_schema_ = std::move(*check);
+    migrations.default_schema_ =
+        SYZYGY_TRY(DefaultSchemaCheck::read(*migrations.target_, config, source, migrations.directory_));
   }
   const auto shares = [](const migration::Migration& one) { return !one.number.empty() && one.id.value != one.number; };
   // Not every command goes on to plan.
   if (std::ranges::any_of(migrations.directory_, shares) || migration::has_steps_files(migrations.directory_)) {
-    const auto snapshot = migrations.target_->snapshot();
-    if (!snapshot) return std::unexpected(snapshot.error());
-    migration::match_history(migrations.directory_, history::applied_steps(*snapshot));
+    const auto snapshot = SYZYGY_TRY(migrations.target_->snapshot());
+    migration::match_history(migrations.directory_, history::applied_steps(snapshot));
   }
   return migrations;
 }
@@ -248,10 +240,7 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
 Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snapshot,
                                                   const migration::CommandFlags& flags) {
   migration::match_history(directory_, history::applied_steps(snapshot));
-  if (auto clear = request_.revert_to ? Result<void>{} : check_amended_not_begun(directory_, snapshot, *target_, flags);
-      !clear) {
-    return std::unexpected(clear.error());
-  }
+  if (!request_.revert_to) SYZYGY_TRY(check_amended_not_begun(directory_, snapshot, *target_, flags));
   const std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
   if (auto refusal = refuses_orphans(orphans_, applied)) return std::unexpected(std::move(*refusal));
   migration::PlanRequest request = request_;
@@ -261,13 +250,11 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   request.server_version = snapshot.server_version;
   request.backfills = history::incomplete_backfills(snapshot);
   if (migration::may_wait_for_backfill(directory_, applied, *request.backfills)) {
-    auto definitions = target_->definitions();
-    if (!definitions) return std::unexpected(definitions.error());
-    request.definitions = std::move(*definitions);
+    request.definitions = SYZYGY_TRY(target_->definitions());
   }
   auto plan = migration::make_plan(directory_, applied, request);
   if (!plan) plan.error() = with_losses_first(std::move(plan.error()), directory_, applied, request);
-  if (auto runs = plan ? default_schema_.check(*plan) : Result<void>{}; !runs) return std::unexpected(runs.error());
+  if (plan) SYZYGY_TRY(default_schema_.check(*plan));
   if (plan) {
     for (const migration::PlannedStep& one : plan->steps) {
       if (one.backfill && one.backfill->background) seen_.queued = one.step;
@@ -308,34 +295,31 @@ std::string Migrations::failure_text(const StepId& step, const applier::StepFail
 }
 
 Result<history::Snapshot> Migrations::read_history() {
-  auto snapshot = target_->snapshot();
-  if (!snapshot) return snapshot;
-  if (auto accepted = accept_history(*snapshot); !accepted) return std::unexpected(accepted.error());
+  auto snapshot = SYZYGY_TRY(target_->snapshot());
+  SYZYGY_TRY(accept_history(snapshot));
   return snapshot;
 }
 
 Result<CurrentPlan> Migrations::read_plan() {
-  auto snapshot = target_->snapshot();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  return plan_for(std::move(*snapshot));
+  auto snapshot = SYZYGY_TRY(target_->snapshot());
+  return plan_for(std::move(snapshot));
 }
 
 Result<CurrentPlan> Migrations::read_plan_to_apply() {
   auto snapshot = target_->snapshot();
   // Reading comes first because each call costs round trips, and most runs find the tables in place.
   if (snapshot && (!snapshot->prepared || snapshot->id.empty())) {
-    if (auto prepared = target_->prepare(); !prepared) return std::unexpected(prepared.error());
+    SYZYGY_TRY(target_->prepare());
     snapshot = target_->snapshot();
   }
   if (!snapshot) return std::unexpected(snapshot.error());
-  auto current = plan_for(std::move(*snapshot));
-  if (!current) return current;
-  if (auto applicable = check_applicable(current->plan); !applicable) return std::unexpected(applicable.error());
+  auto current = SYZYGY_TRY(plan_for(std::move(*snapshot)));
+  SYZYGY_TRY(check_applicable(current.plan));
   return current;
 }
 
 Result<void> Migrations::check_applicable(const migration::MigrationPlan& plan) const {
-  if (auto ordered = migration::check_stage_order(plan, options_.command_flags); !ordered) return ordered;
+  SYZYGY_TRY(migration::check_stage_order(plan, options_.command_flags));
   return migration::check_tool_steps(plan, directory_, tool_rules_);
 }
 
@@ -359,10 +343,9 @@ Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
 }
 
 Result<CurrentPlan> Migrations::plan_for(history::Snapshot snapshot) {
-  if (auto accepted = accept_history(snapshot); !accepted) return std::unexpected(accepted.error());
-  auto made = plan(snapshot, options_.command_flags);
-  if (!made) return std::unexpected(made.error());
-  return CurrentPlan{std::move(snapshot), std::move(*made)};
+  SYZYGY_TRY(accept_history(snapshot));
+  auto made = SYZYGY_TRY(plan(snapshot, options_.command_flags));
+  return CurrentPlan{std::move(snapshot), std::move(made)};
 }
 
 }  // namespace syzygy::workflow

@@ -94,8 +94,7 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
   const Config& config = context.config;
   if (!config.revert_to.empty() || !plan.first_deployment_reason.empty()) return {};
   const std::vector<bool> pending = release_of(directory, plan);
-  if (auto ships = config.pre_deploy ? require_verdict(context, directory, pending) : Result<void>{}; !ships)
-    return ships;
+  if (config.pre_deploy) SYZYGY_TRY(require_verdict(context, directory, pending));
   return require_steps(config, directory, pending);
 }
 

@@ -68,13 +68,11 @@ Result<std::map<std::string, migration::Severity>> chosen_severities(const Confi
     chosen[std::string(rule->id)] = *severity;
     return {};
   };
-  for (const auto& [name, level] : config.lint_severities) {
-    if (auto done = set(name, level); !done) return std::unexpected(done.error());
-  }
+  for (const auto& [name, level] : config.lint_severities) SYZYGY_TRY(set(name, level));
   for (const std::string& given : flags) {
     const auto equals = given.find('=');
     const std::string level = equals == std::string::npos ? "" : given.substr(equals + 1);
-    if (auto done = set(given.substr(0, equals), level); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(set(given.substr(0, equals), level));
   }
   return chosen;
 }

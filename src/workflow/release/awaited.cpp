@@ -44,11 +44,10 @@ class AwaitedDirectory final : public Awaited {
           order.precedes(migration.id, *oldest))
         applied.push_back({migration.id, "", std::nullopt});
     }
-    auto outstanding = plan(applied);
-    if (!outstanding) return outstanding;
+    auto outstanding = SYZYGY_TRY(plan(applied));
     standing_ = standing;
     all_ = target.standing_all();
-    known_ = *outstanding;
+    known_ = outstanding;
     return outstanding;
   }
 

@@ -28,29 +28,26 @@ HistoryReader::HistoryReader(const Context& context, std::vector<migration::Migr
 
 Result<Outstanding> HistoryReader::outstanding() {
   history_.reset();
-  const auto opened = applier::open_target(context_.config.database, options_);
-  if (!opened) return std::unexpected(opened.error());
-  applier::Target& target = **opened;
-  const auto snapshot = target.snapshot();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  if (auto refusal = applier::refuses_other_name(target.describe(), options_, snapshot->target))
+  const auto opened = SYZYGY_TRY(applier::open_target(context_.config.database, options_));
+  applier::Target& target = *opened;
+  const auto snapshot = SYZYGY_TRY(target.snapshot());
+  if (auto refusal = applier::refuses_other_name(target.describe(), options_, snapshot.target))
     return std::unexpected(*refusal);
   // An application may read the schema without having it first on its path.
-  if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->surviving_history.empty())) {
-    if (auto refusal = applier::refuses_other_schema(target.describe(), options_, *snapshot))
+  if (const auto& other = snapshot.other_schema; other && (other->excluded || !other->surviving_history.empty())) {
+    if (auto refusal = applier::refuses_other_schema(target.describe(), options_, snapshot))
       return std::unexpected(*refusal);
   }
-  migration::match_history(directory_, history::applied_steps(*snapshot));
-  if (auto refusal = applier::refuses_unadopted(*snapshot, history::known_steps(directory_), options_.command_flags))
+  migration::match_history(directory_, history::applied_steps(snapshot));
+  if (auto refusal = applier::refuses_unadopted(snapshot, history::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
-  history_ = applied_steps_for(directory_, *snapshot, target);
+  history_ = applied_steps_for(directory_, snapshot, target);
   to_compare_ = migration::with_implied_steps(directory_, with_backfills_as_pre_deploy(target));
   migration::PlanRequest request = request_;
-  request.first_deployment = snapshot->first_deployment;
-  request.server_version = snapshot->server_version;
-  const auto plan = migration::make_plan(directory_, *history_, request);
-  if (!plan) return std::unexpected(plan.error());
-  return outstanding_in(*plan);
+  request.first_deployment = snapshot.first_deployment;
+  request.server_version = snapshot.server_version;
+  const auto plan = SYZYGY_TRY(migration::make_plan(directory_, *history_, request));
+  return outstanding_in(plan);
 }
 
 std::vector<migration::AppliedStep> HistoryReader::with_backfills_as_pre_deploy(applier::Target& target) const {
@@ -89,12 +86,11 @@ Result<ReleaseState> ReleaseReader::read_database() {
 
 Result<ReleaseState> ReleaseReader::compare_with(const v1::Target& target) {
   if (awaited_ == nullptr) awaited_ = awaited_of(directory_, request_);
-  const auto outstanding = awaited_->outstanding(target);
-  if (!outstanding) return std::unexpected(outstanding.error());
+  const auto outstanding = SYZYGY_TRY(awaited_->outstanding(target));
   ReleaseState state;
-  state.pending = outstanding->steps;
-  state.history_known = !outstanding->unknown;
-  state.manifest = manifest_of(*awaited_->directory(), outstanding->stages);
+  state.pending = outstanding.steps;
+  state.history_known = !outstanding.unknown;
+  state.manifest = manifest_of(*awaited_->directory(), outstanding.stages);
   return state;
 }
 

@@ -246,8 +246,8 @@ bool is_edit_of_last(const Error& error, const history::Snapshot& snapshot, Migr
 Result<Ended> run_direct(const Context& context, Migrations& migrations, const MigrateOptions& args,
                          const DirectPlanner& planner) {
   if (context.config.local) {  // before anything is written, and also if nothing is pending
-    if (auto allowed = migrations.target().refuse_coordinated(); !allowed) return std::unexpected(allowed.error());
-    if (auto recorded = record_splits(context, migrations); !recorded) return std::unexpected(recorded.error());
+    SYZYGY_TRY(migrations.target().refuse_coordinated());
+    SYZYGY_TRY(record_splits(context, migrations));
   }
   // In an emergency, the operator needs the result now.
   BackfillWait backfills(context, migrations, context.config.local ? context.config.timeout : Duration{0});
@@ -269,11 +269,9 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
           "\nTo revert it and apply the new version, run: " + migration::suggest(migration::suggested::kRedo, flags);
     }
     if (!plan) return plan;
-    if (auto applicable = migrations.check_applicable(*plan); !applicable) return std::unexpected(applicable.error());
+    SYZYGY_TRY(migrations.check_applicable(*plan));
     if (!std::exchange(is_first_plan, false)) return plan;
-    if (auto admitted = admit_release(context, migrations.directory(), *plan); !admitted) {
-      return std::unexpected(admitted.error());
-    }
+    SYZYGY_TRY(admit_release(context, migrations.directory(), *plan));
     return plan;
   };
   return run_direct(context, migrations, args, planner);

@@ -36,15 +36,13 @@ class ExecRunner : public Runner {
     pending.plan = to_proto(opaque_plan(TargetName{config.target}, stage, args_.plan_hash, args_.on_applier_lost));
     pending.checked = args_.checked;
     if (target_ == nullptr) return pending;
-    auto snapshot = target_->snapshot();
-    if (!snapshot) return std::unexpected(snapshot.error());
-    auto identity = target_->identity(*snapshot);
-    if (!identity) return std::unexpected(identity.error());
-    if (auto refusal = applier::refuses_other_name(target_->describe(), target_options(context_), identity->target)) {
+    auto snapshot = SYZYGY_TRY(target_->snapshot());
+    auto identity = SYZYGY_TRY(target_->identity(snapshot));
+    if (auto refusal = applier::refuses_other_name(target_->describe(), target_options(context_), identity.target)) {
       return std::unexpected(*refusal);
     }
-    pending.binding = binding_of(*identity, config.application);
-    pending.snapshot = snapshot_of(*snapshot, {}, std::nullopt);
+    pending.binding = binding_of(identity, config.application);
+    pending.snapshot = snapshot_of(snapshot, {}, std::nullopt);
     return pending;
   }
 

@@ -41,7 +41,7 @@ Result<Pending> NativeRunner::read_pending(ReadCause cause) {
       !current && current.error().reason == "PLAN_AMBIGUOUS" && current.error().metadata.contains("depends_on");
   needed_first_ = ambiguous ? current.error().metadata.at("depends_on") : "";
   if (!current) return std::unexpected(current.error());
-  if (auto admitted = admit(*current); !admitted) return std::unexpected(admitted.error());
+  SYZYGY_TRY(admit(*current));
 
   const Plan& plan = current->plan.plan;
   first_deployment_ = applier::is_first_deployment(current->plan);
@@ -52,19 +52,17 @@ Result<Pending> NativeRunner::read_pending(ReadCause cause) {
   } else {
     applied_.recount(plan.steps, current->snapshot);
   }
-  const auto identity = migrations_.target().identity(current->snapshot);
-  if (!identity) return std::unexpected(identity.error());
+  const auto identity = SYZYGY_TRY(migrations_.target().identity(current->snapshot));
   named_ = current->snapshot.target == context_.config.target;
   deferred_ = deferred_text(current->plan);
   if (auto unknown = applier::last_of_unknown_stage(plan)) last_unknown_ = std::move(unknown);
-  return to_pending(*current, *identity);
+  return to_pending(*current, identity);
 }
 
 // Checks the release once, and lets the veto watch what the plan removes.
 Result<void> NativeRunner::admit(const CurrentPlan& current) {
   if (!admitted_) {
-    auto admitted = admit_release(context_, migrations_.directory(), current.plan);
-    if (!admitted) return admitted;
+    SYZYGY_TRY(admit_release(context_, migrations_.directory(), current.plan));
     admitted_ = true;
   }
   return veto_.watch(current.plan.steps, current.snapshot, migrations_.directory());
@@ -100,12 +98,11 @@ std::optional<std::string> NativeRunner::refusal_with(const migration::CommandFl
 }
 
 Result<Arrival> NativeRunner::check_arrival(const v1::Plan& plan) {
-  const auto snapshot = migrations_.target().snapshot();
-  if (!snapshot) return std::unexpected(snapshot.error());
-  if (auto refusal = migrations_.refuses_other_schema(*snapshot)) return std::unexpected(*refusal);
-  const auto missing = applier::first_missing(plan_of(plan), *snapshot);
+  const auto snapshot = SYZYGY_TRY(migrations_.target().snapshot());
+  if (auto refusal = migrations_.refuses_other_schema(snapshot)) return std::unexpected(*refusal);
+  const auto missing = applier::first_missing(plan_of(plan), snapshot);
   if (!missing) return Arrival{};
-  const auto identity = migrations_.target().identity(*snapshot);
+  const auto identity = migrations_.target().identity(snapshot);
   return Arrival{missing->value, identity && identity->standby};
 }
 

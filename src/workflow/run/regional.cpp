@@ -208,12 +208,11 @@ std::expected<Rollout, Ended> await_rollout(const Context& context, const Migrat
   const Config& config = context.config;
   const BootTime until = plus(BootClock::now(), config.timeout);
   for (std::optional<Ended> unvoted;;) {
-    const auto target = read_target(context, client);
-    if (!target) return std::unexpected(target.error());
+    const auto target = SYZYGY_TRY(read_target(context, client));
     if (const int signal = context.stop.signal()) {
       return std::unexpected(Ended{kExitSignalBase + signal, Outcome::kLeft, "interrupted before voting"});
     }
-    Rollout rollout = rollout_of(config, args.deployed, *target);
+    Rollout rollout = rollout_of(config, args.deployed, target);
     if (rollout.obstacle.empty()) return rollout;
     if (config.release.empty()) {
       return std::unexpected(Ended{kExitUsage, Outcome::kRefused,

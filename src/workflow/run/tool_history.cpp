@@ -40,9 +40,8 @@ Result<history::ListingChange> record_deferred(const Config& config, Migrations&
   const std::vector<migration::Migration>& directory = migrations.directory();
   history::ListingGoal goal{.reverts = true};
   if (config.revert_to.empty()) {
-    const auto current = migrations.read_plan();
-    if (!current) return std::unexpected(current.error());
-    goal = goal_after(current->plan, config, directory);
+    const auto current = SYZYGY_TRY(migrations.read_plan());
+    goal = goal_after(current.plan, config, directory);
   } else if (const migration::Migration* last = migration::find_migration(directory, StepId{config.revert_to})) {
     const auto is_first = [](const migration::Migration& one) { return one.step <= 1; };
     goal.count = static_cast<std::size_t>(std::count_if(directory.data(), last + 1, is_first));

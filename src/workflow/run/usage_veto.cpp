@@ -44,14 +44,11 @@ std::string unused_for_refusal(const Config& config, const MigrateOptions& args)
 Result<void> UsageVeto::watch(std::span<const migration::PlannedStep> pending, const history::Snapshot& snapshot,
                               const std::vector<migration::Migration>& directory) {
   if (window_.count() == 0) return {};
-  auto plan = workload::removals_of(pending, foreign_history_tables(snapshot));
-  if (!plan) return std::unexpected(plan.error());
+  auto plan = SYZYGY_TRY(workload::removals_of(pending, foreign_history_tables(snapshot)));
   if (monitor_ == nullptr) {
-    if (plan->steps.empty()) return {};
+    if (plan.steps.empty()) return {};
     const Config& config = context_.config;
-    auto started = workload::UsageMonitor::start(config.database, target_options(context_), window_);
-    if (!started) return std::unexpected(started.error());
-    monitor_ = std::move(*started);
+    monitor_ = SYZYGY_TRY(workload::UsageMonitor::start(config.database, target_options(context_), window_));
     activity_.emplace(config);
     if (window_ >= config.timeout) {
       context_.reporter.warn("--timeout " + duration_text(config.timeout) + " is not longer than --unused-for " +
@@ -61,9 +58,9 @@ Result<void> UsageVeto::watch(std::span<const migration::PlannedStep> pending, c
   }
   const migration::DirectoryOrder order(directory);
   for (const history::AppliedRow& row : snapshot.applied) {
-    if (const migration::Migration* file = order.find(row.step.id)) workload::add_renames(*file, row.at, plan->renames);
+    if (const migration::Migration* file = order.find(row.step.id)) workload::add_renames(*file, row.at, plan.renames);
   }
-  monitor_->watch(std::move(*plan));
+  monitor_->watch(std::move(plan));
   return {};
 }
 

@@ -31,10 +31,9 @@ class ActivityCalls final : public v1::Activity::CallbackService {
                                          v1::ListActivityResponse* response) override {
     return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
       unary->reply([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
-        const auto page = context_.service.list_activity(caller, request->target(), request->page_token(),
-                                                         wire::page_size(request->page_size()));
-        if (!page) return std::unexpected(page.error());
-        *response = wire::to_activity_response(*page);
+        const auto page = SYZYGY_TRY(context_.service.list_activity(caller, request->target(), request->page_token(),
+                                                                    wire::page_size(request->page_size())));
+        *response = wire::to_activity_response(page);
         return {};
       });
     });

@@ -31,11 +31,10 @@ class Audit final : public v1::Audit::CallbackService {
                                       v1::ListDeedsResponse* response) override {
     return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const auto found =
-          context_.service.audit_entries(caller, request->after(), wire::page_size(request->page_size()));
-      if (!found) return std::unexpected(found.error());
-      for (const access::AuditEntry& entry : found->entries) write_audit_entry(entry, response->add_entries());
-      response->set_last(found->last);
-      response->set_hash(found->hash);
+          SYZYGY_TRY(context_.service.audit_entries(caller, request->after(), wire::page_size(request->page_size())));
+      for (const access::AuditEntry& entry : found.entries) write_audit_entry(entry, response->add_entries());
+      response->set_last(found.last);
+      response->set_hash(found.hash);
       return {};
     });
   }

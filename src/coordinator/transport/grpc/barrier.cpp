@@ -31,10 +31,9 @@ class Barrier final : public v1::Barrier::CallbackService {
   }
   Unary* ListBarriers(Call* call, const v1::ListBarriersRequest* request, v1::ListBarriersResponse* response) override {
     return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
-      const auto found = context_.service.barriers(caller, request->prefix(), request->page_token(),
-                                                   wire::page_size(request->page_size()));
-      if (!found) return std::unexpected(found.error());
-      *response = wire::to_proto(*found);
+      const auto found = SYZYGY_TRY(context_.service.barriers(caller, request->prefix(), request->page_token(),
+                                                              wire::page_size(request->page_size())));
+      *response = wire::to_proto(found);
       return {};
     });
   }

@@ -79,17 +79,14 @@ class Coordinator final : public Base {
   Unary* ListTargets(Call* call, const v1::ListTargetsRequest* request, v1::ListTargetsResponse* response) override {
     return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const std::size_t limit = wire::page_size(request->page_size());
-      const auto targets = context_.service.list(caller, request->prefix(), request->page_token(), limit);
-      if (!targets) return std::unexpected(targets.error());
-      for (const engine::TargetStatePtr& state : *targets) *response->add_targets() = wire::to_summary(*state);
-      const auto now = context_.service.now();
-      if (!now) return std::unexpected(now.error());
-      wire::write_present(*now, context_.service.health(), response);
-      if (targets->size() < limit) return {};
-      const std::string& last = targets->back()->record.target.value;
-      const auto next = context_.service.list(caller, request->prefix(), last, 1);
-      if (!next) return std::unexpected(next.error());
-      if (!next->empty()) response->set_next_page_token(last);
+      const auto targets = SYZYGY_TRY(context_.service.list(caller, request->prefix(), request->page_token(), limit));
+      for (const engine::TargetStatePtr& state : targets) *response->add_targets() = wire::to_summary(*state);
+      const auto now = SYZYGY_TRY(context_.service.now());
+      wire::write_present(now, context_.service.health(), response);
+      if (targets.size() < limit) return {};
+      const std::string& last = targets.back()->record.target.value;
+      const auto next = SYZYGY_TRY(context_.service.list(caller, request->prefix(), last, 1));
+      if (!next.empty()) response->set_next_page_token(last);
       return {};
     });
   }
@@ -98,13 +95,11 @@ class Coordinator final : public Base {
     return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const std::size_t limit = wire::page_size(request->page_size());
       const auto events =
-          context_.service.events(caller, request->target(), Revision(request->after_revision()), limit);
-      if (!events) return std::unexpected(events.error());
-      for (const round::Event& event : *events) *response->add_events() = wire::to_proto(event);
-      if (events->size() < limit) return {};
-      const auto next = context_.service.events(caller, request->target(), events->back().revision, 1);
-      if (!next) return std::unexpected(next.error());
-      response->set_more(!next->empty());
+          SYZYGY_TRY(context_.service.events(caller, request->target(), Revision(request->after_revision()), limit));
+      for (const round::Event& event : events) *response->add_events() = wire::to_proto(event);
+      if (events.size() < limit) return {};
+      const auto next = SYZYGY_TRY(context_.service.events(caller, request->target(), events.back().revision, 1));
+      response->set_more(!next.empty());
       return {};
     });
   }

@@ -185,7 +185,7 @@ class AsioListener final : public Listener {
 
 Result<std::unique_ptr<Listener>> Listener::open(const Address& address, std::shared_ptr<Connections> connections) {
   auto listener = std::make_unique<AsioListener>(std::move(connections));
-  if (auto ok = listener->listen(address); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(listener->listen(address));
   return listener;
 }
 

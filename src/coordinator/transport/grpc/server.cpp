@@ -146,15 +146,10 @@ class Server final : public GrpcServer {
   ~Server() override { stop(Duration{0}); }
 
   Result<void> open() {
-    const auto address = parse_address(options_.address);
-    if (!address) return std::unexpected(address.error());
-    if (options_.tls) {
-      if (auto ok = check(*options_.tls); !ok) return ok;
-    }
+    const auto address = SYZYGY_TRY(parse_address(options_.address));
+    if (options_.tls) SYZYGY_TRY(check(*options_.tls));
     auto connections = options_.connections ? options_.connections : std::make_shared<Connections>();
-    auto listener = Listener::open(*address, std::move(connections));
-    if (!listener) return std::unexpected(std::move(listener.error()));
-    listener_ = *std::move(listener);
+    listener_ = SYZYGY_TRY(Listener::open(address, std::move(connections)));
 
     prepare_library();
     grpc::ServerBuilder builder;
@@ -208,7 +203,7 @@ class Server final : public GrpcServer {
 
   Result<void> renew(const std::optional<Tls>& tls, const std::string& token) override {
     if (tls && options_.tls) {
-      if (auto ok = check(*tls); !ok) return ok;
+      SYZYGY_TRY(check(*tls));
       if (!certificate_ || !certificate_->put(*tls)) {
         return failure(ErrorCode::kUnavailable, "TLS_FIXED",
                        "The gRPC port cannot reload its certificate without /proc. Restart syzygyd.");
@@ -261,7 +256,7 @@ class Server final : public GrpcServer {
 
 Result<std::unique_ptr<GrpcServer>> GrpcServer::start(api::Service& service, GrpcOptions options) {
   auto server = std::make_unique<Server>(service, std::move(options));
-  if (auto ok = server->open(); !ok) return std::unexpected(std::move(ok.error()));
+  SYZYGY_TRY(server->open());
   return server;
 }
 

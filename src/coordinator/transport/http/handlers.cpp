@@ -70,9 +70,8 @@ Result<std::uint64_t> number_of(const Match& match, std::string_view key) {
 }
 
 Result<std::size_t> page_size_of(const Match& match) {
-  const auto number = number_of(match, "pageSize");
-  if (!number) return std::unexpected(number.error());
-  return wire::page_size(static_cast<std::uint32_t>(std::min<std::uint64_t>(*number, api::kPageSizeMax)));
+  const auto number = SYZYGY_TRY(number_of(match, "pageSize"));
+  return wire::page_size(static_cast<std::uint32_t>(std::min<std::uint64_t>(number, api::kPageSizeMax)));
 }
 
 // Fills in a missing `request` from the Idempotency-Key header. The IETF draft quotes the key; the quotes are removed.
@@ -124,14 +123,14 @@ struct Handlers::Impl {
   template <class Message>
   Result<Message> read(const Request& request, void (*name)(Message&, const std::string&)) {
     Message message;
-    if (auto ok = wire::from_json(request.body, &message); !ok) return std::unexpected(ok.error());
+    SYZYGY_TRY(wire::from_json(request.body, &message));
     // Check here, for a clearer error than the serialiser's.
     if (!is_utf8(request.match.name)) {
       return std::unexpected(
           invalid("NAME_INVALID", "The name in the path is not UTF-8. Percent-encode the name's UTF-8 bytes.", "path"));
     }
     name(message, request.match.name);
-    if (auto ok = add_request_id(request.idempotency_key, message); !ok) return std::unexpected(ok.error());
+    SYZYGY_TRY(add_request_id(request.idempotency_key, message));
     return message;
   }
 

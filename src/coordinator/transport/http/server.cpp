@@ -90,25 +90,19 @@ class ServerImpl final : public Server {
 
   Result<void> open() {
     const Options& options = common_.options;
-    const auto address = transport::parse_address(options.address);
-    if (!address) return std::unexpected(address.error());
-    if (options.tls) {
-      auto tls = TlsContext::make(*options.tls);
-      if (!tls) return std::unexpected(tls.error());
-      common_.tls = *std::move(tls);
-    }
-    auto socket = listen_on(*address, options.address);
-    if (!socket) return std::unexpected(socket.error());
+    const auto address = SYZYGY_TRY(transport::parse_address(options.address));
+    if (options.tls) common_.tls = SYZYGY_TRY(TlsContext::make(*options.tls));
+    auto socket = SYZYGY_TRY(listen_on(address, options.address));
     sockaddr_storage bound{};
     socklen_t size = sizeof bound;
-    getsockname(socket->get(), reinterpret_cast<sockaddr*>(&bound), &size);
+    getsockname(socket.get(), reinterpret_cast<sockaddr*>(&bound), &size);
     const bool v6 = bound.ss_family == AF_INET6;
     port_ = ntohs(v6 ? reinterpret_cast<sockaddr_in6*>(&bound)->sin6_port
                      : reinterpret_cast<sockaddr_in*>(&bound)->sin_port);
-    common_.guarded = transport::is_loopback(address->host) && options.token.empty();
+    common_.guarded = transport::is_loopback(address.host) && options.token.empty();
 
     asio::io_context& io = loops_.front()->context();
-    acceptor_.emplace(io, v6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), socket->release());
+    acceptor_.emplace(io, v6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), socket.release());
     pause_.emplace(io);
     arm_accept();
     for (auto& loop : loops_) loop->start();
@@ -119,9 +113,8 @@ class ServerImpl final : public Server {
 
   Result<void> renew(const std::optional<Tls>& tls, const std::string& token) override {
     if (tls && common_.tls) {
-      auto made = TlsContext::make(*tls);
-      if (!made) return std::unexpected(made.error());
-      common_.tls->renew(**made);
+      auto made = SYZYGY_TRY(TlsContext::make(*tls));
+      common_.tls->renew(*made);
     }
     if (common_.bearer.configured() && !token.empty()) common_.bearer.replace(token);
     return {};
@@ -222,7 +215,7 @@ class ServerImpl final : public Server {
 
 Result<std::unique_ptr<Server>> Server::start(api::Service& service, Options options) {
   auto server = std::make_unique<ServerImpl>(service, std::move(options));
-  if (auto ok = server->open(); !ok) return std::unexpected(ok.error());
+  SYZYGY_TRY(server->open());
   return server;
 }
 

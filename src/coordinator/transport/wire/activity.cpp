@@ -35,11 +35,7 @@ Result<activity::Backfill> backfill_from(const v1::Backfill& message) {
                               .actor = message.actor(),
                               .reason = message.reason()};
   for (const int signal : message.unreadable()) backfill.unreadable.push_back(throttle_from(signal));
-  if (message.has_remaining()) {
-    const auto remaining = to_duration(message.remaining(), "backfills.remaining");
-    if (!remaining) return std::unexpected(remaining.error());
-    backfill.remaining = *remaining;
-  }
+  if (message.has_remaining()) backfill.remaining = SYZYGY_TRY(to_duration(message.remaining(), "backfills.remaining"));
   return backfill;
 }
 
@@ -117,15 +113,10 @@ Result<activity::Report> to_report(const v1::ReportActivityRequest& request) {
                           .hold_released = request.hold_released()};
   for (const v1::Backfill& message : request.backfills()) {
     if (report.backfills.size() > activity::kBackfillsMax) break;  // enough for the service to refuse it
-    auto backfill = backfill_from(message);
-    if (!backfill) return std::unexpected(std::move(backfill.error()));
-    report.backfills.push_back(*std::move(backfill));
+    auto backfill = SYZYGY_TRY(backfill_from(message));
+    report.backfills.push_back(std::move(backfill));
   }
-  if (request.has_hold()) {
-    auto hold = hold_from(request.hold());
-    if (!hold) return std::unexpected(std::move(hold.error()));
-    report.hold = *std::move(hold);
-  }
+  if (request.has_hold()) report.hold = SYZYGY_TRY(hold_from(request.hold()));
   return report;
 }
 

@@ -309,12 +309,6 @@ round::Description description_of(const v1::CodedMessage& message) {
 
 }  // namespace
 
-// Assigns the value of `expression` to `name`, or returns its error.
-#define SYZYGY_READ(name, expression)                           \
-  auto name##_result = (expression);                            \
-  if (!name##_result) return unexpected(name##_result.error()); \
-  auto& name = *name##_result  // NOLINT(bugprone-macro-parentheses): g++ wants none around what is declared
-
 Result<Duration> to_duration(const google::protobuf::Duration& duration, const std::string& field) {
   constexpr std::int64_t kSecondsMax = 315'576'000'000;  // 10,000 years: Protobuf's own limit
   if (duration.seconds() < 0 || duration.nanos() < 0) {
@@ -330,25 +324,21 @@ Result<Duration> to_duration(const google::protobuf::Duration& duration, const s
 }
 
 Result<TargetCommand> to_command(const v1::JoinRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
-  SYZYGY_READ(timeout, to_duration(request.timeout(), "timeout"));
-  SYZYGY_READ(lease, to_duration(request.lease(), "lease"));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
+  auto timeout = SYZYGY_TRY(to_duration(request.timeout(), "timeout"));
+  auto lease = SYZYGY_TRY(to_duration(request.lease(), "lease"));
   round::Join join;
   join.request = std::move(id);
   join.party = PartyName(request.party());
   if (request.has_plan()) {
-    SYZYGY_READ(plan, plan_of(request.target(), request.plan()));
-    join.plan = std::move(plan);
+    join.plan = SYZYGY_TRY(plan_of(request.target(), request.plan()));
     for (const v1::Step& step : request.plan().steps()) {
       // An invalid display name must not prevent a migration from running.
       if (step.name().empty() || !check_name("step", step.name())) continue;
       join.step_names[{StepId(step.id()), step.content()}] = step.name();
     }
   }
-  if (request.has_quorum()) {
-    SYZYGY_READ(quorum, quorum_of(request.quorum(), "quorum"));
-    join.quorum = std::move(quorum);
-  }
+  if (request.has_quorum()) join.quorum = SYZYGY_TRY(quorum_of(request.quorum(), "quorum"));
   join.timeout = timeout;
   join.lease = lease;
   join.may_apply = !request.voter_only();
@@ -356,43 +346,31 @@ Result<TargetCommand> to_command(const v1::JoinRequest& request) {
   join.again = request.again();
   join.checked = request.checked();
   join.binding = binding_of(request.binding());
-  if (request.has_snapshot()) {
-    SYZYGY_READ(snapshot, snapshot_of(request.snapshot()));
-    join.snapshot = std::move(snapshot);
-  }
+  if (request.has_snapshot()) join.snapshot = SYZYGY_TRY(snapshot_of(request.snapshot()));
   join.host = request.host();
   join.client_version = request.client_version();
   join.release = ReleaseName(request.release());
-  if (request.has_memory()) {
-    SYZYGY_READ(memory, memory_of(request.target(), request.memory()));
-    join.memory = std::move(memory);
-  }
-  SYZYGY_READ(vote_for, to_duration(request.vote_for(), "vote_for"));
-  SYZYGY_READ(hold, to_duration(request.hold(), "hold"));
+  if (request.has_memory()) join.memory = SYZYGY_TRY(memory_of(request.target(), request.memory()));
+  auto vote_for = SYZYGY_TRY(to_duration(request.vote_for(), "vote_for"));
+  auto hold = SYZYGY_TRY(to_duration(request.hold(), "hold"));
   join.vote_for = vote_for;
   join.hold = hold;
   join.unattended = request.unattended();
   join.accepts_prefix = request.accepts_prefix();
   join.pre_deploy = request.pre_deploy();
-  if (request.has_manifest()) {
-    SYZYGY_READ(manifest, manifest_of(request.manifest()));
-    join.manifest = std::move(manifest);
-  }
+  if (request.has_manifest()) join.manifest = SYZYGY_TRY(manifest_of(request.manifest()));
   join.summaries = summaries_of(request);
   return TargetCommand{request.target(), std::move(join)};
 }
 
 Result<TargetCommand> to_command(const v1::RenewRequest& request) {
   round::Renew renew{IncarnationId(request.incarnation()), Token(request.token())};
-  if (request.has_memory()) {
-    SYZYGY_READ(memory, memory_of(request.target(), request.memory()));
-    renew.memory = std::move(memory);
-  }
+  if (request.has_memory()) renew.memory = SYZYGY_TRY(memory_of(request.target(), request.memory()));
   return TargetCommand{request.target(), std::move(renew)};
 }
 
 Result<TargetCommand> to_command(const v1::ConfirmRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
   round::Confirm confirm;
   confirm.request = std::move(id);
   confirm.round = RoundId(request.round_id());
@@ -413,10 +391,7 @@ Result<TargetCommand> to_command(const v1::ConfirmRequest& request) {
       return unknown_enum("claim", request.claim(), "CLAIM_COMPLETE, CLAIM_REFUSED, CLAIM_DECLINED");
   }
   confirm.fenced = request.fenced();
-  if (request.has_finding()) {
-    SYZYGY_READ(finding, finding_of(request.finding()));
-    confirm.finding = std::move(finding);
-  }
+  if (request.has_finding()) confirm.finding = SYZYGY_TRY(finding_of(request.finding()));
   confirm.row_token = Token(request.row_token());
   confirm.reason = request.reason();
   confirm.description = description_of(request.coded_reason());
@@ -439,8 +414,8 @@ Result<std::optional<round::Activity>> activity_of(const v1::StepProgress& progr
     default:  // including the kinds of newer clients: progress is only displayed, so it is not worth a refusal
       return round::Activity{.kind = Kind::kRunning};
   }
-  SYZYGY_READ(retry_in, to_duration(progress.retry_in(), "progress.retry_in"));
-  SYZYGY_READ(waited, to_duration(progress.waited(), "progress.waited"));
+  auto retry_in = SYZYGY_TRY(to_duration(progress.retry_in(), "progress.retry_in"));
+  auto waited = SYZYGY_TRY(to_duration(progress.waited(), "progress.waited"));
   // The advice for a negative pid would name no session.
   return round::Activity{.kind = Kind::kLockWait,
                          .blocker_pid = std::max(progress.blocker().pid(), 0),
@@ -453,7 +428,7 @@ Result<std::optional<round::Activity>> activity_of(const v1::StepProgress& progr
 }  // namespace
 
 Result<TargetCommand> to_command(const v1::BeginStepRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
   round::BeginStep begin{.request = std::move(id),
                          .round = RoundId(request.round_id()),
                          .token = Token(request.token()),
@@ -465,7 +440,7 @@ Result<TargetCommand> to_command(const v1::BeginStepRequest& request) {
 
 Result<TargetCommand> to_command(const v1::ProgressRequest& request) {
   if (!request.has_progress()) return missing("progress", "set it to the applier's current step");
-  SYZYGY_READ(activity, activity_of(request.progress()));
+  auto activity = SYZYGY_TRY(activity_of(request.progress()));
   return TargetCommand{request.target(),
                        round::Progressed{.round = RoundId(request.round_id()),
                                          .incarnation = IncarnationId(request.incarnation()),
@@ -478,7 +453,7 @@ Result<TargetCommand> to_command(const v1::ProgressRequest& request) {
 }
 
 Result<TargetCommand> to_command(const v1::ReportRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
   round::Report report;
   report.request = std::move(id);
   report.round = RoundId(request.round_id());
@@ -511,31 +486,25 @@ Result<TargetCommand> to_command(const v1::ReportRequest& request) {
   report.in_target = request.in_target();
   report.session_ended = request.session_ended();
   report.row_token = Token(request.row_token());
-  if (request.has_memory()) {
-    SYZYGY_READ(memory, memory_of(request.target(), request.memory()));
-    report.memory = std::move(memory);
-  }
+  if (request.has_memory()) report.memory = SYZYGY_TRY(memory_of(request.target(), request.memory()));
   return TargetCommand{request.target(), std::move(report)};
 }
 
 Result<TargetCommand> to_command(const v1::LeaveRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
   round::Leave leave;
   leave.request = std::move(id);
   leave.reason = request.reason();
   leave.token = Token(request.token());
   leave.session_ended = request.session_ended();
-  if (request.has_finding()) {
-    SYZYGY_READ(finding, finding_of(request.finding()));
-    leave.finding = std::move(finding);
-  }
+  if (request.has_finding()) leave.finding = SYZYGY_TRY(finding_of(request.finding()));
   leave.acknowledge = Revision(request.acknowledge());
   leave.party = PartyName(request.party());
   return TargetCommand{request.target(), std::move(leave)};
 }
 
 Result<TargetCommand> to_command(const v1::SeverRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
   return TargetCommand{request.target(), round::SeverRound{.request = std::move(id),
                                                            .round = RoundId(request.round_id()),
                                                            .actor = request.actor(),
@@ -543,7 +512,7 @@ Result<TargetCommand> to_command(const v1::SeverRequest& request) {
 }
 
 Result<TargetCommand> to_command(const v1::ResolveRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
   switch (request.phase()) {
     case v1::ResolveRequest::PHASE_BEGIN:
       return TargetCommand{request.target(), round::ResolveBegin{.request = std::move(id),
@@ -565,10 +534,7 @@ Result<TargetCommand> to_command(const v1::ResolveRequest& request) {
   finish.claimed = request.claimed();
   finish.actor = request.actor();
   finish.reason = request.reason();
-  if (request.has_found()) {
-    SYZYGY_READ(found, target_outcome_of(request.found(), "found"));
-    finish.found = std::move(found);
-  }
+  if (request.has_found()) finish.found = SYZYGY_TRY(target_outcome_of(request.found(), "found"));
   switch (request.verdict()) {
     case v1::ROUND_STATE_SUCCEEDED:
       finish.verdict = round::State::kSucceeded;
@@ -592,18 +558,15 @@ Result<TargetCommand> to_command(const v1::ResolveRequest& request) {
 }
 
 Result<TargetCommand> to_command(const v1::SetTargetRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
-  SYZYGY_READ(excuse_for, to_duration(request.excuse_for(), "excuse_for"));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
+  auto excuse_for = SYZYGY_TRY(to_duration(request.excuse_for(), "excuse_for"));
   round::SetTarget set;
   set.request = std::move(id);
   set.actor = request.actor();
   set.reason = request.reason();
   if (request.has_pin()) {
     set.change_pin = true;
-    if (request.pin().has_quorum()) {
-      SYZYGY_READ(quorum, quorum_of(request.pin().quorum(), "pin.quorum"));
-      set.pin = std::move(quorum);
-    }
+    if (request.pin().has_quorum()) set.pin = SYZYGY_TRY(quorum_of(request.pin().quorum(), "pin.quorum"));
   }
   if (request.has_excuse()) {
     set.excuse = PartyName(request.excuse().party());
@@ -627,8 +590,8 @@ Result<TargetCommand> to_command(const v1::SetTargetRequest& request) {
 }
 
 Result<TargetCommand> to_command(const v1::VoteRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
-  SYZYGY_READ(vote_for, to_duration(request.vote_for(), "vote_for"));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
+  auto vote_for = SYZYGY_TRY(to_duration(request.vote_for(), "vote_for"));
   return TargetCommand{request.target(), round::Vote{.request = std::move(id),
                                                      .party = PartyName(request.party()),
                                                      .plan = PlanHash(request.plan_hash()),
@@ -648,8 +611,8 @@ Result<TargetCommand> to_command(const v1::AttendRequest& request) {
 }
 
 Result<TargetCommand> to_command(const v1::SetGateRequest& request) {
-  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
-  SYZYGY_READ(exempt_for, to_duration(request.exempt_for(), "exempt_for"));
+  auto id = SYZYGY_TRY(request_id(request.has_request(), request.request()));
+  auto exempt_for = SYZYGY_TRY(to_duration(request.exempt_for(), "exempt_for"));
   round::SetGate set;
   set.request = std::move(id);
   set.actor = request.actor();
@@ -672,10 +635,7 @@ Result<TargetCommand> to_command(const v1::SetGateRequest& request) {
     return invalid("resume", "it cannot be combined with pause; set only one of them");
   set.close = request.close();
   if (request.pause() || request.resume()) set.pause = request.pause();
-  if (request.has_expire_after()) {
-    SYZYGY_READ(expire_after, to_duration(request.expire_after(), "expire_after"));
-    set.expire_after = expire_after;
-  }
+  if (request.has_expire_after()) set.expire_after = SYZYGY_TRY(to_duration(request.expire_after(), "expire_after"));
   set.compatible = request.compatible();
   if (request.compatible_always()) set.compatible_scope = round::CompatibleScope::kAllSteps;
   if (request.compatible_end()) set.compatible_scope = round::CompatibleScope::kNone;
@@ -693,21 +653,15 @@ Result<TargetCommand> to_command(const v1::SetGateRequest& request) {
 
 Result<api::ReleaseQuery> to_query(const v1::CheckReleaseRequest& request) {
   api::ReleaseQuery query{request.target(), ReleaseName(request.release()), std::nullopt, request.record()};
-  if (request.has_manifest()) {
-    SYZYGY_READ(manifest, manifest_of(request.manifest()));
-    query.manifest = std::move(manifest);
-  }
-  if (request.has_applied()) {
-    SYZYGY_READ(applied, listed_steps_of(request.applied().steps(), "applied.steps"));
-    query.applied = std::move(applied);
-  }
+  if (request.has_manifest()) query.manifest = SYZYGY_TRY(manifest_of(request.manifest()));
+  if (request.has_applied()) query.applied = SYZYGY_TRY(listed_steps_of(request.applied().steps(), "applied.steps"));
   return query;
 }
 static_assert(v1::GATE_MODE_OFF - v1::GATE_MODE_ENFORCE == static_cast<int>(round::GateMode::kOff));
 
 Result<BarrierCommand> to_command(const v1::EnterRequest& request) {
-  SYZYGY_READ(lease, to_duration(request.lease(), "lease"));
-  SYZYGY_READ(wait, to_duration(request.wait(), "wait"));
+  auto lease = SYZYGY_TRY(to_duration(request.lease(), "lease"));
+  auto wait = SYZYGY_TRY(to_duration(request.wait(), "wait"));
   return BarrierCommand{request.namespace_(),
                         barrier::Enter{.quorum = request.quorum(),
                                        .party = PartyName(request.party()),
@@ -717,7 +671,7 @@ Result<BarrierCommand> to_command(const v1::EnterRequest& request) {
 }
 
 Result<BarrierCommand> to_command(const v1::AwaitRequest& request) {
-  SYZYGY_READ(wait, to_duration(request.wait(), "wait"));
+  auto wait = SYZYGY_TRY(to_duration(request.wait(), "wait"));
   return BarrierCommand{request.namespace_(),
                         barrier::Await{.generation = Generation(request.generation()),
                                        .incarnation = IncarnationId(request.incarnation())},

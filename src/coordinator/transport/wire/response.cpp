@@ -484,7 +484,7 @@ v1::WatchTargetResponse to_proto(const engine::Update& update) {
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::JoinResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_verdict(value_of(answer.reply.verdict));
   if (answer.reply.round) response->set_round_id(answer.reply.round->value);
   write_target(answer, response->mutable_target());
@@ -495,7 +495,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::JoinResponse* r
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::RenewResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   *response->mutable_lease_left() = to_proto(answer.lease_left);
   *response->mutable_renew_after() = to_proto(answer.renew_after);
   response->set_applier(answer.reply.token != Token{});
@@ -504,7 +504,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::RenewResponse* 
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ConfirmResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_verdict(value_of(answer.reply.verdict));
   response->set_from_step(static_cast<std::uint32_t>(answer.reply.from_step));
   write_target(answer, response->mutable_target());
@@ -513,7 +513,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::ConfirmResponse
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::BeginStepResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_verdict(value_of(answer.reply.verdict));
   response->set_notice(answer.reply.notice);
   // Most answers are PROCEED, and a plan can have thousands of steps.
@@ -523,7 +523,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::BeginStepRespon
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ProgressResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   bool severed = answer.reply.verdict == round::Verdict::kStop;
   if (answer.state && answer.reply.round) {
     const auto& rounds = answer.state->record.rounds;
@@ -535,42 +535,42 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::ProgressRespons
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ReportResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_verdict(value_of(answer.reply.verdict));
   write_target(answer, response->mutable_target());
   return {};
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::LeaveResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_verdict(value_of(answer.reply.verdict));
   write_target(answer, response->mutable_target());
   return {};
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::SeverResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   write_target(answer, response->mutable_target());
   for (const RoundId& id : answer.reply.rounds) response->add_round_ids(id.value);
   return {};
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ResolveResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_token(answer.reply.token.value);
   write_target(answer, response->mutable_target());
   return {};
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::SetTargetResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_notice(answer.reply.notice);
   write_target(answer, response->mutable_target());
   return {};
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::VoteResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   write_target(answer, response->mutable_target());
   if (answer.reply.round) response->set_round_id(answer.reply.round->value);
   response->set_notice(answer.reply.notice);
@@ -578,7 +578,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::VoteResponse* r
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::AttendResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_hold_back(answer.reply.verdict == round::Verdict::kStop);
   response->set_notice(answer.reply.notice);
   *response->mutable_renew_after() = to_proto(answer.renew_after);
@@ -586,7 +586,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::AttendResponse*
 }
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::SetGateResponse* response) {
-  if (auto ok = accepted(answer); !ok) return ok;
+  SYZYGY_TRY(accepted(answer));
   response->set_notice(answer.reply.notice);
   write_target(answer, response->mutable_target());
   return {};

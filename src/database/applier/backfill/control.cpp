@@ -7,9 +7,8 @@ namespace syzygy::applier {
 Result<std::vector<history::BackfillRecord>> BackfillController::backfills() {
   return session_.with_retries<std::vector<history::BackfillRecord>>(
       "read the backfills", [&]() -> db::Sql<std::vector<history::BackfillRecord>> {
-        const auto exists = backfills_.exists();
-        if (!exists) return std::unexpected(exists.error());
-        return *exists ? backfills_.all() : std::vector<history::BackfillRecord>{};
+        const auto exists = SYZYGY_TRY(backfills_.exists());
+        return exists ? backfills_.all() : std::vector<history::BackfillRecord>{};
       });
 }
 
@@ -17,10 +16,9 @@ Result<void> BackfillController::control_backfill(const StepId& id, const Backfi
   const auto found = session_.with_retries<bool>("change backfill " + printable(id.value), [&]() -> db::Sql<bool> {
     const auto exists = backfills_.exists();
     if (!exists || !*exists) return exists;
-    auto seen = backfills_.incomplete(id);
-    if (!seen) return std::unexpected(seen.error());
-    if (!*seen) return false;
-    history::BackfillRecord& record = **seen;
+    auto seen = SYZYGY_TRY(backfills_.incomplete(id));
+    if (!seen) return false;
+    history::BackfillRecord& record = *seen;
     // Until a round has stored the edited statement, a worker would continue with the old one.
     record.control = decision.accept_edit ? history::BackfillControl::kPause : decision.control;
     record.edit_accepted = decision.accept_edit;

@@ -38,12 +38,11 @@ db::Sql<migration::KeyValues> read_key(db::Backfilling& db, const migration::Bat
     literals.push_back(db.literal_of(column));
     ordering.push_back(column + std::string(order));
   }
-  const auto rows =
+  const auto rows = SYZYGY_TRY(
       db.read(record.settings, {fmt::format("select {} from (select {} from {} t{} order by {} limit 1 offset {}) t",
                                             migration::join_key(literals), migration::join_key(columns),
-                                            from_clause(statement), where, migration::join_key(ordering), offset)});
-  if (!rows) return std::unexpected(rows.error());
-  return rows->empty() ? migration::KeyValues{} : rows->front();
+                                            from_clause(statement), where, migration::join_key(ordering), offset)}));
+  return rows.empty() ? migration::KeyValues{} : rows.front();
 }
 
 // Follows the views and functions that the statement uses. Returns why one of them rules out batches, or "".
@@ -54,9 +53,8 @@ db::Sql<std::string> check_definitions(db::Backfilling& db, const std::string& s
     if (depth == kDefinitionDepthMax)
       return "its views and functions are nested too deeply to check. Remove the marker";
     const DefinitionCheck::Names names = check.take_names();
-    const auto definitions = db.look_up(settings, statement, names.relations, names.functions);
-    if (!definitions) return std::unexpected(definitions.error());
-    for (const db::Definition& definition : *definitions) {
+    const auto definitions = SYZYGY_TRY(db.look_up(settings, statement, names.relations, names.functions));
+    for (const db::Definition& definition : definitions) {
       if (std::string why = check.why_not(definition, depth > 0); !why.empty()) return why;
     }
   }
@@ -91,22 +89,21 @@ class KeyCursor final : public BackfillCursor {
     const std::vector<std::string> columns = key_columns(record_.key, "t");
     const std::string where = " where " + migration::compare_key(columns, "<=", last) +
                               (after.empty() ? "" : " and " + migration::compare_key(columns, ">", after));
-    auto end = read_key(backfilling, statement_, record_, where, "", size - 1);
-    if (!end) return std::unexpected(end.error());
+    auto end = SYZYGY_TRY(read_key(backfilling, statement_, record_, where, "", size - 1));
 
-    if (!after.empty() && *end == after) {
+    if (!after.empty() && end == after) {
       return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused,
                                           "the cursor cannot advance, because a key value has no exact text form", "",
                                           0});
     }
 
     Batch batch;
-    const bool full = !end->empty();
+    const bool full = !end.empty();
     const std::string range =
-        migration::key_range(key_columns(record_.key, statement_.qualifier), after, full ? *end : last);
-    const std::string sql = statement_.within(range + joined_range(after, full ? *end : last));
+        migration::key_range(key_columns(record_.key, statement_.qualifier), after, full ? end : last);
+    const std::string sql = statement_.within(range + joined_range(after, full ? end : last));
     batch.sql = confines_ ? backfilling.confined(sql, range) : sql;
-    batch.position = full ? migration::join_key(*end) : record_.last_key;
+    batch.position = full ? migration::join_key(end) : record_.last_key;
     // The rows of the last batch are not counted.
     batch.done = full ? record_.done + size : std::clamp(record_.total, record_.done, record_.done + size);
     batch.total = batch.position == record_.last_key ? batch.done : std::max(record_.total, batch.done);
@@ -159,22 +156,18 @@ db::Sql<std::expected<KeyedTable, std::string>> inspect_backfill(db::Backfilling
                                                                  const migration::BatchedStatement& statement,
                                                                  const std::vector<std::string>& wanted) {
   using Inspected = std::expected<KeyedTable, std::string>;
-  const auto facts = db.describe_table(settings, statement);
-  if (!facts) return std::unexpected(facts.error());
-  auto key = choose_key(db.dialect(), statement, *facts, wanted);
+  const auto facts = SYZYGY_TRY(db.describe_table(settings, statement));
+  auto key = choose_key(db.dialect(), statement, facts, wanted);
   if (!key) return Inspected{std::unexpect, std::move(key.error())};
-  auto why = check_definitions(db, settings, statement, *facts);
-  if (!why) return std::unexpected(why.error());
-  if (!why->empty()) return Inspected{std::unexpect, std::move(*why)};
+  auto why = SYZYGY_TRY(check_definitions(db, settings, statement, facts));
+  if (!why.empty()) return Inspected{std::unexpect, std::move(why)};
   // A background backfill should not be the first to find a misspelled column or a missing privilege.
-  if (auto plan = db.read(settings, {"explain " + statement.within("1 = 1")}); !plan) {
-    return std::unexpected(plan.error());
-  }
+  SYZYGY_TRY(db.read(settings, {"explain " + statement.within("1 = 1")}));
   KeyedTable table{std::move(*key)};
-  if (const auto type = facts->bounding_types.find(table.key.front()); type != facts->bounding_types.end()) {
+  if (const auto type = facts.bounding_types.find(table.key.front()); type != facts.bounding_types.end()) {
     table.bounding_type = type->second;
   }
-  for (const db::TableFacts::Trigger& trigger : facts->triggers) {
+  for (const db::TableFacts::Trigger& trigger : facts.triggers) {
     table.confines = table.confines || trigger.changes_row;
     if (trigger.on_every_row) append_item(table.triggers, ", ", trigger.name);
   }
@@ -183,12 +176,10 @@ db::Sql<std::expected<KeyedTable, std::string>> inspect_backfill(db::Backfilling
 
 db::Sql<void> measure_backfill(db::Backfilling& db, const migration::BatchedStatement& statement,
                                history::BackfillRecord& record) {
-  const auto last = read_key(db, statement, record, "", " desc", 0);
-  if (!last) return std::unexpected(last.error());
-  const auto rows = db.estimate_rows(record.settings, from_clause(statement));
-  if (!rows) return std::unexpected(rows.error());
-  record.last_key = migration::join_key(*last);
-  record.total = *rows;
+  const auto last = SYZYGY_TRY(read_key(db, statement, record, "", " desc", 0));
+  const auto rows = SYZYGY_TRY(db.estimate_rows(record.settings, from_clause(statement)));
+  record.last_key = migration::join_key(last);
+  record.total = rows;
   return {};
 }
 

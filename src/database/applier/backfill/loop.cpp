@@ -92,16 +92,12 @@ BackfillLoop::Turn BackfillLoop::turn() {
   waiter_->set_limit(options_.lock_timeout);
   const activity::Throttle before = record_.throttle.by;
   if (!paused && (!signals_valid_ || signals_valid_->over())) {
-    auto throttle = signals_.read();
-    if (!throttle) return std::unexpected(throttle.error());
-    record_.throttle = std::move(*throttle);
+    record_.throttle = SYZYGY_TRY(signals_.read());
     signals_valid_.emplace(signals_.interval());
     if (!record_.throttle.warning.empty())
       runner_.reporter().warn_once(context_.progress, shown(record_.throttle.warning));
   }
-  if (before != record_.throttle.by || db::since(committed_) >= kHeartbeatEvery) {
-    if (auto alive = commit(nullptr); !alive) return std::unexpected(alive.error());
-  }
+  if (before != record_.throttle.by || db::since(committed_) >= kHeartbeatEvery) SYZYGY_TRY(commit(nullptr));
   if (!paused && record_.throttle.by == activity::Throttle::kNone) return run_batch();
   announce();
   static_cast<void>(db::pause(std::min(signals_.interval(), kHeartbeatEvery), context_.stop));
@@ -111,10 +107,9 @@ BackfillLoop::Turn BackfillLoop::turn() {
 }
 
 BackfillLoop::Turn BackfillLoop::run_batch() {
-  auto batch = cursor_.next(size_.next());
-  if (!batch) return std::unexpected(batch.error());
-  if (!*batch) return Ending{BackfillEnd::kComplete};
-  Batch& next = **batch;
+  auto batch = SYZYGY_TRY(cursor_.next(size_.next()));
+  if (!batch) return Ending{BackfillEnd::kComplete};
+  Batch& next = *batch;
   if (!next.waits_long) {
     waiter_->set_limit(kRowWait);
     next.time_max = size_.time_max();
@@ -165,7 +160,7 @@ db::Sql<void> BackfillLoop::commit(const Batch* batch) {
                                     .what = setup_.what,
                                     .flushes = false};
   const db::RunOptions waits = runner_.reporter().run_options(context_, setup_.what, YieldPolicy::kNever);
-  if (auto done = runner_.attempt(transaction, waits, body); !done) return done;
+  SYZYGY_TRY(runner_.attempt(transaction, waits, body));
   committed_ = db::Steady::now();
   if (batch == nullptr) return {};
   record_ = std::move(after);
@@ -177,20 +172,18 @@ db::Sql<void> BackfillLoop::commit(const Batch* batch) {
 // Most often an operator has paused, resumed or cancelled the backfill.
 BackfillLoop::Turn BackfillLoop::explain_unmet() {
   if (setup_.recorded) {
-    const auto seen = backfills_.incomplete(record_.step.id);
-    if (!seen) return std::unexpected(seen.error());
-    if (*seen && (*seen)->incarnation == record_.incarnation && (*seen)->revision > record_.revision) {
-      record_.revision = (*seen)->revision;
-      record_.control = (*seen)->control;
-      record_.changed_by = (*seen)->changed_by;
-      record_.reason = (*seen)->reason;
+    const auto seen = SYZYGY_TRY(backfills_.incomplete(record_.step.id));
+    if (seen && seen->incarnation == record_.incarnation && seen->revision > record_.revision) {
+      record_.revision = seen->revision;
+      record_.control = seen->control;
+      record_.changed_by = seen->changed_by;
+      record_.reason = seen->reason;
       return std::nullopt;
     }
   }
   if (in_background()) return Ending{BackfillEnd::kUnavailable};
-  auto result = runner_.explain_unmet(setup_.guard);
-  if (!result) return std::unexpected(result.error());
-  return Ending{std::move(*result)};
+  auto result = SYZYGY_TRY(runner_.explain_unmet(setup_.guard));
+  return Ending{std::move(result)};
 }
 
 void BackfillLoop::announce() {

@@ -23,15 +23,12 @@ std::string PageCursor::position_of(std::uint64_t page) const {
 }
 
 db::Sql<void> PageCursor::open() {
-  auto layout = pages_.read_layout(backfill_.table);
-  if (!layout) return std::unexpected(layout.error());
-  layout_ = std::move(*layout);
-  const auto mark = ledger_.begun(step_.id);
-  if (!mark) return std::unexpected(mark.error());
+  layout_ = SYZYGY_TRY(pages_.read_layout(backfill_.table));
+  const auto mark = SYZYGY_TRY(ledger_.begun(step_.id));
   page_ = 0;
-  if (*mark && (*mark)->direction == step_.direction && (*mark)->reached.starts_with(kPage)) {
-    const std::uint64_t page = std::strtoull((*mark)->reached.c_str() + kPage.size(), nullptr, 10);
-    if (position_of(page) == (*mark)->reached) page_ = page;
+  if (mark && mark->direction == step_.direction && mark->reached.starts_with(kPage)) {
+    const std::uint64_t page = std::strtoull(mark->reached.c_str() + kPage.size(), nullptr, 10);
+    if (position_of(page) == mark->reached) page_ = page;
   }
   reached_ = position_of(page_);
   return decide_on_triggers();
@@ -39,13 +36,12 @@ db::Sql<void> PageCursor::open() {
 
 db::Sql<void> PageCursor::decide_on_triggers() {
   if (backfill_.triggers == migration::Triggers::kFire) return {};
-  const auto grant = pages_.grant_to_skip_triggers();
-  if (!grant) return std::unexpected(grant.error());
-  skips_triggers_ = grant->empty();
+  const auto grant = SYZYGY_TRY(pages_.grant_to_skip_triggers());
+  skips_triggers_ = grant.empty();
   if (skips_triggers_ || backfill_.triggers == migration::Triggers::kSkipIfAllowed || layout_.pages == 0) return {};
   return std::unexpected(db::SqlError{.message = "this role cannot skip the triggers of " + backfill_.table +
                                                  ", which the backfill must not fire. Let an administrator run " +
-                                                 *grant + ", and rerun this command",
+                                                 grant + ", and rerun this command",
                                       .state = ""});
 }
 
@@ -53,12 +49,11 @@ BatchLimits PageCursor::limits() const { return {kPagesMin, backfill_.pages}; }
 
 db::Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
   if (phase_ == Phase::kPages && page_ > layout_.pages) {
-    auto layout = pages_.read_layout(backfill_.table);
-    if (!layout) return std::unexpected(layout.error());
-    if (layout->files == layout_.files) {
+    auto layout = SYZYGY_TRY(pages_.read_layout(backfill_.table));
+    if (layout.files == layout_.files) {
       phase_ = backfill_.filled == migration::Filled::kByTrigger ? Phase::kDone : Phase::kSearch;
     } else {  // the table was rewritten, so unfilled rows can be on any page
-      layout_ = std::move(*layout);
+      layout_ = std::move(layout);
       page_ = 0;
     }
   }
@@ -94,9 +89,8 @@ db::Sql<void> PageCursor::advance(const Batch& batch) {
   reached_ = batch.position;
   if (phase_ == Phase::kWhole) phase_ = Phase::kDone;
   if (phase_ != Phase::kSearch) return {};
-  const auto mark = ledger_.begun(step_.id);
-  if (!mark) return std::unexpected(mark.error());
-  if (*mark && (*mark)->reached == kAllFilled) {
+  const auto mark = SYZYGY_TRY(ledger_.begun(step_.id));
+  if (mark && mark->reached == kAllFilled) {
     reached_ = kAllFilled;
     phase_ = Phase::kDone;
   } else if (++searches_ == kSearchesMax) {

@@ -58,10 +58,9 @@ db::Sql<history::BackfillThrottle> LoadSignals::read() {
 // A round shows itself by a new claim, and by the locks of its steps. Those are looked up rather than tried, which
 // would get in the applier's way.
 db::Sql<void> LoadSignals::read_round(history::BackfillThrottle& throttle) {
-  const auto claim = ledger_.open_claim();
-  if (!claim) return std::unexpected(claim.error());
-  const std::optional<Token> before = std::exchange(open_claim_, claim->value_or(Token{}));
-  if (!*claim) return {};
+  const auto claim = SYZYGY_TRY(ledger_.open_claim());
+  const std::optional<Token> before = std::exchange(open_claim_, claim.value_or(Token{}));
+  if (!claim) return {};
   bool active = before && before != open_claim_;
   if (!active && db_.sessions() != nullptr) {
     auto holder = db_.writer();

@@ -34,10 +34,9 @@ Result<BackfillEnd> end_of_work(const ApplyResult& result) {
 
 Result<BackfillEnd> BackfillWorker::run() {
   services_.reporter.begin_step();
-  const auto found = find_queued();
-  if (!found) return std::unexpected(found.error());
-  if (!*found) return BackfillEnd::kUnavailable;
-  const history::BackfillRecord& queued = **found;
+  const auto found = SYZYGY_TRY(find_queued());
+  if (!found) return BackfillEnd::kUnavailable;
+  const history::BackfillRecord& queued = *found;
   db::Backfilling& backfilling = db_.backfilling();
   auto statement = migration::read_batched(backfilling.dialect(), queued.statement);
   if (!statement) return refuse(queued, statement.error());
@@ -54,14 +53,12 @@ Result<BackfillEnd> BackfillWorker::run() {
 }
 
 Result<std::optional<history::BackfillRecord>> BackfillWorker::find_queued() {
-  const auto seen = services_.reader.snapshot({});
-  if (!seen) return std::unexpected(seen.error());
-  if (auto other = refuses_other_name(db_.describe(), options_, seen->target))
-    return std::unexpected(std::move(*other));
-  const auto queued = std::ranges::find_if(seen->backfills, [&](const history::BackfillRecord& one) {
+  const auto seen = SYZYGY_TRY(services_.reader.snapshot({}));
+  if (auto other = refuses_other_name(db_.describe(), options_, seen.target)) return std::unexpected(std::move(*other));
+  const auto queued = std::ranges::find_if(seen.backfills, [&](const history::BackfillRecord& one) {
     return same_id(one.step.id, work_.id) && one.background && one.control == history::BackfillControl::kRun;
   });
-  if (queued == seen->backfills.end()) return std::nullopt;
+  if (queued == seen.backfills.end()) return std::nullopt;
   const auto matches = [&](const history::KnownStep& step) { return same_id(step.id, work_.id); };
   if (const auto kept = services_.tool_history.table(); kept && std::ranges::none_of(work_.directory, matches)) {
     return failure(ErrorCode::kFailedPrecondition, "BACKFILL_NEEDS_DIRECTORY",

@@ -142,7 +142,7 @@ db::Sql<void> LockWaiter::take_locks(std::size_t index) {
   if (found_.empty()) return {};
   attempt_.own_limit = attempt_.own_limit || sets_lock_timeout(context_.step, index);
   const std::vector<std::size_t> strong = strong_locks_of(index);
-  if (auto done = acquire(strong); !done) return done;
+  SYZYGY_TRY(acquire(strong));
   if (attempt_.own_limit) return {};
 
   // The server times each wait separately, so the locks that are left to the statement share the budget.
@@ -166,7 +166,7 @@ db::Sql<void> LockWaiter::acquire(const std::vector<std::size_t>& strong) {
     const db::LockBudget budget{attempt_.own_limit ? Duration{0} : budget_, options_.lock_timeout,
                                 attempt_.holds_locks};
     const db::Origin origin{db::Origin::Part::kMigration, request_.wanted[wanted].statement, wanted};
-    if (auto done = db_.table_locking()->acquire(tables, budget, origin); !done) return done;
+    SYZYGY_TRY(db_.table_locking()->acquire(tables, budget, origin));
     attempt_.holds_locks = attempt_.holds_locks || !tables.empty();
   }
   attempt_.holds_locks = attempt_.holds_locks || !strong.empty();

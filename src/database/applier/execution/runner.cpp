@@ -73,7 +73,7 @@ db::Sql<void> StepRunner::begin(const TransactionSpec& transaction) {
 }
 
 db::Sql<ApplyResult> StepRunner::explain_unmet(StepGuard guard) {
-  if (auto begun = db_.begin_read(); !begun) return std::unexpected(begun.error());
+  SYZYGY_TRY(db_.begin_read());
   const auto seen = services_.reader.read_history(context_.run.round);
   db_.rollback();
   if (!seen) return std::unexpected(seen.error());
@@ -109,9 +109,7 @@ db::Sql<void> StepRunner::require_pending() {
 
 db::Sql<void> StepRunner::pin_server() {
   if (db_.recovery() == nullptr || same_server_) return {};
-  auto condition = db_.recovery()->same_server();
-  if (!condition) return std::unexpected(condition.error());
-  same_server_ = std::move(*condition);
+  same_server_ = SYZYGY_TRY(db_.recovery()->same_server());
   return {};
 }
 

@@ -176,12 +176,11 @@ Result<void> BreakGlassRun::break_glass_end() {
 }
 
 Result<void> BreakGlassRun::refuse_coordinated() {
-  if (auto here = session_.read_identity(); !here) return std::unexpected(here.error());
+  SYZYGY_TRY(session_.read_identity());
   const auto by = session_.with_retries<std::optional<history::Coordinated>>(
       "read the fence", [&]() -> db::Sql<std::optional<history::Coordinated>> {
-        const auto version = ledger_.version();
-        if (!version) return std::unexpected(version.error());
-        if (*version == 0) return std::nullopt;
+        const auto version = SYZYGY_TRY(ledger_.version());
+        if (version == 0) return std::nullopt;
         return ledger_.coordinated(session_.identity());
       });
   if (!by) return std::unexpected(by.error());

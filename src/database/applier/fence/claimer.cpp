@@ -42,23 +42,22 @@ ClaimResult Claimer::claim(const ClaimRequest& request, const OnProgress& progre
 }
 
 Result<Target::Fencing> Claimer::fencing() {
-  if (auto connected = db_.connect(); !connected) return std::unexpected(connected.error());
+  SYZYGY_TRY(db_.connect());
   const std::string why = db_.why_no_step_lock();
   return Target::Fencing{why.empty(), why};
 }
 
 Result<bool> Claimer::mark_ended(Token token, const IncarnationId& incarnation) {
   return session_.with_retries<bool>("record the end of the run", [&]() -> db::Sql<bool> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    auto fence = ledger_.lock_fence(false);
-    if (!fence) return std::unexpected(fence.error());
-    if (!fence->has_value() || (*fence)->claim.token != token || (*fence)->claim.incarnation != incarnation) {
+    SYZYGY_TRY(db_.begin_write());
+    auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
+    if (!fence.has_value() || fence->claim.token != token || fence->claim.incarnation != incarnation) {
       db_.rollback();
       return false;
     }
-    if (auto done = ledger_.write_ended(); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(ledger_.write_ended());
     SYZYGY_KILL_POINT("target_ended_before_commit");
-    if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(db_.commit());
     SYZYGY_KILL_POINT("target_ended_after_commit");
     return true;
   });
@@ -67,14 +66,12 @@ Result<bool> Claimer::mark_ended(Token token, const IncarnationId& incarnation) 
 // A result, or the blocker. Sets `previous` when the token is committed.
 db::Sql<Claimer::Poll> Claimer::poll(const ClaimRequest& request, std::optional<history::ClaimRow>& previous) {
   if (!previous) {
-    auto written = commit_token(request);
-    if (!written) return std::unexpected(written.error());
-    if (auto* other = std::get_if<Poll>(&*written)) return std::move(*other);
-    previous = std::get<history::ClaimRow>(*written);
+    auto written = SYZYGY_TRY(commit_token(request));
+    if (auto* other = std::get_if<Poll>(&written)) return std::move(*other);
+    previous = std::get<history::ClaimRow>(written);
   }
-  const auto free = db_.step_lock_free(db::StepLock::kExclusive);
-  if (!free) return std::unexpected(free.error());
-  if (!*free) return step_lock_busy(db_);
+  const auto free = SYZYGY_TRY(db_.step_lock_free(db::StepLock::kExclusive));
+  if (!free) return step_lock_busy(db_);
   auto snap = reader_.snapshot(request.round);
   if (!snap) return ClaimResult{snap.error()};
   // Another process may have claimed with a higher token while this one waited for the step lock.
@@ -86,19 +83,17 @@ db::Sql<Claimer::Poll> Claimer::poll(const ClaimRequest& request, std::optional<
 
 // ClaimRow: the token is committed, and this was the claim before it.
 db::Sql<std::variant<history::ClaimRow, Claimer::Poll>> Claimer::commit_token(const ClaimRequest& request) {
-  auto taken = take_fence_row(session_);
-  if (!taken) return std::unexpected(taken.error());
-  if (auto* blocked = std::get_if<LockBusy>(&*taken)) return Poll{std::move(*blocked)};
-  const history::Ledger::Fence& fence = std::get<history::Ledger::Fence>(*taken);
+  auto taken = SYZYGY_TRY(take_fence_row(session_));
+  if (auto* blocked = std::get_if<LockBusy>(&taken)) return Poll{std::move(*blocked)};
+  const history::Ledger::Fence& fence = std::get<history::Ledger::Fence>(taken);
   if (auto other = refuses_other_name(db_.describe(), options_, fence.target)) {
     db_.rollback();
     return Poll{ClaimResult{std::move(*other)}};
   }
 
   // Held exclusively only by a break-glass run, which must not lose the fence in the middle.
-  auto busy = check_step_lock(db_, db::StepLock::kShared);
-  if (!busy) return std::unexpected(busy.error());
-  if (*busy) return Poll{std::move(**busy)};
+  auto busy = SYZYGY_TRY(check_step_lock(db_, db::StepLock::kShared));
+  if (busy) return Poll{std::move(*busy)};
   const bool again = fence.claim.token == request.token && fence.claim.incarnation == request.incarnation;
   if (!again && fence.claim.token >= request.token) {
     db_.rollback();

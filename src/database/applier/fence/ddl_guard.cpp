@@ -16,19 +16,16 @@ Result<db::DdlGuard> DdlGuardInstaller::ddl_guard() {
 
 Result<void> DdlGuardInstaller::install_ddl_guard(const db::DdlGuard& guard, std::string_view who,
                                                   std::string_view reason) {
-  auto script = ddl_guard_script(guard);
-  if (!script) return std::unexpected(script.error());
-  return change_ddl_guard(*script, {"guard", StepId{}, "installed, mode " + std::string(to_string(guard.mode)),
-                                    std::string(who), std::string(reason), Instant{}, Token{}});
+  auto script = SYZYGY_TRY(ddl_guard_script(guard));
+  return change_ddl_guard(script, {"guard", StepId{}, "installed, mode " + std::string(to_string(guard.mode)),
+                                   std::string(who), std::string(reason), Instant{}, Token{}});
 }
 
 Result<bool> DdlGuardInstaller::remove_ddl_guard(std::string_view who, std::string_view reason) {
-  auto installed = ddl_guard();
-  if (!installed) return std::unexpected(installed.error());
-  if (installed->mode == db::DdlGuard::Mode::kNone) return false;
-  auto done = change_ddl_guard(db_.ddl_guarding()->removal_script(), {"guard", StepId{}, "removed", std::string(who),
-                                                                      std::string(reason), Instant{}, Token{}});
-  if (!done) return std::unexpected(done.error());
+  auto installed = SYZYGY_TRY(ddl_guard());
+  if (installed.mode == db::DdlGuard::Mode::kNone) return false;
+  SYZYGY_TRY(change_ddl_guard(db_.ddl_guarding()->removal_script(), {"guard", StepId{}, "removed", std::string(who),
+                                                                     std::string(reason), Instant{}, Token{}}));
   return true;
 }
 
@@ -36,7 +33,7 @@ Result<bool> DdlGuardInstaller::remove_ddl_guard(std::string_view who, std::stri
 Result<void> DdlGuardInstaller::change_ddl_guard(const std::string& script, const history::AuditEntry& entry) {
   std::optional<Error> refused;
   auto done = session_.with_retries<bool>("change the DDL guard", [&]() -> db::Sql<bool> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
+    SYZYGY_TRY(db_.begin_write());
     if (auto run = db_.ddl_guarding()->run_script(script); !run) {
       if (run.error().kind != db::SqlError::Kind::kPermissionDenied) return std::unexpected(run.error());
       refused =
@@ -50,8 +47,8 @@ Result<void> DdlGuardInstaller::change_ddl_guard(const std::string& script, cons
       db_.rollback();
       return false;
     }
-    if (auto written = ledger_.write_audit(entry); !written) return std::unexpected(written.error());
-    if (auto committed = db_.commit(); !committed) return std::unexpected(committed.error());
+    SYZYGY_TRY(ledger_.write_audit(entry));
+    SYZYGY_TRY(db_.commit());
     return true;
   });
   if (!done) return std::unexpected(done.error());

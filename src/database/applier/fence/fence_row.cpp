@@ -36,9 +36,8 @@ db::Sql<std::variant<history::Ledger::Fence, LockBusy>> take_fence_row(TargetSes
                                         "", 0});
   }
   if (fence.error().kind != db::SqlError::Kind::kLockTimeout) return std::unexpected(fence.error());
-  auto writer = db.writer();
-  if (!writer) return std::unexpected(writer.error());
-  return LockBusy{std::move(*writer)};
+  auto writer = SYZYGY_TRY(db.writer());
+  return LockBusy{std::move(writer)};
 }
 
 db::Sql<void> write_claim(TargetSession& session, const history::ClaimRow& claim, const history::Ledger::Fence& fence) {
@@ -48,9 +47,8 @@ db::Sql<void> write_claim(TargetSession& session, const history::ClaimRow& claim
 }
 
 db::Sql<LockBusy> step_lock_busy(db::Driver& db) {
-  auto holder = db.step_lock_holder();
-  if (!holder) return std::unexpected(holder.error());
-  return LockBusy{std::move(*holder)};
+  auto holder = SYZYGY_TRY(db.step_lock_holder());
+  return LockBusy{std::move(holder)};
 }
 
 db::Sql<std::optional<LockBusy>> check_step_lock(db::Driver& db, db::StepLock mode) {

@@ -69,24 +69,21 @@ db::Sql<std::variant<Settled, LockBusy>> Settler::poll(const history::RunInfo& r
     return std::unexpected(db::SqlError{db::SqlError::Kind::kLost, "the connection was lost again", "", 0});
   const bool locks = db_.why_no_step_lock().empty();
   if (session_.in_break_glass()) {
-    auto held = db_.try_step_lock(db::StepLock::kExclusive);
-    if (!held) return std::unexpected(held.error());
-    if (!*held) return step_lock_busy(db_);
+    auto held = SYZYGY_TRY(db_.try_step_lock(db::StepLock::kExclusive));
+    if (!held) return step_lock_busy(db_);
   }
-  auto taken = take_fence_row(session_);
-  if (!taken) return std::unexpected(taken.error());
-  if (auto* blocked = std::get_if<LockBusy>(&*taken)) return std::move(*blocked);
+  auto taken = SYZYGY_TRY(take_fence_row(session_));
+  if (auto* blocked = std::get_if<LockBusy>(&taken)) return std::move(*blocked);
   if (!step.atomic && locks && !session_.in_break_glass()) {
-    auto busy = check_step_lock(db_, db::StepLock::kExclusive);
-    if (!busy) return std::unexpected(busy.error());
-    if (*busy) return std::move(**busy);
+    auto busy = SYZYGY_TRY(check_step_lock(db_, db::StepLock::kExclusive));
+    if (busy) return std::move(*busy);
   }
   auto snap = reader_.read_snapshot(run.round);
   db_.rollback();
   if (!snap) return std::unexpected(snap.error());
   db::RunOptions until_stopped;
   until_stopped.stop = stop;
-  if (auto durable = db_.flush(until_stopped, std::nullopt); !durable) return std::unexpected(durable.error());
+  SYZYGY_TRY(db_.flush(until_stopped, std::nullopt));
   const Settled::What what = outcome_in(*snap, run, step);
   return Settled{what, std::move(*snap)};
 }

@@ -33,17 +33,15 @@ db::Sql<std::vector<history::ForeignHistory>> fill_empty_table(db::Driver& db, c
   if (std::ranges::count_if(foreign, of_tool) != 1) return foreign;
   const history::ForeignHistory& theirs = *std::ranges::find_if(foreign, of_tool);
   if (!history::records_nothing(theirs) || !theirs.table.contains(own.name)) return foreign;
-  const auto exists = db.has_table(own.spelled);
-  if (!exists) return std::unexpected(exists.error());
-  if (!*exists) return foreign;
+  const auto exists = SYZYGY_TRY(db.has_table(own.spelled));
+  if (!exists) return foreign;
 
   db::ForeignWrite rows;
   rows.warning = "could not fill " + theirs.table;
   // goose and tern create their tables with a first row.
   if (!own.create.empty() && own.create.back().starts_with("insert ")) {
-    const auto any = db.query("select 1 from " + theirs.table + " limit 1");
-    if (!any) return std::unexpected(any.error());
-    if (any->empty()) rows.queries.push_back({own.create.back()});
+    const auto any = SYZYGY_TRY(db.query("select 1 from " + theirs.table + " limit 1"));
+    if (any.empty()) rows.queries.push_back({own.create.back()});
   }
   const history::KeptTable kept{theirs.tool, theirs.table};
   std::vector<StepId> applied;
@@ -57,10 +55,9 @@ db::Sql<std::vector<history::ForeignHistory>> fill_empty_table(db::Driver& db, c
   }
   if (rows.queries.empty()) return foreign;
   const db::RunOptions waits{};  // must outlive the deferred write
-  if (auto written = db.write_foreign(rows, waits); !written) return std::unexpected(written.error());
-  const auto candidates = db.query_all({history::foreign_candidates(db)});
-  if (!candidates) return std::unexpected(candidates.error());
-  return history::read_foreign(db, candidates->front(), options.schemas);
+  SYZYGY_TRY(db.write_foreign(rows, waits));
+  const auto candidates = SYZYGY_TRY(db.query_all({history::foreign_candidates(db)}));
+  return history::read_foreign(db, candidates.front(), options.schemas);
 }
 
 // As fill_empty_table(), for a captured directory.
@@ -70,9 +67,7 @@ db::Sql<void> fill_captured_table(db::Driver& db, const history::CapturedTable& 
   if (!table.exists || !table.ids.empty()) return {};
   std::vector<const history::KnownStep*> added;
   for (const history::KnownStep& step : steps) added.push_back(&step);
-  for (const db::Query& query : history::queries_to_list(table, directory, added)) {
-    if (auto written = db.write(query); !written) return written;
-  }
+  for (const db::Query& query : history::queries_to_list(table, directory, added)) SYZYGY_TRY(db.write(query));
   return {};
 }
 
@@ -81,28 +76,25 @@ db::Sql<void> fill_captured_table(db::Driver& db, const history::CapturedTable& 
 Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& directory,
                                        const std::optional<StepId>& at, std::string_view who) {
   auto outcome = session_.with_retries<Result<Adoption>>("adopt the history", [&]() -> db::Sql<Result<Adoption>> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    auto fence = ledger_.lock_fence(false);
-    if (!fence) return std::unexpected(fence.error());
-    auto snap = reader_.read_snapshot({});
-    if (!snap) return std::unexpected(snap.error());
-    if (!snap->begun.empty()) {
+    SYZYGY_TRY(db_.begin_write());
+    SYZYGY_TRY(ledger_.lock_fence(false));
+    auto snap = SYZYGY_TRY(reader_.read_snapshot({}));
+    if (!snap.begun.empty()) {
       // A non-transactional step holds no row lock. Only its session lock shows that it is running.
-      auto free = db_.step_lock_free(db::StepLock::kExclusive);
-      if (!free) return std::unexpected(free.error());
-      if (!*free) {
+      auto free = SYZYGY_TRY(db_.step_lock_free(db::StepLock::kExclusive));
+      if (!free) {
         db_.rollback();
         return Result<Adoption>{std::unexpected(step_runs(db_.describe(), "adopt"))};
       }
     }
-    if (!snap->applied.empty()) {
+    if (!snap.applied.empty()) {
       const auto matches = [&](const auto& one) { return at && same_id(one.id, *at); };
-      const auto mark = std::ranges::find_if(snap->begun, matches);
+      const auto mark = std::ranges::find_if(snap.begun, matches);
       const auto step = std::ranges::find_if(directory, matches);
-      if (mark == snap->begun.end() || step == directory.end()) return adopt_more(*snap, directory, at, who);
-      return adopt_begun(*snap, *step, mark->direction, who);
+      if (mark == snap.begun.end() || step == directory.end()) return adopt_more(snap, directory, at, who);
+      return adopt_begun(snap, *step, mark->direction, who);
     }
-    return adopt_first(*snap, directory, at, who);
+    return adopt_first(snap, directory, at, who);
   });
   if (!outcome) return std::unexpected(outcome.error());
   return std::move(*outcome);
@@ -122,16 +114,13 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
   }
   Adoption adoption;
   for (const history::KnownStep& step : *steps) {
-    if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(ledger_.write_adopted(step, who));
     adoption.adopted.push_back(step.id);
   }
   if (snap.captured) {
-    if (auto filled = fill_captured_table(db_, *snap.captured, directory, *steps); !filled)
-      return std::unexpected(filled.error());
+    SYZYGY_TRY(fill_captured_table(db_, *snap.captured, directory, *steps));
   } else if (at && !steps->empty()) {
-    auto filled = fill_empty_table(db_, options_, snap.foreign, directory, *steps, std::string(who));
-    if (!filled) return std::unexpected(filled.error());
-    snap.foreign = std::move(*filled);
+    snap.foreign = SYZYGY_TRY(fill_empty_table(db_, options_, snap.foreign, directory, *steps, std::string(who)));
   }
   // A table that disagrees with --at is wrong or belongs to another directory, so it is not updated.
   const history::ForeignHistory* source =
@@ -144,12 +133,11 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
       source != nullptr ? history::to_text(history::KeptTable{source->tool, source->table}) : "");
   if (written) written = ledger_.write_schema(who);
   if (!written) return std::unexpected(written.error());
-  auto logged = ledger_.write_audit({"adopt", steps->empty() ? StepId{} : steps->back().id,
-                                     std::to_string(steps->size()) + " steps from " + adoption.from, std::string(who),
-                                     "", Instant{}, snap.claim.token});
-  if (!logged) return std::unexpected(logged.error());
+  SYZYGY_TRY(ledger_.write_audit({"adopt", steps->empty() ? StepId{} : steps->back().id,
+                                  std::to_string(steps->size()) + " steps from " + adoption.from, std::string(who), "",
+                                  Instant{}, snap.claim.token}));
   SYZYGY_KILL_POINT("target_adopt_before_commit");
-  if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+  SYZYGY_TRY(db_.commit());
   SYZYGY_KILL_POINT("target_adopt_after_commit");
   return Result<Adoption>{std::move(adoption)};
 }
@@ -159,12 +147,10 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
 db::Sql<Result<Adoption>> HistoryAdopter::adopt_begun(const history::Snapshot& snap, const history::KnownStep& step,
                                                       Direction direction, std::string_view who) {
   const bool up = direction == Direction::kUp;
-  auto written = up ? ledger_.write_adopted(step, who) : ledger_.write_adopted_revert(step.id, who);
-  if (!written) return std::unexpected(written.error());
-  auto logged = ledger_.write_audit({"adopt", step.id, "interrupted outside a transaction; verified as complete",
-                                     std::string(who), "", Instant{}, snap.claim.token});
-  if (!logged) return std::unexpected(logged.error());
-  if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+  SYZYGY_TRY(up ? ledger_.write_adopted(step, who) : ledger_.write_adopted_revert(step.id, who));
+  SYZYGY_TRY(ledger_.write_audit({"adopt", step.id, "interrupted outside a transaction; verified as complete",
+                                  std::string(who), "", Instant{}, snap.claim.token}));
+  SYZYGY_TRY(db_.commit());
   Adoption adoption;
   adoption.from = "--at " + step.id.value;
   (up ? adoption.adopted : adoption.reverted).push_back(step.id);
@@ -197,24 +183,22 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_more(const history::Snapshot& sn
   const history::StepStates states(snap);
   adoption.kept = true;
   for (const StepId& id : drift.reverted) {
-    if (auto done = ledger_.write_adopted_revert(id, who); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(ledger_.write_adopted_revert(id, who));
     adoption.reverted.push_back(id);
     if (!states.is_recorded_ahead(id)) continue;
-    auto noted = ledger_.write_audit({std::string(history::kRecordRemoved), id, "reverted by the tool",
-                                      std::string(who), "", Instant{}, snap.claim.token});
-    if (!noted) return std::unexpected(noted.error());
+    SYZYGY_TRY(ledger_.write_audit({std::string(history::kRecordRemoved), id, "reverted by the tool", std::string(who),
+                                    "", Instant{}, snap.claim.token}));
   }
   for (const history::KnownStep& step : drift.applied) {
-    if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(ledger_.write_adopted(step, who));
     adoption.adopted.push_back(step.id);
   }
-  auto logged = ledger_.write_audit(
+  SYZYGY_TRY(ledger_.write_audit(
       {"adopt", adoption.adopted.empty() ? adoption.reverted.back() : adoption.adopted.back(),
        std::to_string(adoption.adopted.size()) + " steps applied and " + std::to_string(adoption.reverted.size()) +
            " reverted by " + (snap.captured ? "the tool" : found->tool),
-       std::string(who), "", Instant{}, snap.claim.token});
-  if (!logged) return std::unexpected(logged.error());
-  if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+       std::string(who), "", Instant{}, snap.claim.token}));
+  SYZYGY_TRY(db_.commit());
   return Result<Adoption>{std::move(adoption)};
 }
 

@@ -26,23 +26,20 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
                                           std::string_view reason) {
   auto outcome =
       session_.with_retries<Result<std::string>>("accept the changed file", [&]() -> db::Sql<Result<std::string>> {
-        auto version = ledger_.version();
-        if (!version) return std::unexpected(version.error());
+        auto version = SYZYGY_TRY(ledger_.version());
         const auto unknown = [&] {
           return Result<std::string>{std::unexpected(history_error(
               "STEP_UNKNOWN", "Step " + step.value + " is not applied in " + db_.describe() +
                                   ": there is nothing to accept. Check the step ID with " +
                                   migration::suggest(migration::suggested::kHistory, options_.command_flags) + "."))};
         };
-        if (*version == 0) return unknown();
-        if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-        auto fence = ledger_.lock_fence(false);
-        if (!fence) return std::unexpected(fence.error());
-        auto applied = ledger_.applied();
-        if (!applied) return std::unexpected(applied.error());
+        if (version == 0) return unknown();
+        SYZYGY_TRY(db_.begin_write());
+        auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
+        auto applied = SYZYGY_TRY(ledger_.applied());
         const auto row =
-            std::ranges::find_if(*applied, [&](const history::AppliedRow& one) { return same_id(one.step.id, step); });
-        if (!fence->has_value() || row == applied->end()) {
+            std::ranges::find_if(applied, [&](const history::AppliedRow& one) { return same_id(one.step.id, step); });
+        if (!fence.has_value() || row == applied.end()) {
           db_.rollback();
           return unknown();
         }
@@ -51,12 +48,11 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
           db_.rollback();
           return Result<std::string>{std::unexpected(cannot_accept_steps(step, options_.command_flags))};
         }
-        if (auto done = ledger_.write_content(step, content); !done) return std::unexpected(done.error());
-        auto logged = ledger_.write_audit({"accept", row->step.id, history::AcceptedChange{was, content}.detail(),
-                                           std::string(who), std::string(reason), Instant{}, (*fence)->claim.token});
-        if (!logged) return std::unexpected(logged.error());
+        SYZYGY_TRY(ledger_.write_content(step, content));
+        SYZYGY_TRY(ledger_.write_audit({"accept", row->step.id, history::AcceptedChange{was, content}.detail(),
+                                        std::string(who), std::string(reason), Instant{}, fence->claim.token}));
         SYZYGY_KILL_POINT("target_accept_before_commit");
-        if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+        SYZYGY_TRY(db_.commit());
         SYZYGY_KILL_POINT("target_accept_after_commit");
         return Result<std::string>{std::move(was)};
       });
@@ -69,10 +65,9 @@ Result<std::vector<history::BegunStep>> HistoryEditor::settle_begun(const histor
                                                                     std::string_view reason) {
   using Outcome = Result<std::vector<history::BegunStep>>;
   auto outcome = session_.with_retries<Outcome>("resolve the interrupted step", [&]() -> db::Sql<Outcome> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    auto fence = ledger_.lock_fence(false);
-    if (!fence) return std::unexpected(fence.error());
-    if (!fence->has_value() || (*fence)->claim.token != run.token || (*fence)->claim.incarnation != run.incarnation) {
+    SYZYGY_TRY(db_.begin_write());
+    auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
+    if (!fence.has_value() || fence->claim.token != run.token || fence->claim.incarnation != run.incarnation) {
       db_.rollback();
       return Outcome{std::unexpected(
           Error{ErrorCode::kAborted,
@@ -81,21 +76,17 @@ Result<std::vector<history::BegunStep>> HistoryEditor::settle_begun(const histor
                 {},
                 std::nullopt})};
     }
-    auto marks = ledger_.begun();
-    if (!marks) return std::unexpected(marks.error());
-    std::erase_if(*marks, [&](const history::BegunStep& mark) {
+    auto marks = SYZYGY_TRY(ledger_.begun());
+    std::erase_if(marks, [&](const history::BegunStep& mark) {
       const bool asked =
           mark.round == run.round || std::ranges::any_of(steps, [&](const StepId& id) { return same_id(id, mark.id); });
       return !asked || !mark.ended.empty();
     });
-    for (const history::BegunStep& mark : *marks) {
-      auto written = write_settled(mark, run.who, reason, run.token);
-      if (!written) return std::unexpected(written.error());
-    }
+    for (const history::BegunStep& mark : marks) SYZYGY_TRY(write_settled(mark, run.who, reason, run.token));
     SYZYGY_KILL_POINT("target_settle_before_commit");
-    if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+    SYZYGY_TRY(db_.commit());
     SYZYGY_KILL_POINT("target_settle_after_commit");
-    return Outcome{std::move(*marks)};
+    return Outcome{std::move(marks)};
   });
   if (!outcome) return std::unexpected(outcome.error());
   return std::move(*outcome);
@@ -114,22 +105,17 @@ Result<history::BegunStep> HistoryEditor::repair(const StepId& step, std::string
                                 ": there is nothing to repair. Check the step ID with " +
                                 migration::suggest(migration::suggested::kHistory, options_.command_flags) + "."));
     };
-    auto version = ledger_.version();
-    if (!version) return std::unexpected(version.error());
-    if (*version == 0) return not_begun();
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    auto fence = ledger_.lock_fence(false);
-    if (!fence) return std::unexpected(fence.error());
-    auto mark = ledger_.begun(step);
-    if (!mark) return std::unexpected(mark.error());
-    if (!fence->has_value() || !*mark || !(*mark)->ended.empty()) return not_begun();
-    auto free = db_.step_lock_free(db::StepLock::kExclusive);
-    if (!free) return std::unexpected(free.error());
-    if (!*free) return refuse(step_runs(db_.describe(), "repair " + step.value));
-    auto written = write_settled(**mark, who, reason, (*fence)->claim.token);
-    if (!written) return std::unexpected(written.error());
-    if (auto done = db_.commit(); !done) return std::unexpected(done.error());
-    return Outcome{std::move(**mark)};
+    auto version = SYZYGY_TRY(ledger_.version());
+    if (version == 0) return not_begun();
+    SYZYGY_TRY(db_.begin_write());
+    auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
+    auto mark = SYZYGY_TRY(ledger_.begun(step));
+    if (!fence.has_value() || !mark || !mark->ended.empty()) return not_begun();
+    auto free = SYZYGY_TRY(db_.step_lock_free(db::StepLock::kExclusive));
+    if (!free) return refuse(step_runs(db_.describe(), "repair " + step.value));
+    SYZYGY_TRY(write_settled(*mark, who, reason, fence->claim.token));
+    SYZYGY_TRY(db_.commit());
+    return Outcome{std::move(*mark)};
   });
   if (!outcome) return std::unexpected(outcome.error());
   return std::move(*outcome);
@@ -141,19 +127,17 @@ Result<void> HistoryEditor::forget_begun(const StepId& step, std::string_view wh
       db_.rollback();
       return Result<void>{std::unexpected(std::move(why))};
     };
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    const auto fence = ledger_.lock_fence(false);
-    const auto mark = fence ? ledger_.begun(step) : std::unexpected(fence.error());
-    if (!mark) return std::unexpected(mark.error());
-    if (!*fence || !*mark) {
+    SYZYGY_TRY(db_.begin_write());
+    const auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
+    const auto mark = SYZYGY_TRY(ledger_.begun(step));
+    if (!fence || !mark) {
       return refuse(history_error("STEP_NOT_BEGUN", "Step " + step.value + " is no longer marked as begun in " +
                                                         db_.describe() + "; nothing was changed."));
     }
-    const auto free = db_.step_lock_free(db::StepLock::kExclusive);
-    if (!free) return std::unexpected(free.error());
-    if (!*free) return refuse(step_runs(db_.describe(), "accept " + step.value));
-    auto written = ledger_.write_audit({"forget", (*mark)->id, "it had begun, and was undone by hand", std::string(who),
-                                        std::string(reason), Instant{}, (*fence)->claim.token});
+    const auto free = SYZYGY_TRY(db_.step_lock_free(db::StepLock::kExclusive));
+    if (!free) return refuse(step_runs(db_.describe(), "accept " + step.value));
+    auto written = ledger_.write_audit({"forget", mark->id, "it had begun, and was undone by hand", std::string(who),
+                                        std::string(reason), Instant{}, fence->claim.token});
     if (written) written = ledger_.forget_begun(step);
     if (written) written = db_.commit();
     if (!written) return std::unexpected(written.error());
@@ -165,20 +149,18 @@ Result<void> HistoryEditor::forget_begun(const StepId& step, std::string_view wh
 
 Result<void> HistoryEditor::mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) {
   auto outcome = session_.with_retries<Result<void>>("record step " + step.id.value, [&]() -> db::Sql<Result<void>> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    const auto fence = ledger_.lock_fence(false);
-    if (!fence) return std::unexpected(fence.error());
-    if (!*fence) return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused, "the fence row is missing", "", 0});
-    const auto applied = ledger_.is_applied(step.id);
-    if (!applied) return std::unexpected(applied.error());
-    if (*applied) {
+    SYZYGY_TRY(db_.begin_write());
+    const auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
+    if (!fence) return std::unexpected(db::SqlError{db::SqlError::Kind::kRefused, "the fence row is missing", "", 0});
+    const auto applied = SYZYGY_TRY(ledger_.is_applied(step.id));
+    if (applied) {
       db_.rollback();
       return Result<void>{failure(ErrorCode::kAlreadyExists, "STEP_APPLIED",
                                   "Migration " + step.id.value + " is already applied in " + db_.describe() + ".")};
     }
     return record_by_hand(run, step, false,
                           {"mark-applied", step.id, "recorded without running it", run.who, std::string(reason),
-                           Instant{}, (*fence)->claim.token});
+                           Instant{}, fence->claim.token});
   });
   if (!outcome) return std::unexpected(outcome.error());
   return std::move(*outcome);
@@ -192,18 +174,16 @@ Result<void> HistoryEditor::record_begun(const history::RunInfo& run, const Step
       db_.rollback();
       return Recorded{failure(code, std::move(why), std::move(message))};
     };
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    const auto fence = ledger_.lock_fence(false);
-    if (!fence) return std::unexpected(fence.error());
+    SYZYGY_TRY(db_.begin_write());
+    const auto fence = SYZYGY_TRY(ledger_.lock_fence(false));
     const bool claimed =
-        fence->has_value() && (*fence)->claim.token == run.token && (*fence)->claim.incarnation == run.incarnation;
+        fence.has_value() && fence->claim.token == run.token && fence->claim.incarnation == run.incarnation;
     if (!run.incarnation.empty() && !claimed) {
       return refuse(ErrorCode::kAborted, "CLAIM_LOST",
                     db_.describe() + " was claimed by another process; nothing was recorded. Rerun this command.");
     }
-    const auto mark = ledger_.begun(step.id);
-    if (!mark) return std::unexpected(mark.error());
-    if (!fence->has_value() || !*mark || !(*mark)->ended.empty() || (*mark)->direction != step.direction) {
+    const auto mark = SYZYGY_TRY(ledger_.begun(step.id));
+    if (!fence.has_value() || !mark || !mark->ended.empty() || mark->direction != step.direction) {
       return refuse(ErrorCode::kFailedPrecondition, "STEP_NOT_BEGUN",
                     "Step " + step.id.value + " is no longer marked as interrupted in " + db_.describe() +
                         "; nothing was recorded. Check " +
@@ -211,7 +191,7 @@ Result<void> HistoryEditor::record_begun(const history::RunInfo& run, const Step
     }
     return record_by_hand(run, step, last,
                           {"adopt", step.id, "interrupted outside a transaction; verified as complete", run.who,
-                           std::string(reason), Instant{}, (*fence)->claim.token});
+                           std::string(reason), Instant{}, fence->claim.token});
   });
   if (!outcome) return std::unexpected(outcome.error());
   return std::move(*outcome);
@@ -220,21 +200,18 @@ Result<void> HistoryEditor::record_begun(const history::RunInfo& run, const Step
 Result<history::ListingChange> HistoryEditor::record_ahead(const std::vector<history::KnownStep>& directory,
                                                            const history::ListingGoal& goal, const std::string& who) {
   // Most callers find nothing to do, and some of them may only read.
-  const auto seen = reader_.snapshot({});
-  if (!seen) return std::unexpected(seen.error());
-  if (auto change = plan_listing(*seen, directory, goal, who); change.empty()) return change;
+  const auto seen = SYZYGY_TRY(reader_.snapshot({}));
+  if (auto change = plan_listing(seen, directory, goal, who); change.empty()) return change;
   using Change = history::ListingChange;
   return session_.with_retries<Change>("update the migration tool's history", [&]() -> db::Sql<Change> {
-    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
-    if (auto locked = ledger_.lock_fence(false); !locked) return std::unexpected(locked.error());
-    const auto snapshot = reader_.read_history({});
-    if (!snapshot) return std::unexpected(snapshot.error());
+    SYZYGY_TRY(db_.begin_write());
+    SYZYGY_TRY(ledger_.lock_fence(false));
+    const auto snapshot = SYZYGY_TRY(reader_.read_history({}));
     tool_history_.invalidate();
-    Change change = plan_listing(*snapshot, directory, goal, who);
+    Change change = plan_listing(snapshot, directory, goal, who);
     const db::RunOptions waits{};  // must outlive the deferred writes
-    auto written = tool_history_.write_listing(change, who, snapshot->claim.token, waits);
-    if (written) written = db_.commit();
-    if (!written) return std::unexpected(written.error());
+    SYZYGY_TRY(tool_history_.write_listing(change, who, snapshot.claim.token, waits));
+    SYZYGY_TRY(db_.commit());
     return change;
   });
 }
@@ -256,9 +233,9 @@ history::ListingChange HistoryEditor::plan_listing(const history::Snapshot& snap
 db::Sql<void> HistoryEditor::write_settled(const history::BegunStep& mark, std::string_view who,
                                            std::string_view reason, Token token) {
   const std::string message = "settled by " + std::string(who) + ": " + std::string(reason);
-  if (auto done = ledger_.write_begun_ended(mark.id, message); !done) return done;
+  SYZYGY_TRY(ledger_.write_begun_ended(mark.id, message));
   // The operator has inspected the whole step, so the next run starts at its first statement.
-  if (auto done = ledger_.write_reached(history::RunInfo{}, mark.id, ""); !done) return done;
+  SYZYGY_TRY(ledger_.write_reached(history::RunInfo{}, mark.id, ""));
   return ledger_.write_audit({"settle", mark.id,
                               "begun by round " + mark.round.value + " under token " +
                                   std::to_string(mark.token.value) + ", outcome unknown; it may run again",
@@ -269,15 +246,14 @@ db::Sql<void> HistoryEditor::write_settled(const history::BegunStep& mark, std::
 db::Sql<Result<void>> HistoryEditor::record_by_hand(const history::RunInfo& run, const Step& step, bool last,
                                                     const history::AuditEntry& entry) {
   // A non-transactional step holds no row lock while it runs, only the lock of its session.
-  const auto idle = db_.step_lock_free(db::StepLock::kExclusive);
-  if (!idle) return std::unexpected(idle.error());
-  if (!*idle) {
+  const auto idle = SYZYGY_TRY(db_.step_lock_free(db::StepLock::kExclusive));
+  if (!idle) {
     db_.rollback();
     return Result<void>{
         failure(ErrorCode::kFailedPrecondition, "STEP_RUNS",
                 "A migration is still running in " + db_.describe() + "; rerun this command when it has ended.")};
   }
-  if (const auto read = reader_.read_history(run.round); !read) return std::unexpected(read.error());
+  SYZYGY_TRY(reader_.read_history(run.round));
   const db::RunOptions waits{};  // must outlive the deferred writes
   auto written = writer_.write_done(run, step, last, Duration{0}, waits);
   tool_history_.invalidate();

@@ -19,10 +19,9 @@ db::Sql<bool> has_local_steps(db::Driver& db) {
 
 Result<void> LocalSteps::note_local_steps(const std::vector<migration::PlannedStep>& steps) {
   const auto noted = session_.with_retries<bool>("record the names of the migrations", [&]() -> db::Sql<bool> {
-    const auto exists = has_local_steps(db_);
-    if (!exists) return exists;
+    const auto exists = SYZYGY_TRY(has_local_steps(db_));
     auto done = db_.begin_write();
-    if (done && !*exists) done = db_.write({db_.ddl(kLocalStepLayout)});
+    if (done && !exists) done = db_.write({db_.ddl(kLocalStepLayout)});
     for (const migration::PlannedStep& step : steps) {
       if (!done || step.step.direction != Direction::kUp) continue;
       done = db_.write({"insert into " + db_.table("local_step") +
@@ -42,14 +41,12 @@ Result<void> LocalSteps::note_local_steps(const std::vector<migration::PlannedSt
 Result<std::optional<migration::AppliedFile>> LocalSteps::local_step(const migration::AppliedStep& step) {
   using Found = std::optional<migration::AppliedFile>;
   return session_.with_retries<Found>("read the name of a migration", [&]() -> db::Sql<Found> {
-    const auto exists = has_local_steps(db_);
-    if (!exists) return std::unexpected(exists.error());
-    if (!*exists) return std::nullopt;
-    const auto rows = db_.query("select name, statements from " + db_.table("local_step") +
-                                    " where application = $1 and step = $2 and content = $3",
-                                {options_.application, step.id.value, step.content});
-    if (!rows) return std::unexpected(rows.error());
-    return rows->empty() ? Found() : migration::AppliedFile{rows->front()[0], rows->front()[1] != "0"};
+    const auto exists = SYZYGY_TRY(has_local_steps(db_));
+    if (!exists) return std::nullopt;
+    const auto rows = SYZYGY_TRY(db_.query("select name, statements from " + db_.table("local_step") +
+                                               " where application = $1 and step = $2 and content = $3",
+                                           {options_.application, step.id.value, step.content}));
+    return rows.empty() ? Found() : migration::AppliedFile{rows.front()[0], rows.front()[1] != "0"};
   });
 }
 

@@ -20,15 +20,14 @@ Result<history::Snapshot> HistoryReader::snapshot(const RoundId& round) {
       const auto kind = db_.connected() ? db::SqlError::Kind::kRefused : db::SqlError::Kind::kLost;
       return std::unexpected(db::SqlError{kind, here.error().message, "", 0});
     }
-    if (auto begun = db_.begin_read(); !begun) return std::unexpected(begun.error());
-    auto snap = read_snapshot(round);
-    if (!snap) return snap;
+    SYZYGY_TRY(db_.begin_read());
+    auto snap = SYZYGY_TRY(read_snapshot(round));
     // The caller may report success from this snapshot, and the server can still lose a recent commit.
     using Clock = std::chrono::system_clock;
     const Instant now{std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()).count()};
     const auto maybe_unflushed = [now](const history::AppliedRow& row) { return row.at + kUnflushedAgeMax > now; };
-    const bool durable = !session_.identity().standby && std::ranges::any_of(snap->applied, maybe_unflushed);
-    if (auto done = db_.end_read(durable); !done) return std::unexpected(done.error());
+    const bool durable = !session_.identity().standby && std::ranges::any_of(snap.applied, maybe_unflushed);
+    SYZYGY_TRY(db_.end_read(durable));
     return snap;
   });
 }
@@ -36,9 +35,8 @@ Result<history::Snapshot> HistoryReader::snapshot(const RoundId& round) {
 Result<std::vector<history::HistoryEntry>> HistoryReader::history() {
   return session_.with_retries<std::vector<history::HistoryEntry>>(
       "read the history", [&]() -> db::Sql<std::vector<history::HistoryEntry>> {
-        auto version = ledger_.version();
-        if (!version) return std::unexpected(version.error());
-        if (*version == 0) return std::vector<history::HistoryEntry>{};
+        auto version = SYZYGY_TRY(ledger_.version());
+        if (version == 0) return std::vector<history::HistoryEntry>{};
         return ledger_.history();
       });
 }
@@ -46,51 +44,40 @@ Result<std::vector<history::HistoryEntry>> HistoryReader::history() {
 Result<std::vector<history::AuditEntry>> HistoryReader::audit() {
   return session_.with_retries<std::vector<history::AuditEntry>>("read the audit log",
                                                                  [&]() -> db::Sql<std::vector<history::AuditEntry>> {
-                                                                   auto version = ledger_.version();
-                                                                   if (!version)
-                                                                     return std::unexpected(version.error());
-                                                                   if (*version == 0)
+                                                                   auto version = SYZYGY_TRY(ledger_.version());
+                                                                   if (version == 0)
                                                                      return std::vector<history::AuditEntry>{};
                                                                    return ledger_.audit();
                                                                  });
 }
 
 db::Sql<history::Snapshot> HistoryReader::reread(const RoundId& round) {
-  if (auto begun = db_.begin_read(); !begun) return std::unexpected(begun.error());
+  SYZYGY_TRY(db_.begin_read());
   auto snap = read_history(round);
   db_.rollback();
   return snap;
 }
 
 db::Sql<history::Snapshot> HistoryReader::read_snapshot(const RoundId& round) {
-  auto snap = read_history(round);
-  if (!snap) return snap;
-  auto first_deployment = read_first_deployment(*snap);
-  if (!first_deployment) return std::unexpected(first_deployment.error());
-  snap->first_deployment = std::move(*first_deployment);
-  snap->server_version = db_.server_version();
+  auto snap = SYZYGY_TRY(read_history(round));
+  snap.first_deployment = SYZYGY_TRY(read_first_deployment(snap));
+  snap.server_version = db_.server_version();
   return snap;
 }
 
 db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
-  auto read = ledger_.read_all(round, history::foreign_candidates(db_));
-  if (!read) return std::unexpected(read.error());
-  auto foreign = history::read_foreign(db_, read->also, options_.schemas);
-  if (!foreign) return std::unexpected(foreign.error());
+  auto read = SYZYGY_TRY(ledger_.read_all(round, history::foreign_candidates(db_)));
+  auto foreign = SYZYGY_TRY(history::read_foreign(db_, read.also, options_.schemas));
   history::Snapshot snap;
-  snap.foreign = std::move(*foreign);
-  if (options_.captured_table) {
-    auto captured = history::read_captured_table(db_, *options_.captured_table);
-    if (!captured) return std::unexpected(captured.error());
-    snap.captured = std::move(*captured);
-  }
+  snap.foreign = std::move(foreign);
+  if (options_.captured_table) snap.captured = SYZYGY_TRY(history::read_captured_table(db_, *options_.captured_table));
   tool_history_.cache("", snap);
-  if (read->has_tables && read->applied.empty() && !snap.foreign.empty()) {
-    if (auto done = ignore_tables_of_others(snap.foreign); !done) return std::unexpected(done.error());
+  if (read.has_tables && read.applied.empty() && !snap.foreign.empty()) {
+    SYZYGY_TRY(ignore_tables_of_others(snap.foreign));
   }
-  if (!read->fence) return snap;
+  if (!read.fence) return snap;
 
-  const history::Ledger::Fence& fence = *read->fence;
+  const history::Ledger::Fence& fence = *read.fence;
   snap.prepared = true;
   snap.adopted = fence.adopted;
   // Of a copy, only the history describes this database. prepare() records that.
@@ -98,21 +85,18 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
     snap.id = fence.id;
     snap.target = fence.target;
     snap.claim = fence.claim;
-    snap.last_outcome = std::move(read->last_outcome);
+    snap.last_outcome = std::move(read.last_outcome);
   }
-  snap.applied = std::move(read->applied);
-  snap.recent = std::move(read->recent);
-  snap.begun = std::move(read->begun);
-  snap.outcome = std::move(read->outcome);
-  snap.other_schema = std::move(read->other_schema);
-  if (std::ranges::any_of(snap.begun, history::is_of_keyed_backfill)) {
-    if (auto done = add_backfills(snap); !done) return std::unexpected(done.error());
-  }
+  snap.applied = std::move(read.applied);
+  snap.recent = std::move(read.recent);
+  snap.begun = std::move(read.begun);
+  snap.outcome = std::move(read.outcome);
+  snap.other_schema = std::move(read.other_schema);
+  if (std::ranges::any_of(snap.begun, history::is_of_keyed_backfill)) SYZYGY_TRY(add_backfills(snap));
 
   if (snap.captured || options_.records_ahead) {
-    const auto audit = ledger_.audit();
-    if (!audit) return std::unexpected(audit.error());
-    snap.recorded_ahead = history::recorded_ahead_in(*audit);
+    const auto audit = SYZYGY_TRY(ledger_.audit());
+    snap.recorded_ahead = history::recorded_ahead_in(audit);
   }
 
   const auto kept = history::kept_table(fence.kept_table);
@@ -128,35 +112,28 @@ db::Sql<std::optional<migration::FirstDeployment>> HistoryReader::read_first_dep
   if (seen.adopted || succeeded) return std::nullopt;
   migration::FirstDeployment first;
   if (!seen.applied.empty() || !seen.recent.empty() || !seen.begun.empty()) {
-    auto in_progress = ledger_.first_deployment_in_progress();
-    if (!in_progress) return std::unexpected(in_progress.error());
-    if (!*in_progress) return std::nullopt;
+    auto in_progress = SYZYGY_TRY(ledger_.first_deployment_in_progress());
+    if (!in_progress) return std::nullopt;
     first.in_progress = true;
   } else {
-    auto existing_objects = db_.existing_objects();
-    if (!existing_objects) return std::unexpected(existing_objects.error());
-    first.existing_objects = std::move(*existing_objects);
+    first.existing_objects = SYZYGY_TRY(db_.existing_objects());
   }
-  auto others = ledger_.histories_of_others();
-  if (!others) return std::unexpected(others.error());
-  first.other_histories = std::move(*others);
+  first.other_histories = SYZYGY_TRY(ledger_.histories_of_others());
   return first;
 }
 
 db::Sql<void> HistoryReader::ignore_tables_of_others(std::vector<history::ForeignHistory>& foreign) {
-  const auto others = ledger_.tables_of_others();
-  if (!others) return std::unexpected(others.error());
+  const auto others = SYZYGY_TRY(ledger_.tables_of_others());
   for (history::ForeignHistory& history : foreign) {
-    if (std::ranges::count(*others, history::to_text(history::KeptTable{history.tool, history.table})) > 0)
+    if (std::ranges::count(others, history::to_text(history::KeptTable{history.tool, history.table})) > 0)
       history.refuses = false;
   }
   return {};
 }
 
 db::Sql<void> HistoryReader::add_backfills(history::Snapshot& snap) {
-  auto records = backfills_.all();
-  if (!records) return std::unexpected(records.error());
-  for (history::BackfillRecord& record : *records) {
+  auto records = SYZYGY_TRY(backfills_.all());
+  for (history::BackfillRecord& record : records) {
     if (record.complete || record.key.empty()) continue;
     if (record.background) snap.recent.insert(snap.recent.begin(), record.step);
     snap.backfills.push_back(std::move(record));

@@ -77,9 +77,7 @@ db::Sql<void> ToolHistory::write_captured(const history::RunInfo& run, const his
                                           const history::ListingGoal& goal, const db::RunOptions& waits) {
   const history::CapturedTable& table = *cache_->captured;
   const history::ListingChange change = history::plan_listing(table, states, run.directory, goal);
-  if (table.exists && !change.empty()) {
-    if (auto same = db_.require(history::is_unchanged(table)); !same) return same;
-  }
+  if (table.exists && !change.empty()) SYZYGY_TRY(db_.require(history::is_unchanged(table)));
   return write_listing(change, run.who, run.token, waits);
 }
 
@@ -138,9 +136,7 @@ std::vector<StepId> ToolHistory::applied_after(const Step& step) const {
 }
 
 db::Sql<void> ToolHistory::prepare_database(const db::RunOptions& waits) {
-  if (db_.visibility() != nullptr) {
-    if (auto made = db_.visibility()->make_project_schemas(); !made) return made;
-  }
+  if (db_.visibility() != nullptr) SYZYGY_TRY(db_.visibility()->make_project_schemas());
   return cache_ && cache_->wants_table ? make_new_table(waits) : db::Sql<void>{};
 }
 
@@ -155,29 +151,25 @@ db::Sql<void> ToolHistory::make_new_table(const db::RunOptions& waits) {
     return {};
   }
   // An earlier attempt at this step may have been rolled back.
-  const auto fence = ledger_.fence();
-  if (!fence) return std::unexpected(fence.error());
-  if (!fence->has_value()) return {};  // the claim's check reports that
-  cache_->table = (*fence)->kept_table;
-  const auto exists = db_.has_table(table.spelled);
-  if (!exists) return std::unexpected(exists.error());
-  if (*exists) return {};
+  const auto fence = SYZYGY_TRY(ledger_.fence());
+  if (!fence.has_value()) return {};  // the claim's check reports that
+  cache_->table = fence->kept_table;
+  const auto exists = SYZYGY_TRY(db_.has_table(table.spelled));
+  if (exists) return {};
 
   db::ForeignWrite create;
   for (const std::string& statement : table.create) create.queries.push_back({statement});
   create.warning = "could not create " + table.tool + "'s table " + table.name +
                    "; continuing without it. Do not run " + table.tool +
                    " on this database, because it would apply every migration again";
-  const auto before = db_.query_all({history::foreign_candidates(db_)});
-  if (!before) return std::unexpected(before.error());
-  if (auto created = db_.write_foreign(create, waits); !created) return created;
-  const auto after = db_.query_all({history::foreign_candidates(db_)});
-  if (!after) return std::unexpected(after.error());
+  const auto before = SYZYGY_TRY(db_.query_all({history::foreign_candidates(db_)}));
+  SYZYGY_TRY(db_.write_foreign(create, waits));
+  const auto after = SYZYGY_TRY(db_.query_all({history::foreign_candidates(db_)}));
   // The fence row needs the name as the catalog spells it.
-  const auto made = std::ranges::find_if(after->front(), [&](const db::Row& row) {
-    return row[1] == table.name && std::ranges::find(before->front(), row) == before->front().end();
+  const auto made = std::ranges::find_if(after.front(), [&](const db::Row& row) {
+    return row[1] == table.name && std::ranges::find(before.front(), row) == before.front().end();
   });
-  if (made == after->front().end()) return {};
+  if (made == after.front().end()) return {};
   cache_->table = history::to_text(history::KeptTable{table.tool, made->front()});
   return db_.write(ledger_.set_kept_table(cache_->table));
 }

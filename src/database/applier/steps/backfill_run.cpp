@@ -24,12 +24,8 @@ BackfillRun::BackfillRun(StepRunner& runner, std::size_t index) : runner_(runner
 // been replaced.
 EarlyResult BackfillRun::read_earlier() {
   return read_with_retries([&]() -> db::Sql<void> {
-    const auto exists = backfills_.exists();
-    if (!exists) return std::unexpected(exists.error());
-    table_exists_ = *exists;
-    auto earlier = table_exists_ ? backfills_.incomplete(step_.step.id) : std::nullopt;
-    if (!earlier) return std::unexpected(earlier.error());
-    earlier_ = std::move(*earlier);
+    table_exists_ = SYZYGY_TRY(backfills_.exists());
+    earlier_ = SYZYGY_TRY(table_exists_ ? backfills_.incomplete(step_.step.id) : std::nullopt);
     if (!earlier_) return {};
     record_.revision = earlier_->revision + 1;
     const bool same = migration::same_tokens(db_.backfilling().dialect(), earlier_->statement, record_.statement);

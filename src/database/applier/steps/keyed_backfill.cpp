@@ -50,13 +50,9 @@ ApplyResult KeyedBackfillOperation::apply() {
 db::Sql<void> KeyedBackfillOperation::inspect(const migration::BatchedStatement& statement, bool from_start,
                                               std::expected<KeyedTable, std::string>& table) {
   db::Backfilling& backfilling = db_.backfilling();
-  auto settings = from_start ? backfilling.current_settings() : db::Sql<std::string>(earlier_->settings);
-  if (!settings) return std::unexpected(settings.error());
-  record_.settings = std::move(*settings);
-  auto inspected =
-      inspect_backfill(backfilling, record_.settings, statement, from_start ? step_.backfill->by : earlier_->key);
-  if (!inspected) return std::unexpected(inspected.error());
-  table = std::move(*inspected);
+  record_.settings = SYZYGY_TRY(from_start ? backfilling.current_settings() : db::Sql<std::string>(earlier_->settings));
+  table = SYZYGY_TRY(
+      inspect_backfill(backfilling, record_.settings, statement, from_start ? step_.backfill->by : earlier_->key));
   if (!table) return {};
   record_.key = table->key;
   if (from_start) return measure_backfill(backfilling, statement, record_);
@@ -66,10 +62,9 @@ db::Sql<void> KeyedBackfillOperation::inspect(const migration::BatchedStatement&
 
 // A worker may have moved the cursor until begin() replaced it.
 db::Sql<void> KeyedBackfillOperation::reread() {
-  auto stored = backfills_.incomplete(step_.step.id);
-  if (!stored) return std::unexpected(stored.error());
-  if (*stored && (*stored)->incarnation == record_.incarnation) {
-    record_ = std::move(**stored);
+  auto stored = SYZYGY_TRY(backfills_.incomplete(step_.step.id));
+  if (stored && stored->incarnation == record_.incarnation) {
+    record_ = std::move(*stored);
   } else if (!record_.background) {
     return std::unexpected(
         db::SqlError{db::SqlError::Kind::kLost, "another process has taken over the backfill", "", 0});

@@ -32,11 +32,9 @@ EarlyResult LegacySwapOperation::verify(std::size_t index, const migration::Lega
           .blocker = std::nullopt});
   migration::Validation validation;
   const TransactionBody read = [&](const db::RunOptions& waits) -> db::Sql<void> {
-    auto done = runner_.require_pending();
-    if (done) done = StatementSender(runner_).submit_settings(index, waits);
-    auto seen = done ? db_.split_support()->verification_for(swap, index) : std::unexpected(done.error());
-    if (!seen) return std::unexpected(seen.error());
-    validation = std::move(*seen);
+    SYZYGY_TRY(runner_.require_pending());
+    SYZYGY_TRY(StatementSender(runner_).submit_settings(index, waits));
+    validation = SYZYGY_TRY(db_.split_support()->verification_for(swap, index));
     return db_.reset_session();
   };
   EarlyResult ended =

@@ -88,12 +88,12 @@ EarlyResult NonTransactionalOperation::write_mark(bool fenced, std::size_t& from
     auto done = runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = runner_.pin_server();
-    const auto before = done ? ledger_.begun(step_.step.id) : std::unexpected(done.error());
-    if (!before) return std::unexpected(before.error());
-    const bool same_way = *before && (*before)->direction == step_.step.direction;
-    from = same_way ? first_left(step_, (*before)->reached) : 0;
+    if (!done) return std::unexpected(done.error());
+    const auto before = SYZYGY_TRY(ledger_.begun(step_.step.id));
+    const bool same_way = before && before->direction == step_.step.direction;
+    from = same_way ? first_left(step_, before->reached) : 0;
     done = ledger_.write_begun(run, step_.step);
-    if (done && from > 0) done = ledger_.write_reached(run, step_.step.id, (*before)->reached);
+    if (done && from > 0) done = ledger_.write_reached(run, step_.step.id, before->reached);
     if (done) done = runner_.tool_history().write_begun(run, step_.step, waits);
     if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
     return done;
@@ -112,11 +112,11 @@ std::expected<void, Rejection> NonTransactionalOperation::run_remaining_statemen
   finished = from;
   for (std::size_t i = 0; i < from; ++i) {
     if (!is_for_session(step_, i) || is_lock(step_, i) || sets_transaction(step_, i)) continue;
-    if (auto done = units.run(i, i + 1); !done) return done;
+    SYZYGY_TRY(units.run(i, i + 1));
   }
   for (std::size_t i = from, end = 0; i < step_.statements.size(); i = end) {
     end = end_of_unit(step_, i);
-    if (auto done = units.run(i, end); !done) return done;
+    SYZYGY_TRY(units.run(i, end));
     if (db_.in_transaction()) continue;
     finished = end;
     // The next run resumes here. If the file has set a role that may not write this, it resumes earlier.

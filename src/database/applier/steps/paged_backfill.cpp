@@ -25,10 +25,8 @@ ApplyResult PagedBackfillOperation::apply() {
   PageCursor cursor(db_, ledger_, context_.run, step_.step, backfill_);
   db::SideEffects effects;
   const auto open = [&]() -> db::Sql<void> {
-    if (auto opened = cursor.open(); !opened) return opened;
-    auto seen = db_.split_support()->read_side_effects(backfill_, cursor.skips_triggers());
-    if (!seen) return std::unexpected(seen.error());
-    effects = std::move(*seen);
+    SYZYGY_TRY(cursor.open());
+    effects = SYZYGY_TRY(db_.split_support()->read_side_effects(backfill_, cursor.skips_triggers()));
     record_.done = cursor.page();
     record_.total = cursor.pages();
     return {};

@@ -48,7 +48,7 @@ db::Sql<void> StatementSender::prepare_swaps(std::size_t first, std::size_t end,
 db::Sql<void> StatementSender::submit_settings(std::size_t end, const db::RunOptions& waits) {
   for (std::size_t i = 0; i < end; ++i) {
     if (!is_setting(step_, i) || sets_transaction(step_, i)) continue;
-    if (auto done = db_.submit({step_.statements[i].text, i}, waits); !done) return done;
+    SYZYGY_TRY(db_.submit({step_.statements[i].text, i}, waits));
   }
   return {};
 }
@@ -59,14 +59,13 @@ db::Sql<void> StatementSender::warn_of_hidden_rows(std::size_t index, const db::
   const auto tables = changed_tables(step_, index);
   if (index > 0 && tables == changed_tables(step_, index - 1)) return {};
   for (const std::string& table : tables) {
-    auto done = visibility->warn_if_rows_hidden(
+    SYZYGY_TRY(visibility->warn_if_rows_hidden(
         table,
         shown(
             step_.file + ":" + std::to_string(step_.statements[index].place.line) + ": row-level security applies to " +
             table +
             ", so this statement skips the rows that its policies hide. To change all rows, use a role with BYPASSRLS"),
-        waits);
-    if (!done) return done;
+        waits));
   }
   return {};
 }

@@ -54,11 +54,10 @@ Result<int> ToolOperation::run_tool() {
   if (!run) return failure(ErrorCode::kFailedPrecondition, "TOOL_STEP_NO_COMMAND", "no command runs tool steps");
   const char* options = std::getenv("PGOPTIONS");
   auto environment =
-      ToolSessions(step_runner_.session()).exec_environment(context.run, options == nullptr ? "" : options);
-  if (!environment) return std::unexpected(environment.error());
+      SYZYGY_TRY(ToolSessions(step_runner_.session()).exec_environment(context.run, options == nullptr ? "" : options));
   report(context.progress, Progress::Kind::kNotice, "running " + legible(context.step.tool_id) + " through its tool",
          CodedMessage{"TOOL_STEP_RUNNING"});
-  return run({context.step.tool_id, std::move(*environment), [this] { return may_continue(); }});
+  return run({context.step.tool_id, std::move(environment), [this] { return may_continue(); }});
 }
 
 bool ToolOperation::may_continue() {

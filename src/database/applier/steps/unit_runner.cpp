@@ -31,7 +31,7 @@ std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t en
   const bool keeps_waiting = yield == YieldPolicy::kWhileWaiting;
   const bool repeatable = alone && is_one_change(step_, index);
   for (int attempt = 1;; ++attempt) {
-    if (auto free = waiter.wait_until_free(); !free) return free;
+    SYZYGY_TRY(waiter.wait_until_free());
     waiter.set_limit(lock_limit(index, alone, yield, waiter));
     if (auto limited = db_.prepare_outside(waiter.limit()); !limited)
       return std::unexpected(Rejection{limited.error(), index, ""});
@@ -132,10 +132,9 @@ std::expected<void, Rejection> UnitRunner::run_together(std::size_t from, std::s
 db::Sql<void> UnitRunner::without_invalid_indexes(db::Recovery& recovery, const migration::Analysis& analysis) {
   const auto began = db::Steady::now();
   for (;;) {
-    auto builder = recovery.index_builder(analysis);
-    if (!builder) return std::unexpected(builder.error());
-    if (!*builder) break;
-    const std::string& session = (*builder)->session;
+    auto builder = SYZYGY_TRY(recovery.index_builder(analysis));
+    if (!builder) break;
+    const std::string& session = builder->session;
     const Duration waited = db::since(began);
     if (options_.lock_patience.count() > 0 && waited >= options_.lock_patience) {
       return std::unexpected(db::SqlError{
@@ -147,15 +146,14 @@ db::Sql<void> UnitRunner::without_invalid_indexes(db::Recovery& recovery, const 
     report(context_.progress, {.kind = Progress::Kind::kBlocked,
                                .text = "waiting for another session to finish building this index: " + session,
                                .coded = CodedMessage{"INDEX_BUILD_AWAITED", {{"session", session}}},
-                               .blocker = *builder,
+                               .blocker = builder,
                                .waited = waited});
     if (!db::pause(options_.poll_interval, context_.stop)) {
       return std::unexpected(stopped_error());
     }
   }
-  auto dropped = recovery.drop_invalid_indexes(analysis);
-  if (!dropped) return std::unexpected(dropped.error());
-  for (const std::string& name : *dropped) {
+  auto dropped = SYZYGY_TRY(recovery.drop_invalid_indexes(analysis));
+  for (const std::string& name : dropped) {
     report(context_.progress, Progress::Kind::kIndexDropped,
            "dropped the INVALID index " + name + " left by an earlier build; rebuilding it",
            CodedMessage{"INDEX_DROPPED", {{"index", name}}});

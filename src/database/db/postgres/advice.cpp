@@ -133,7 +133,7 @@ std::string advice_on_timeout(Driver& db, bool asked_for) {
 std::string joined(const std::vector<std::string>& statements) { return join_text(statements, "; "); }
 
 Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& schema) {
-  auto rows = db.query(
+  auto rows = SYZYGY_TRY(db.query(
       "select pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database()), "
       "pg_catalog.has_database_privilege(pg_catalog.current_database(), 'create'), "
       "coalesce(pg_catalog.quote_ident(n.nspname), ''), "
@@ -147,10 +147,9 @@ Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& sche
       "left join pg_catalog.pg_class c on c.relnamespace = n.oid and c.relkind = 'r' "
       "and c.relname in ('meta', 'fence', 'outcome', 'history', 'begun', 'audit', 'backfill') group by n.oid, "
       "n.nspname",
-      {schema});
-  if (!rows) return std::unexpected(rows.error());
+      {schema}));
   std::vector<std::string> grants;
-  const Row& row = rows->front();
+  const Row& row = rows.front();
   const std::string to = " TO " + row[0];
   if (row[3].empty()) {
     if (row[2] != "t") grants.push_back("GRANT CREATE ON DATABASE " + row[1] + to);

@@ -147,9 +147,8 @@ Sql<std::vector<Rows>> PostgresBackfilling::read_all(const std::string& settings
 
 // Without statistics, the planner would sort the rest of the table to find the end of each batch.
 Sql<Rows> PostgresBackfilling::read(const std::string& settings, const Query& query) {
-  auto all = read_all(settings + ", pg_catalog.set_config('enable_sort', 'off', true)", {query});
-  if (!all) return std::unexpected(all.error());
-  return std::move(all->front());
+  auto all = SYZYGY_TRY(read_all(settings + ", pg_catalog.set_config('enable_sort', 'off', true)", {query}));
+  return std::move(all.front());
 }
 
 // What one batch reads of a joined table is cached for the next. With the cost of a disk seek, the planner would rather
@@ -171,32 +170,31 @@ Sql<void> PostgresBackfilling::limit_statement_time(Duration max) {
 Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings,
                                                     const migration::BatchedStatement& statement) {
   const std::string table = quoted_name(statement.table);
-  const auto all =
+  const auto all = SYZYGY_TRY(
       read_all(settings, {{kTableQuery, {table, statement.deletes ? "4" : "2"}},
                           {kKeysQuery, {table}},
                           {kTriggersQuery, {table, statement.deletes ? "8" : "16"}},
                           {std::string(kWithFamily) + kRefersToItselfQuery, {table}},
                           {std::string(kWithFamily) + kCheckedLateQuery, {table}},
-                          {std::string(kWithFamily) + kCascadesQuery, {table, statement.deletes ? "true" : "false"}}});
-  if (!all) return std::unexpected(all.error());
+                          {std::string(kWithFamily) + kCascadesQuery, {table, statement.deletes ? "true" : "false"}}}));
   using Obstacle = TableFacts::Obstacle;
-  const Row& about = (*all)[0].front();
+  const Row& about = all[0].front();
   TableFacts facts;
   facts.obstacle = about[0] != "t"                      ? Obstacle::kNotATable
                    : about[1] == "t" && !statement.only ? Obstacle::kChildTables
                    : about[2] == "t"                    ? Obstacle::kRules
                    : about[3] == "t"                    ? Obstacle::kRowSecurity
                                                         : Obstacle::kNone;
-  facts.keys = usable_keys((*all)[1]);
-  for (const Row& row : (*all)[1]) {
+  facts.keys = usable_keys(all[1]);
+  for (const Row& row : all[1]) {
     if (!row[3].empty()) facts.bounding_types.emplace(row[1], row[3]);
   }
-  for (const Row& row : (*all)[2]) {
+  for (const Row& row : all[2]) {
     facts.triggers.push_back({row[0], row[1], row[2] == "t", row[3] == "t" && !statement.deletes});
   }
-  facts.refers_to_itself = !(*all)[3].empty();
-  for (const Row& row : (*all)[4]) facts.checked_late.insert(row[0]);
-  for (const Row& row : (*all)[5]) {
+  facts.refers_to_itself = !all[3].empty();
+  for (const Row& row : all[4]) facts.checked_late.insert(row[0]);
+  for (const Row& row : all[5]) {
     if (statement.deletes || statement.assigned.contains(row[0])) facts.cascades_to.insert(row[1]);
   }
   return facts;
@@ -217,12 +215,11 @@ Sql<std::vector<Definition>> PostgresBackfilling::look_up(const std::string& set
     queries.push_back({kFunctionQuery, {function}});
     names.push_back(function);
   }
-  const auto all = read_all(settings, std::move(queries));
-  if (!all) return std::unexpected(all.error());
+  const auto all = SYZYGY_TRY(read_all(settings, std::move(queries)));
   std::vector<Definition> definitions;
   for (std::size_t i = 0; i < names.size(); ++i) {
     using Kind = Definition::Kind;
-    for (const Row& row : (*all)[i]) {
+    for (const Row& row : all[i]) {
       const Kind kind = i < relations.size() ? (row[0] == "t" ? Kind::kTarget : Kind::kRelation)
                                              : (row[0] == "t" ? Kind::kVolatileFunction : Kind::kFunction);
       definitions.push_back({names[i], kind, row[1]});
@@ -232,12 +229,11 @@ Sql<std::vector<Definition>> PostgresBackfilling::look_up(const std::string& set
 }
 
 Sql<std::uint64_t> PostgresBackfilling::estimate_rows(const std::string& settings, const std::string& from) {
-  const auto all = read_all(
+  const auto all = SYZYGY_TRY(read_all(
       settings, {{fmt::format("select pg_catalog.count(*) from (select from {} limit {}) t", from, kCountedRowsMax)},
-                 {"explain (format json) select from " + from}});
-  if (!all) return std::unexpected(all.error());
-  const std::uint64_t counted = std::strtoull((*all)[0].front()[0].c_str(), nullptr, 10);
-  const auto plan = migration::JsonTree::read((*all)[1].front()[0], kPlanDepthMax);
+                 {"explain (format json) select from " + from}}));
+  const std::uint64_t counted = std::strtoull(all[0].front()[0].c_str(), nullptr, 10);
+  const auto plan = migration::JsonTree::read(all[1].front()[0], kPlanDepthMax);
   if (counted < kCountedRowsMax || !plan || plan->root().empty()) return counted;
   const migration::JsonValue* top = plan->root().front().find("Plan");
   const migration::JsonValue* rows = top != nullptr ? top->find("Plan Rows") : nullptr;
@@ -257,9 +253,8 @@ std::string PostgresBackfilling::confined(const std::string& update, const std::
 }
 
 Sql<ReplicaLag> PostgresBackfilling::replica_lag() {
-  const auto rows = db_.query(kLagQuery);
-  if (!rows) return std::unexpected(rows.error());
-  const Row& row = rows->front();
+  const auto rows = SYZYGY_TRY(db_.query(kLagQuery));
+  const Row& row = rows.front();
   ReplicaLag lag{Duration{std::strtoll(row[3].c_str(), nullptr, 10)}};
   if (row[0] != "0") {
     lag.unreadable = "this role may not see it. An administrator can run: GRANT pg_read_all_stats TO " + row[4];
@@ -272,11 +267,10 @@ Sql<ReplicaLag> PostgresBackfilling::replica_lag() {
 }
 
 Sql<Rows> PostgresBackfilling::ask(const std::string& query) {
-  auto all = db_.query_all({{"set local transaction_read_only = on"},
-                            {fmt::format("set local statement_timeout = {}", kUserQueryMax.count())},
-                            {query}});
-  if (!all) return std::unexpected(all.error());
-  return std::move(all->back());
+  auto all = SYZYGY_TRY(db_.query_all({{"set local transaction_read_only = on"},
+                                       {fmt::format("set local statement_timeout = {}", kUserQueryMax.count())},
+                                       {query}}));
+  return std::move(all.back());
 }
 
 Sql<void> PostgresBackfilling::copy_privileges(const std::string& from, const std::string& to) {

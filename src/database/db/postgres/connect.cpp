@@ -177,41 +177,40 @@ NotConnected read_verbose(std::string_view verbose) {
 }
 
 Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout, std::string_view flag) {
-  auto read = address::read_postgres(url, {.flag = flag, .reason = "DATABASE_URL_INVALID"});
-  if (!read) return std::unexpected(read.error());
+  auto read = SYZYGY_TRY(address::read_postgres(url, {.flag = flag, .reason = "DATABASE_URL_INVALID"}));
   PostgresAddress address;
   address.flag = flag;
   address.timeout = connect_timeout;
-  if (const std::string* given = find(read->keywords, "connect_timeout"); given != nullptr) {
+  if (const std::string* given = find(read.keywords, "connect_timeout"); given != nullptr) {
     address.timeout = std::chrono::seconds(std::max(0, std::atoi(given->c_str())));  // 0: for ever, as libpq has it
   }
-  const std::string database = !read->database.empty() ? read->database
-                               : !read->user.empty()   ? read->user
-                                                       : "(the default database)";
+  const std::string database = !read.database.empty() ? read.database
+                               : !read.user.empty()   ? read.user
+                                                      : "(the default database)";
   address.place = "PostgreSQL " + printable(database, 100) + " at " +
-                  (read->host.empty() ? "the local socket" : printable(read->host, 200)) +
-                  (read->port.empty() ? "" : ":" + printable(read->port));
+                  (read.host.empty() ? "the local socket" : printable(read.host, 200)) +
+                  (read.port.empty() ? "" : ":" + printable(read.port));
   // Keepalives detect a vanished server within half a minute instead of two hours.
   const std::pair<const char*, const char*> unless_given[] = {
       {"application_name", "syzygy"}, {"keepalives_idle", "10"},     {"keepalives_interval", "5"},
       {"keepalives_count", "4"},      {"tcp_user_timeout", "30000"},
   };
   for (const auto& [keyword, value] : unless_given) {
-    if (!read->has(keyword)) read->keywords.emplace_back(keyword, value);
+    if (!read.has(keyword)) read.keywords.emplace_back(keyword, value);
   }
   // Copies the hosts from the environment, so that each is tried separately.
-  if (!read->has("host") && !read->has("hostaddr") && !read->has("service") && !read->host.empty()) {
-    read->keywords.emplace_back("host", read->host);
-    if (!read->has("port") && !read->port.empty()) read->keywords.emplace_back("port", read->port);
+  if (!read.has("host") && !read.has("hostaddr") && !read.has("service") && !read.host.empty()) {
+    read.keywords.emplace_back("host", read.host);
+    if (!read.has("port") && !read.port.empty()) read.keywords.emplace_back("port", read.port);
   }
-  std::erase_if(read->keywords, [](const auto& pair) { return pair.first == "client_encoding"; });
-  read->keywords.emplace_back("client_encoding", "UTF8");  // migrations are UTF-8, whatever the environment says
+  std::erase_if(read.keywords, [](const auto& pair) { return pair.first == "client_encoding"; });
+  read.keywords.emplace_back("client_encoding", "UTF8");  // migrations are UTF-8, whatever the environment says
   const char* environment = std::getenv("PGOPTIONS");
-  const std::string* options = find(read->keywords, "options");
+  const std::string* options = find(read.keywords, "options");
   address.options = options != nullptr ? *options : environment != nullptr ? environment : "";
-  address.keywords = std::move(read->keywords);
-  address.settings = std::move(read->settings);
-  address.secrets = std::move(read->secrets);
+  address.keywords = std::move(read.keywords);
+  address.settings = std::move(read.settings);
+  address.secrets = std::move(read.secrets);
   return address;
 }
 
@@ -221,11 +220,7 @@ std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAd
   const address::SecretFiles files(address.keywords);
   for (const Pairs& host : hosts_of(address.keywords)) {
     Pairs one = host;
-    if (!address.password_command.empty()) {
-      if (auto fetched = fetch_password(address.password_command, one, quit); !fetched) {
-        return std::unexpected(std::move(fetched.error()));
-      }
-    }
+    if (!address.password_command.empty()) SYZYGY_TRY(fetch_password(address.password_command, one, quit));
     const std::string* name = find(one, "host");
     std::vector<std::string> numeric = {""};
     const bool by_name = name != nullptr && !name->empty() && !name->starts_with('/') && !name->starts_with('@') &&

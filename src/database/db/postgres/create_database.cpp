@@ -30,16 +30,15 @@ Result<void> run_create_database(PGconn* connection, const std::string& name) {
 }  // namespace
 
 Result<void> create_postgres_database(const std::string& url, const TargetOptions& options) {
-  auto address = read_postgres_url(url, options.connect_timeout);
-  if (!address) return std::unexpected(address.error());
-  address->password_command = options.password_command;
-  const auto database = std::ranges::find_if(address->keywords, [](const auto& one) { return one.first == "dbname"; });
-  if (database == address->keywords.end()) return not_created("the URL names no database");
+  auto address = SYZYGY_TRY(read_postgres_url(url, options.connect_timeout));
+  address.password_command = options.password_command;
+  const auto database = std::ranges::find_if(address.keywords, [](const auto& one) { return one.first == "dbname"; });
+  if (database == address.keywords.end()) return not_created("the URL names no database");
   const std::string name = database->second;
   std::string why;
   for (const char* maintenance : {"postgres", "template1"}) {  // as createdb does
     database->second = maintenance;
-    const auto connected = connect_postgres(*address, options.quit);
+    const auto connected = connect_postgres(address, options.quit);
     if (connected) return run_create_database(connected->connection.get(), name);
     if (why.empty()) why = connected.error().message;
   }

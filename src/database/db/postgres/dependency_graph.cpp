@@ -158,23 +158,22 @@ void read_member(const Row& row, migration::DependencyGraph& graph) {
 }  // namespace
 
 Sql<migration::DependencyGraph> read_dependency_graph(Connection& db) {
-  const auto results = db.query_all({{kGraphEdges},
-                                     {kGraphParts},
-                                     {kGraphRoutines},
-                                     {kGraphTriggers},
-                                     {kGraphKeys},
-                                     {kGraphMembers},
-                                     {kGraphColumns}});
-  if (!results) return std::unexpected(results.error());
+  const auto results = SYZYGY_TRY(db.query_all({{kGraphEdges},
+                                                {kGraphParts},
+                                                {kGraphRoutines},
+                                                {kGraphTriggers},
+                                                {kGraphKeys},
+                                                {kGraphMembers},
+                                                {kGraphColumns}}));
   std::map<std::string, Definition> bound;  // by key, with only what its edges say
-  for (const Row& row : (*results)[0]) read_edge(row, bound[row[0]]);
+  for (const Row& row : results[0]) read_edge(row, bound[row[0]]);
   migration::DependencyGraph graph(migration::Dialect::kPostgres);
-  for (const Row& row : (*results)[1]) graph.add(row[2], read_part(row, lookup(bound, row[0])));
-  for (const Row& row : (*results)[2]) graph.add(row[1], read_routine(row, lookup(bound, row[0])));
-  for (const Row& row : (*results)[3]) graph.add(row[1], read_trigger(row, lookup(bound, row[0])));
-  read_keys((*results)[4], graph);
-  for (const Row& row : (*results)[5]) read_member(row, graph);
-  for (const Row& row : (*results)[6]) {
+  for (const Row& row : results[1]) graph.add(row[2], read_part(row, lookup(bound, row[0])));
+  for (const Row& row : results[2]) graph.add(row[1], read_routine(row, lookup(bound, row[0])));
+  for (const Row& row : results[3]) graph.add(row[1], read_trigger(row, lookup(bound, row[0])));
+  read_keys(results[4], graph);
+  for (const Row& row : results[5]) read_member(row, graph);
+  for (const Row& row : results[6]) {
     std::set<std::string>& columns = graph.columns[row[0]];
     if (!row[1].empty()) columns.insert(row[1]);
   }

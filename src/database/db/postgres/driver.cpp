@@ -136,35 +136,33 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   Sql<std::optional<Blocker>> step_lock_holder() override {
-    auto rows = query(
+    auto rows = SYZYGY_TRY(query(
         "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
         "coalesce(extract(epoch from pg_catalog.clock_timestamp() - coalesce(a.xact_start, a.state_change))::bigint"
         "::text, ''), l.mode from pg_catalog.pg_locks l left join pg_catalog.pg_stat_activity a on a.pid = l.pid "
         "where l.locktype = 'advisory' and l.granted and l.objsubid = 1 and l.pid <> pg_catalog.pg_backend_pid() "
         "and l.database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()) "
         "and l.classid::bigint = $1::bigint >> 32 and l.objid::bigint = $1::bigint & 4294967295 order by l.pid limit 1",
-        {std::to_string(step_key_)});
-    if (!rows) return std::unexpected(rows.error());
-    if (rows->empty()) return std::nullopt;
-    Blocker blocker = postgres_blocker(rows->front());
-    blocker.break_glass = rows->front()[4] == "ExclusiveLock";
+        {std::to_string(step_key_)}));
+    if (rows.empty()) return std::nullopt;
+    Blocker blocker = postgres_blocker(rows.front());
+    blocker.break_glass = rows.front()[4] == "ExclusiveLock";
     return blocker;
   }
 
   Sql<std::optional<Blocker>> writer() override {
     // The row's xmax is the transaction that locked it, and pg_locks maps that to a session.
-    auto rows = query(
-        "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
-        "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') "
-        "from pg_catalog.pg_locks l left join pg_catalog.pg_stat_activity a on a.pid = l.pid "
-        "where l.locktype = 'transactionid' and l.granted and l.mode = 'ExclusiveLock' "
-        "and l.pid <> pg_catalog.pg_backend_pid() "
-        "and l.transactionid = (select xmax from " +
-            table("fence") + " where application = $1)",
-        {options_.application});
-    if (!rows) return std::unexpected(rows.error());
-    if (rows->empty()) return std::nullopt;
-    return postgres_blocker(rows->front());
+    auto rows =
+        SYZYGY_TRY(query("select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
+                         "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') "
+                         "from pg_catalog.pg_locks l left join pg_catalog.pg_stat_activity a on a.pid = l.pid "
+                         "where l.locktype = 'transactionid' and l.granted and l.mode = 'ExclusiveLock' "
+                         "and l.pid <> pg_catalog.pg_backend_pid() "
+                         "and l.transactionid = (select xmax from " +
+                             table("fence") + " where application = $1)",
+                         {options_.application}));
+    if (rows.empty()) return std::nullopt;
+    return postgres_blocker(rows.front());
   }
 
   // ---- Catalog
@@ -186,33 +184,29 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   Sql<Found> find_own_tables(bool again) override {
     if (!again && found_.has_target && found_.readable) return found_;
     const Query ours = own_tables();
-    auto rows = query(ours.sql, ours.params);
-    if (!rows) return std::unexpected(rows.error());
-    found_ = choose_schema(*rows);
+    auto rows = SYZYGY_TRY(query(ours.sql, ours.params));
+    found_ = choose_schema(rows);
     return found_;
   }
 
   Sql<bool> lock_for_prepare() override {
     // Syzygy's tables are created without a token, so a guard in mode `require` needs a reason.
-    auto rows = query(
-        "select pg_catalog.pg_try_advisory_xact_lock($1::bigint), "
-        "pg_catalog.set_config('syzygy.reason', 'the tables that Syzygy keeps', true)",
-        {std::to_string(prepare_key_)});
-    if (!rows) return std::unexpected(rows.error());
-    return rows->front()[0] == "t";
+    auto rows =
+        SYZYGY_TRY(query("select pg_catalog.pg_try_advisory_xact_lock($1::bigint), "
+                         "pg_catalog.set_config('syzygy.reason', 'the tables that Syzygy keeps', true)",
+                         {std::to_string(prepare_key_)}));
+    return rows.front()[0] == "t";
   }
   Sql<void> create_schema() override {
     // IF NOT EXISTS would need the CREATE privilege even if the schema exists.
-    auto there = query("select 1 from pg_catalog.pg_namespace where nspname = $1", {options_.schema});
-    if (!there) return std::unexpected(there.error());
-    if (!there->empty()) return {};
+    auto there = SYZYGY_TRY(query("select 1 from pg_catalog.pg_namespace where nspname = $1", {options_.schema}));
+    if (!there.empty()) return {};
     return script("create schema " + quoted_identifier(options_.schema));
   }
 
   Sql<bool> has_table(const std::string& table) override {
-    auto rows = query("select pg_catalog.to_regclass($1) is not null", {table});
-    if (!rows) return std::unexpected(rows.error());
-    return (*rows)[0][0] == "t";
+    auto rows = SYZYGY_TRY(query("select pg_catalog.to_regclass($1) is not null", {table}));
+    return rows[0][0] == "t";
   }
   [[nodiscard]] Query tables_with(const std::vector<std::string>& columns) const override {
     std::string list;
@@ -234,7 +228,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   Sql<std::vector<migration::ExistingObject>> existing_objects() override {
-    auto rows = query(
+    auto rows = SYZYGY_TRY(query(
         "select n.nspname, o.name, n.nspname = any (pg_catalog.current_schemas(false)) from ("
         "select relnamespace as place, relname as name, oid, 'pg_catalog.pg_class'::pg_catalog.regclass as list "
         "from pg_catalog.pg_class where relkind in ('r', 'p', 'v', 'm', 'f', 'S') "
@@ -245,11 +239,10 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         "where n.nspname <> 'information_schema' and n.nspname not like 'pg\\_%' "
         "and n.nspname not in ('syzygy', 'syzygy_target', $1) and not exists (select 1 from pg_catalog.pg_depend d "
         "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')",
-        {options_.schema});
-    if (!rows) return std::unexpected(rows.error());
+        {options_.schema}));
     std::vector<migration::ExistingObject> objects;
-    objects.reserve(rows->size());
-    for (const Row& row : *rows) objects.push_back({row[0], row[1], row[2] == "t"});
+    objects.reserve(rows.size());
+    for (const Row& row : rows) objects.push_back({row[0], row[1], row[2] == "t"});
     return objects;
   }
 
@@ -268,22 +261,20 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
   [[nodiscard]] std::string removal_script() const override { return postgres_ddl_guard_removal(options_.schema); }
   Sql<DdlGuard> read_guard() override {
-    auto rows = query(
-        "select evtenabled, coalesce(pg_catalog.obj_description(oid, 'pg_event_trigger'), '') "
-        "from pg_catalog.pg_event_trigger where evtname = $1",
-        {options_.schema + "_guard"});
-    if (!rows) return std::unexpected(rows.error());
-    if (rows->empty()) return DdlGuard{};
-    return read_ddl_guard_comment(rows->front()[1], rows->front()[0] != "D");
+    auto rows =
+        SYZYGY_TRY(query("select evtenabled, coalesce(pg_catalog.obj_description(oid, 'pg_event_trigger'), '') "
+                         "from pg_catalog.pg_event_trigger where evtname = $1",
+                         {options_.schema + "_guard"}));
+    if (rows.empty()) return DdlGuard{};
+    return read_ddl_guard_comment(rows.front()[1], rows.front()[0] != "D");
   }
   Sql<void> run_script(const std::string& statements) override { return script(statements); }
 
   // ---- Sessions
 
   Sql<bool> terminate(int pid) override {
-    auto rows = query("select pg_catalog.pg_terminate_backend($1::int)", {std::to_string(pid)});
-    if (!rows) return std::unexpected(rows.error());
-    return rows->front()[0] == "t";
+    auto rows = SYZYGY_TRY(query("select pg_catalog.pg_terminate_backend($1::int)", {std::to_string(pid)}));
+    return rows.front()[0] == "t";
   }
 
   void end_lost_session() override {
@@ -319,24 +310,22 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
       left.why = "the connection goes through a pooler, whose server sessions are shared by many clients";
       return left;
     }
-    auto rows = query(
-        "select pid from pg_catalog.pg_stat_activity where application_name = $1 "
-        "and pid <> pg_catalog.pg_backend_pid() order by pid",
-        {name});
-    if (!rows) return std::unexpected(rows.error());
+    auto rows =
+        SYZYGY_TRY(query("select pid from pg_catalog.pg_stat_activity where application_name = $1 "
+                         "and pid <> pg_catalog.pg_backend_pid() order by pid",
+                         {name}));
     left.can_see = true;
-    for (const Row& row : *rows) left.pids.push_back(std::atoi(row[0].c_str()));
+    for (const Row& row : rows) left.pids.push_back(std::atoi(row[0].c_str()));
     return left;
   }
 
   // ---- Replication
 
   Sql<std::uint64_t> log_position() override {
-    auto rows = query(
-        "select case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_last_wal_replay_lsn() "
-        "else pg_catalog.pg_current_wal_flush_lsn() end - '0/0'");
-    if (!rows) return std::unexpected(rows.error());
-    return std::strtoull(rows->front()[0].c_str(), nullptr, 10);
+    auto rows =
+        SYZYGY_TRY(query("select case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_last_wal_replay_lsn() "
+                         "else pg_catalog.pg_current_wal_flush_lsn() end - '0/0'"));
+    return std::strtoull(rows.front()[0].c_str(), nullptr, 10);
   }
 
   // ---- Driver
@@ -396,9 +385,8 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   Sql<bool> truth(std::string_view sql) {
-    auto rows = query(sql, {std::to_string(step_key_)});
-    if (!rows) return std::unexpected(rows.error());
-    return rows->front()[0] == "t";
+    auto rows = SYZYGY_TRY(query(sql, {std::to_string(step_key_)}));
+    return rows.front()[0] == "t";
   }
 
   const std::string configured_schema_;  // options_.schema is the one that choose_schema() chose
@@ -416,10 +404,9 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 }  // namespace
 
 Result<std::unique_ptr<Driver>> postgres_driver(const std::string& url, const TargetOptions& options) {
-  auto address = read_postgres_url(url, options.connect_timeout);
-  if (!address) return std::unexpected(address.error());
-  address->password_command = options.password_command;
-  return std::make_unique<PostgresDriver>(std::move(*address), options);
+  auto address = SYZYGY_TRY(read_postgres_url(url, options.connect_timeout));
+  address.password_command = options.password_command;
+  return std::make_unique<PostgresDriver>(std::move(address), options);
 }
 
 }  // namespace syzygy::db

@@ -24,7 +24,7 @@ struct SwapState {
 
 Sql<SwapState> read_swap_state(Connection& db, const migration::LegacySwap& swap) {
   // The element type of an array, also behind a domain, decides whether a cast truncates.
-  auto rows = db.query(
+  auto rows = SYZYGY_TRY(db.query(
       R"(with col as (
   select a.attname = (pg_catalog.parse_ident($3))[1] as is_copy, pg_catalog.format_type(a.atttypid, a.atttypmod) as type,
     t.typcategory = 'A' as is_array, coalesce(e.typcategory, t.typcategory) as category
@@ -39,13 +39,12 @@ select p.prosrc, type, category = 'S' or 'V' = all (select category from col), i
 from col left join (pg_catalog.pg_trigger g join pg_catalog.pg_proc p on p.oid = g.tgfoid)
   on g.tgrelid = $1::pg_catalog.regclass and g.tgname ~ '^syzygy_' and pg_catalog.strpos(p.prosrc, 'NEW.' || $3 || ' :=') > 0
 where is_copy)",
-      {swap.table, swap.original, swap.copy});
-  if (!rows) return std::unexpected(rows.error());
-  if (rows->empty()) {
+      {swap.table, swap.original, swap.copy}));
+  if (rows.empty()) {
     return std::unexpected(SqlError{SqlError::Kind::kRefused,
                                     "column " + swap.copy + " of " + swap.table + " does not exist", "42703", 0});
   }
-  const Row& row = rows->front();
+  const Row& row = rows.front();
   SwapState state{.conversion = migration::read_legacy_conversion(row[0]).value_or(swap.original + "::" + row[1]),
                   .type = row[1],
                   .can_truncate = row[2] == "t",
@@ -56,9 +55,9 @@ where is_copy)",
       migration::analyze_conversion(migration::Schema(), {}, state.conversion, state.type);
   state.varies = conversion.varies;
   for (const std::string& function : conversion.functions) {
-    auto found = db.query("select 1 from pg_catalog.pg_proc where proname = $1 and provolatile = 'v'", {function});
-    if (!found) return std::unexpected(found.error());
-    state.varies = state.varies || !found->empty();
+    auto found =
+        SYZYGY_TRY(db.query("select 1 from pg_catalog.pg_proc where proname = $1 and provolatile = 'v'", {function}));
+    state.varies = state.varies || !found.empty();
   }
   return state;
 }
@@ -117,9 +116,8 @@ migration::Validation verification_of(const migration::LegacySwap& swap, const S
 }  // namespace
 
 Sql<migration::Validation> swap_verification(Connection& db, const migration::LegacySwap& swap, std::size_t index) {
-  const auto state = read_swap_state(db, swap);
-  if (!state) return std::unexpected(state.error());
-  return verification_of(swap, *state, index);
+  const auto state = SYZYGY_TRY(read_swap_state(db, swap));
+  return verification_of(swap, state, index);
 }
 
 }  // namespace syzygy::db

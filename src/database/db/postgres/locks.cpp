@@ -273,10 +273,9 @@ Sql<std::vector<LockHolder>> PostgresLocks::holders(const std::vector<FoundLock>
   for (const FoundLock& lock : locks) {
     values.push_back(fmt::format("({}::pg_catalog.oid, {})", lock.table, static_cast<int>(lock.mode)));
   }
-  const auto rows =
-      db_.query(fmt::format("with found (oid, mode) as (values {}) {}", fmt::join(values, ", "), holders_in_found()));
-  if (!rows) return std::unexpected(rows.error());
-  append_holders(*rows, holders);
+  const auto rows = SYZYGY_TRY(
+      db_.query(fmt::format("with found (oid, mode) as (values {}) {}", fmt::join(values, ", "), holders_in_found())));
+  append_holders(rows, holders);
   return holders;
 }
 
@@ -288,17 +287,16 @@ Sql<std::optional<Blocker>> PostgresLocks::holder_of(const migration::Analysis& 
     }
   }
   if (names.empty()) return std::nullopt;
-  auto rows = db_.query(
+  auto rows = SYZYGY_TRY(db_.query(
       "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
       "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') "
       "from pg_catalog.pg_locks l join pg_catalog.pg_stat_activity a on a.pid = l.pid "
       "where l.locktype = 'relation' and l.granted and l.pid <> pg_catalog.pg_backend_pid() and l.relation in "
       "(select pg_catalog.to_regclass(name) from pg_catalog.unnest(pg_catalog.string_to_array($1, E'\\n')) name) "
       "order by a.xact_start limit 1",
-      {names});
-  if (!rows) return std::unexpected(rows.error());
-  if (rows->empty()) return std::nullopt;
-  return postgres_blocker(rows->front());
+      {names}));
+  if (rows.empty()) return std::nullopt;
+  return postgres_blocker(rows.front());
 }
 
 void PostgresLocks::end_autovacuum(int pid) {

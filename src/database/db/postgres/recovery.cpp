@@ -47,9 +47,8 @@ Sql<Query> PostgresRecovery::same_server() {
   const std::string started = db_.millis(
       db_.pooled() ? "greatest(pg_catalog.pg_postmaster_start_time(), (pg_catalog.pg_stat_get_archiver()).stats_reset)"
                    : "pg_catalog.pg_postmaster_start_time()");
-  auto rows = db_.query("select " + started);
-  if (!rows) return std::unexpected(rows.error());
-  return Query{started + " = $1", {rows->front()[0]}};
+  auto rows = SYZYGY_TRY(db_.query("select " + started));
+  return Query{started + " = $1", {rows.front()[0]}};
 }
 
 Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const migration::Analysis& analysis) {
@@ -57,22 +56,21 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const migra
   const auto drop = [&](const Sql<Rows>& found) -> Sql<void> {
     if (!found) return std::unexpected(found.error());
     for (const Row& row : *found) {
-      if (auto done = db_.script("drop index concurrently if exists " + row[0]); !done) return done;
+      SYZYGY_TRY(db_.script("drop index concurrently if exists " + row[0]));
       dropped.push_back(row[0]);
     }
     return {};
   };
   for (const ConcurrentIndex& index : concurrent_indexes(analysis)) {
-    auto done =
+    SYZYGY_TRY(
         drop(db_.query("select i.indexrelid::pg_catalog.regclass::text from (" + std::string(kInvalidIndexes) + ") i",
-                       {index.name, index.table}));
-    if (!done) return std::unexpected(done.error());
+                       {index.name, index.table})));
   }
   for (const migration::Action& action : analysis.actions) {
     if (!action.is<migration::op::Reindex>() || !action.concurrently || action.object.name.empty()) continue;
     // The replacement indexes, or the replaced ones. Another session that is reindexing this table would hold a lock on
     // it throughout.
-    auto done = drop(db_.query(
+    SYZYGY_TRY(drop(db_.query(
         "select i.indexrelid::pg_catalog.regclass::text from pg_catalog.pg_index i "
         "join pg_catalog.pg_class c on c.oid = i.indexrelid where not i.indisvalid and c.relname ~ "
         "'_cc(new|old)[0-9]*$' "
@@ -81,8 +79,7 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const migra
         "pg_catalog.pg_locks l where l.relation = i.indrelid and l.mode = 'ShareUpdateExclusiveLock' and l.granted "
         "and l.pid <> pg_catalog.pg_backend_pid() and l.database = "
         "(select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()))",
-        {quoted_name(action.object)}));
-    if (!done) return std::unexpected(done.error());
+        {quoted_name(action.object)})));
   }
   return dropped;
 }
@@ -91,12 +88,11 @@ Sql<std::optional<std::string>> PostgresRecovery::rest_of(const migration::Analy
   for (const migration::Action& action : analysis.actions) {
     const auto* const detach = action.as<migration::op::DetachPartition>();
     if (detach == nullptr || !action.concurrently || detach->finalize) continue;  // servers before 14 do not know it
-    auto rows = db_.query(
-        "select 1 from pg_catalog.pg_inherits where inhrelid = pg_catalog.to_regclass($1) "
-        "and inhparent = pg_catalog.to_regclass($2) and inhdetachpending",
-        {quoted_name(action.other), quoted_name(action.object)});
-    if (!rows) return std::unexpected(rows.error());
-    if (rows->empty()) continue;
+    auto rows =
+        SYZYGY_TRY(db_.query("select 1 from pg_catalog.pg_inherits where inhrelid = pg_catalog.to_regclass($1) "
+                             "and inhparent = pg_catalog.to_regclass($2) and inhdetachpending",
+                             {quoted_name(action.other), quoted_name(action.object)}));
+    if (rows.empty()) continue;
     return "ALTER TABLE " + quoted_name(action.object) + " DETACH PARTITION " + quoted_name(action.other) + " FINALIZE";
   }
   return std::nullopt;
@@ -106,7 +102,7 @@ Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const migration::Ana
   for (const ConcurrentIndex& index : concurrent_indexes(analysis)) {
     // For another role's build, the server shows only the session. But every build holds this lock on its table
     // throughout, and only one session can.
-    auto rows = db_.query(
+    auto rows = SYZYGY_TRY(db_.query(
         "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
         "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') from (" +
             std::string(kInvalidIndexes) +
@@ -115,9 +111,8 @@ Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const migration::Ana
             "and l.database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()) "
             "join pg_catalog.pg_stat_progress_create_index p on p.pid = l.pid "
             "left join pg_catalog.pg_stat_activity a on a.pid = l.pid limit 1",
-        {index.name, index.table});
-    if (!rows) return std::unexpected(rows.error());
-    if (!rows->empty()) return postgres_blocker(rows->front());
+        {index.name, index.table}));
+    if (!rows.empty()) return postgres_blocker(rows.front());
   }
   return std::nullopt;
 }

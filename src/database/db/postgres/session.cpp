@@ -413,7 +413,7 @@ Sql<Rows> PostgresSession::one(std::string_view sql, const std::vector<std::stri
                              values.data(), nullptr, nullptr, 0);
   };
   Replies replies;
-  if (auto done = exchange(send, replies, nullptr); !done) return std::unexpected(std::move(done.error()));
+  SYZYGY_TRY(exchange(send, replies, nullptr));
   return replies.rows.empty() ? Rows{} : std::move(replies.rows.back());
 }
 
@@ -443,7 +443,7 @@ Sql<StatementDescription> PostgresSession::describe(const char* name) {
     }
   };
   const auto send = [&] { return PQsendDescribePrepared(connection_.get(), name); };
-  if (auto done = exchange(send, replies, nullptr); !done) return std::unexpected(std::move(done.error()));
+  SYZYGY_TRY(exchange(send, replies, nullptr));
   return description;
 }
 

@@ -11,7 +11,7 @@
 namespace syzygy::db {
 
 Sql<TableLayout> PostgresSplitSupport::read_layout(const std::string& table) {
-  auto rows = db_.query(
+  auto rows = SYZYGY_TRY(db_.query(
       "select coalesce(pg_catalog.max(pg_catalog.pg_relation_size(part)), 0) / "
       "pg_catalog.current_setting('block_size')::bigint, (select oid from pg_catalog.pg_database where datname = "
       "pg_catalog.current_database()) || pg_catalog.string_agg(' ' || part::pg_catalog.oid || ':' || "
@@ -20,16 +20,15 @@ Sql<TableLayout> PostgresSplitSupport::read_layout(const std::string& table) {
       "pg_catalog.current_setting('block_size')::int / 28 "
       "from (select $1::pg_catalog.regclass as part "
       "union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass)) parts",
-      {table});
-  if (!rows) return std::unexpected(rows.error());
-  const Row& row = rows->front();
+      {table}));
+  const Row& row = rows.front();
   return TableLayout{std::strtoull(row[0].c_str(), nullptr, 10), row[1], row[2] == "t", row[3]};
 }
 
 Sql<SideEffects> PostgresSplitSupport::read_side_effects(const migration::Backfill& backfill, bool skips_triggers) {
   const auto assignment = migration::match_sql(backfill.set, "{column} = {value}");
   const std::string column = assignment ? assignment->at("column") : backfill.set;
-  auto rows = db_.query(
+  auto rows = SYZYGY_TRY(db_.query(
       R"(select pg_catalog.string_agg(distinct pg_catalog.quote_ident(tgname), ', ')
     filter (where tgname !~ '^[!~]?syzygy_' and tgtype & 16 <> 0 and tgattr::text = '' and tgenabled::text in ($3, 'A')),
   pg_catalog.row_security_active($1::pg_catalog.regclass),
@@ -38,9 +37,8 @@ Sql<SideEffects> PostgresSplitSupport::read_side_effects(const migration::Backfi
 from pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid
 where not tgisinternal and tgrelid in
   (select $1::pg_catalog.regclass union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass)))",
-      {backfill.table, column, skips_triggers ? "R" : "O"});
-  if (!rows) return std::unexpected(rows.error());
-  const Row& row = rows->front();
+      {backfill.table, column, skips_triggers ? "R" : "O"}));
+  const Row& row = rows.front();
   SideEffects effects{row[0], row[1] == "t", {}};
   if (!row[2].empty()) effects.bridge_removal = migration::abandon_advice(backfill.table, column, row[2]);
   return effects;
@@ -48,13 +46,12 @@ where not tgisinternal and tgrelid in
 
 // The statement is tried, because hosted services grant it in ways that the catalog does not show.
 Sql<std::string> PostgresSplitSupport::grant_to_skip_triggers() {
-  const auto all = db_.query_all(
+  const auto all = SYZYGY_TRY(db_.query_all(
       {{as_do_block("begin set local session_replication_role from current; exception when insufficient_privilege then "
                     "perform pg_catalog.set_config('syzygy.refused_role', pg_catalog.quote_ident(current_user), true); "
                     "end")},
-       {"select pg_catalog.current_setting('syzygy.refused_role', true)"}});
-  if (!all) return std::unexpected(all.error());
-  const std::string& role = all->back().front()[0];
+       {"select pg_catalog.current_setting('syzygy.refused_role', true)"}}));
+  const std::string& role = all.back().front()[0];
   return role.empty() ? "" : "GRANT SET ON PARAMETER session_replication_role TO " + role;
 }
 

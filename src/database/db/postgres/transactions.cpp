@@ -120,13 +120,11 @@ Result<void> PostgresTransactions::connect() {
   if (connected() && !held_ && !in_transaction() && session_->closed()) disconnect();
   if (connected()) return {};
   const Duration answer_max = options_.answer_timeout + options_.lock_timeout;
-  auto session = PostgresSession::open(address_, {.answer_max = answer_max,
-                                                  .unreachable_max = std::max(answer_max, options_.lease * 2),
-                                                  .stop_max = options_.stop_timeout,
-                                                  .quit = options_.quit,
-                                                  .report_after = options_.report_after});
-  if (!session) return std::unexpected(session.error());
-  session_ = std::move(*session);
+  session_ = SYZYGY_TRY(PostgresSession::open(address_, {.answer_max = answer_max,
+                                                         .unreachable_max = std::max(answer_max, options_.lease * 2),
+                                                         .stop_max = options_.stop_timeout,
+                                                         .quit = options_.quit,
+                                                         .report_after = options_.report_after}));
 
   const std::string pooled = "pg_catalog.pg_backend_pid() <> " + std::to_string(session_->announced_pid());
   std::vector<std::string> statements{
@@ -282,16 +280,15 @@ Sql<void> PostgresTransactions::defer(std::string_view statement, const Origin& 
 }
 
 Sql<void> PostgresTransactions::script(const std::string& statements) {
-  if (auto sent = send(); !sent) return sent;
+  SYZYGY_TRY(send());
   Replies replies;
   return on_session([&] { return session_->script(statements, replies, nullptr); });
 }
 
 Sql<Rows> PostgresTransactions::query(std::string_view sql, const std::vector<std::string>& params) {
   if (queue_.empty()) return on_session([&] { return session_->one(sql, params); });
-  auto all = query_all({{std::string(sql), params}});
-  if (!all) return std::unexpected(std::move(all.error()));
-  return std::move(all->back());
+  auto all = SYZYGY_TRY(query_all({{std::string(sql), params}}));
+  return std::move(all.back());
 }
 
 Sql<std::vector<Rows>> PostgresTransactions::query_all(const std::vector<Query>& queries) {
@@ -434,7 +431,7 @@ Sql<void> PostgresTransactions::submit(const Submitted& statement, const RunOpti
   const Origin origin{Origin::Part::kMigration, statement.index};
   if (queue_.bytes() + statement.text.size() > kMessageBytesMax && queue_options_) {
     queue_.add(release_timeouts("true"), origin);  // a dump turns them off
-    if (auto sent = send(); !sent) return sent;
+    SYZYGY_TRY(send());
   }
   if (!queue_options_) queue_options_ = options;
   if (statement.announce)
@@ -470,7 +467,7 @@ Sql<void> PostgresTransactions::reset_session() {
 }
 
 Sql<void> PostgresTransactions::run(std::string_view statement, const RunOptions& options) {
-  if (auto sent = send(); !sent) return sent;
+  SYZYGY_TRY(send());
   return on_session([&] {
     return watched(options, std::nullopt, [&](const LongWait& wait) { return session_->run(statement, wait); });
   });

@@ -39,9 +39,8 @@ std::string PostgresVisibility::has_tables(std::string_view schema) const {
 }
 
 Sql<bool> PostgresVisibility::has_schema(const std::string& name) {
-  auto rows = db_.query(std::string("select ") + kSchemaExists, {name});
-  if (!rows) return std::unexpected(rows.error());
-  return rows->front()[0] == "t";
+  auto rows = SYZYGY_TRY(db_.query(std::string("select ") + kSchemaExists, {name}));
+  return rows.front()[0] == "t";
 }
 
 Sql<void> PostgresVisibility::make_schema(const std::string& schema, const std::string& role) {
@@ -65,14 +64,14 @@ Sql<void> PostgresVisibility::make_project_schemas() {
   bool all = true;
   for (const std::string& schema : schemas_.all) {
     if (schemas_seen_) {  // saves a round trip per step
-      if (auto required = db_.require({kSchemaExists, {schema}}); !required) return required;
+      SYZYGY_TRY(db_.require({kSchemaExists, {schema}}));
       continue;
     }
-    auto rows = db_.query(fmt::format("select {}, pg_catalog.quote_ident(current_user)", kSchemaExists), {schema});
-    if (!rows) return std::unexpected(rows.error());
-    if (rows->front()[0] == "t") continue;
+    auto rows =
+        SYZYGY_TRY(db_.query(fmt::format("select {}, pg_catalog.quote_ident(current_user)", kSchemaExists), {schema}));
+    if (rows.front()[0] == "t") continue;
     all = false;
-    if (auto made = make_schema(schema, rows->front()[1]); !made) return made;
+    SYZYGY_TRY(make_schema(schema, rows.front()[1]));
   }
   schemas_seen_ = all;
   return {};

@@ -57,11 +57,10 @@ class StatementObserver {
 
   Sql<StatementStatus> observe(PostgresSession& session) {
     StatementStatus seen;
-    const auto behind = session.one(kBehind, {pid_});
-    if (!behind) return std::unexpected(behind.error());
+    const auto behind = SYZYGY_TRY(session.one(kBehind, {pid_}));
     const auto now = Steady::now();
     std::map<std::string, Steady::time_point> waiting;
-    for (const Row& row : *behind) {
+    for (const Row& row : behind) {
       if (row[6] == "relation" && !conflict_in_pg_locks(row[4], row[5])) continue;
       const auto known = waiting_.find(row[0]);
       const auto since_when = known == waiting_.end() ? now : known->second;
@@ -75,17 +74,15 @@ class StatementObserver {
     waiting_ = std::move(waiting);
     seen.behind = static_cast<int>(waiting_.size());
 
-    const auto ahead = session.one(kAhead, {pid_});
-    if (!ahead) return std::unexpected(ahead.error());
-    if (!ahead->empty()) {
-      seen.ahead = postgres_blocker(ahead->front());
+    const auto ahead = SYZYGY_TRY(session.one(kAhead, {pid_}));
+    if (!ahead.empty()) {
+      seen.ahead = postgres_blocker(ahead.front());
       if (seen.ahead->pid == 0) seen.ahead->session = "a prepared transaction";
     }
 
-    const auto progress = session.one(kProgress, {pid_});
-    if (!progress) return std::unexpected(progress.error());
-    if (!progress->empty()) {
-      const Row& row = progress->front();
+    const auto progress = SYZYGY_TRY(session.one(kProgress, {pid_}));
+    if (!progress.empty()) {
+      const Row& row = progress.front();
       seen.phase = row[0];
       const double share = std::clamp(std::strtod(row[2].c_str(), nullptr), 0.0, 1.0);
       seen.done = row[5] == "index" ? share_of_index(row[0], row[1] == "t", share) : std::optional(share);

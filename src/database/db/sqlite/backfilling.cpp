@@ -45,9 +45,8 @@ Sql<bool> has_real_values(Connection& db, const std::string& table, const std::v
     const std::string name = quoted_identifier(column);
     append_item(any, " or ", name + " < '' and typeof(" + name + ") = 'real'");
   }
-  const auto rows = db.query("select 1 from " + table + " where " + any + " limit 1");
-  if (!rows) return std::unexpected(rows.error());
-  return !rows->empty();
+  const auto rows = SYZYGY_TRY(db.query("select 1 from " + table + " where " + any + " limit 1"));
+  return !rows.empty();
 }
 
 // The verb of CREATE TRIGGER is the first one in its text.
@@ -62,9 +61,8 @@ void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
 Sql<bool> has_null_values(Connection& db, const std::string& table, const std::vector<std::string>& key) {
   std::string any;
   for (const std::string& column : key) append_item(any, " or ", quoted_identifier(column) + " is null");
-  const auto rows = db.query("select 1 from " + table + " where " + any + " limit 1");
-  if (!rows) return std::unexpected(rows.error());
-  return !rows->empty();
+  const auto rows = SYZYGY_TRY(db.query("select 1 from " + table + " where " + any + " limit 1"));
+  return !rows.empty();
 }
 
 // The keys that a cursor can follow, the primary key first. `indexes` are the rows of kUniqueIndexesQuery.
@@ -73,9 +71,8 @@ Sql<std::vector<std::vector<std::string>>> cursor_keys(Connection& db, const std
                                                        const Rows& indexes) {
   std::vector<std::vector<std::string>> keys;
   if (!primary.empty()) {
-    const auto nulls = has_null_values(db, table, primary);
-    if (!nulls) return std::unexpected(nulls.error());
-    if (!*nulls) keys.push_back(primary);
+    const auto nulls = SYZYGY_TRY(has_null_values(db, table, primary));
+    if (!nulls) keys.push_back(primary);
   }
   std::map<std::string, std::vector<std::string>> unique;
   for (const Row& row : indexes) unique[row[0]].push_back(row[1]);
@@ -84,9 +81,8 @@ Sql<std::vector<std::vector<std::string>>> cursor_keys(Connection& db, const std
   }
   for (auto& [index, columns] : unique) keys.push_back(std::move(columns));
   for (std::size_t i = keys.size(); i > (by_rowid ? 1U : 0U); --i) {  // a rowid is always an integer
-    const auto inexact = has_real_values(db, table, keys[i - 1]);
-    if (!inexact) return std::unexpected(inexact.error());
-    if (*inexact) keys.erase(keys.begin() + static_cast<std::ptrdiff_t>(i - 1));
+    const auto inexact = SYZYGY_TRY(has_real_values(db, table, keys[i - 1]));
+    if (inexact) keys.erase(keys.begin() + static_cast<std::ptrdiff_t>(i - 1));
   }
   return keys;
 }
@@ -122,9 +118,8 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const migr
     if (statement.deletes || changes) facts.cascades_to.insert(row[1]);
   }
   // Without an index of its own, the primary key is the rowid.
-  auto keys = cursor_keys(db_, statement.table_sql, primary, !primary.empty() && (*all)[7].empty(), (*all)[3]);
-  if (!keys) return std::unexpected(keys.error());
-  facts.keys = std::move(*keys);
+  facts.keys =
+      SYZYGY_TRY(cursor_keys(db_, statement.table_sql, primary, !primary.empty() && (*all)[7].empty(), (*all)[3]));
 
   for (const Row& row : (*all)[4]) add_sqlite_trigger(row, statement.deletes, facts);
   for (const Row& row : (*all)[5]) facts.checked_late.insert(row[0]);
@@ -138,19 +133,17 @@ Sql<std::vector<Definition>> SqliteBackfilling::look_up(const std::string&,
                                                         const std::vector<std::string>&) {
   std::vector<Definition> definitions;
   for (const migration::ObjectName& relation : relations) {
-    const auto view =
-        db_.query("select sql from sqlite_master where type = 'view' and name = $1 collate nocase", {relation.name});
-    if (!view) return std::unexpected(view.error());
+    const auto view = SYZYGY_TRY(
+        db_.query("select sql from sqlite_master where type = 'view' and name = $1 collate nocase", {relation.name}));
     const auto kind = relation.name == statement.table.name ? Definition::Kind::kTarget : Definition::Kind::kRelation;
-    definitions.push_back({relation.name, kind, view->empty() ? "" : (*view)[0][0]});
+    definitions.push_back({relation.name, kind, view.empty() ? "" : view[0][0]});
   }
   return definitions;
 }
 
 Sql<std::uint64_t> SqliteBackfilling::estimate_rows(const std::string&, const std::string& from) {
-  const auto rows = db_.query("select count(*) from " + from);
-  if (!rows) return std::unexpected(rows.error());
-  return std::strtoull(rows->front()[0].c_str(), nullptr, 10);
+  const auto rows = SYZYGY_TRY(db_.query("select count(*) from " + from));
+  return std::strtoull(rows.front()[0].c_str(), nullptr, 10);
 }
 
 // quote() ends a text at its first NUL. The concatenation removes the affinity of the cast.

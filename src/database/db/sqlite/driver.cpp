@@ -105,7 +105,7 @@ class SqliteDriver final : public Driver {
                        describe() + ": the directory " + printable(directory.string(), 200) +
                            " does not exist. Create it, or check the path in --database.");
       }
-      if (auto meant = refuse_another_file(); !meant) return meant;
+      SYZYGY_TRY(refuse_another_file());
       connected_ = true;
       return {};
     }
@@ -129,29 +129,26 @@ class SqliteDriver final : public Driver {
   [[nodiscard]] bool connected() const override { return connected_; }
 
   Sql<Rows> query(std::string_view sql, const std::vector<std::string>& params = {}) override {
-    if (auto open = usable(); !open) return std::unexpected(open.error());
+    SYZYGY_TRY(usable());
     if (db_ == nullptr) return Rows{};
     return rows_of(sql, params, {});
   }
   Sql<std::vector<Rows>> query_all(const std::vector<Query>& queries) override {
     std::vector<Rows> all;
     for (const Query& one : queries) {
-      auto rows = query(one.sql, one.params);
-      if (!rows) return std::unexpected(std::move(rows.error()));
-      all.push_back(std::move(*rows));
+      auto rows = SYZYGY_TRY(query(one.sql, one.params));
+      all.push_back(std::move(rows));
     }
     return all;
   }
   Sql<void> write(const Query& one) override {
-    auto rows = query(one.sql, one.params);
-    if (!rows) return std::unexpected(std::move(rows.error()));
+    SYZYGY_TRY(query(one.sql, one.params));
     return {};
   }
   Sql<void> write_foreign(const ForeignWrite& change, const RunOptions& options) override {
     if (!change.if_exists.empty()) {
-      const auto exists = has_table(change.if_exists);
-      if (!exists) return std::unexpected(exists.error());
-      if (!*exists) return {};
+      const auto exists = SYZYGY_TRY(has_table(change.if_exists));
+      if (!exists) return {};
     }
     auto done = write({"savepoint syzygy_foreign"});
     for (const Query& one : change.queries) {
@@ -167,9 +164,8 @@ class SqliteDriver final : public Driver {
     return done ? write({"release syzygy_foreign"}) : done;
   }
   Sql<void> require(const Query& condition) override {
-    const auto rows = query("select 1 where " + condition.sql, condition.params);
-    if (!rows) return std::unexpected(rows.error());
-    if (!rows->empty()) return {};
+    const auto rows = SYZYGY_TRY(query("select 1 where " + condition.sql, condition.params));
+    if (!rows.empty()) return {};
     return std::unexpected(
         SqlError{SqlError::Kind::kUnmet, "the fence or the history is not what the applier expected", "", 0});
   }
@@ -187,13 +183,9 @@ class SqliteDriver final : public Driver {
   Sql<void> begin_read() override { return simple("begin"); }
   Sql<void> end_read(bool) override { return commit(); }
   Sql<void> begin_write(const std::vector<Submitted>&) override {
-    if (auto open_already = usable(); !open_already) return open_already;
-    if (db_ == nullptr) {
-      if (auto opened = open(SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE); !opened) return opened;
-    }
-    if (!std::exchange(file_is_set_, true)) {
-      if (auto set = apply_pragmas(true); !set) return set;
-    }
+    SYZYGY_TRY(usable());
+    if (db_ == nullptr) SYZYGY_TRY(open(SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE));
+    if (!std::exchange(file_is_set_, true)) SYZYGY_TRY(apply_pragmas(true));
     return simple("begin immediate");
   }
   Sql<void> commit() override {
@@ -224,19 +216,16 @@ class SqliteDriver final : public Driver {
   // The connection is reopened after a non-transactional step. An atomic one can leave only temporary objects.
   Sql<void> reset_session() override {
     if (db_ == nullptr) return {};
-    auto left = query(
+    auto left = SYZYGY_TRY(query(
         "select 'drop ' || type || ' if exists temp.\"' || replace(name, '\"', '\"\"') || '\"' from sqlite_temp_master "
         "where type in ('table', 'view', 'trigger') and substr(name, 1, 7) <> 'sqlite_' order by type desc",
-        {});
-    if (!left) return std::unexpected(left.error());
-    for (const Row& row : *left) {
-      if (auto dropped = simple(row[0]); !dropped) return dropped;
-    }
+        {}));
+    for (const Row& row : left) SYZYGY_TRY(simple(row[0]));
     return {};
   }
 
   Sql<void> run(std::string_view statement, const RunOptions& options) override {
-    if (auto open = usable(); !open) return open;
+    SYZYGY_TRY(usable());
     struct Watch {
       const RunOptions& options;
       Duration report_at;
@@ -262,7 +251,7 @@ class SqliteDriver final : public Driver {
     return {};
   }
   Sql<void> prepare_outside(Duration timeout) override {
-    if (auto open = usable(); !open) return open;
+    SYZYGY_TRY(usable());
     if (db_ != nullptr && timeout.count() > 0) wait_when_busy(db_.get(), timeout);
     return {};
   }
@@ -282,10 +271,9 @@ class SqliteDriver final : public Driver {
   }
   Sql<std::optional<Blocker>> step_lock_holder() override {
     LockFile probe;
-    auto shared = taken(probe.take(lock_path(), StepLock::kShared, false));
-    if (!shared) return std::unexpected(shared.error());
+    auto shared = SYZYGY_TRY(taken(probe.take(lock_path(), StepLock::kShared, false)));
     Blocker blocker;
-    blocker.break_glass = !*shared;
+    blocker.break_glass = !shared;
     blocker.session = "a process that holds the lock on " + printable(lock_path(), 200);
     return blocker;
   }
@@ -296,14 +284,13 @@ class SqliteDriver final : public Driver {
   }
 
   Sql<Found> find_own_tables(bool) override {
-    auto rows = query(
-        "select exists (select 1 from pragma_table_info($2) where name = 'target') from sqlite_master "
-        "where type = 'table' and name = $1",
-        {table("meta"), table("fence")});
-    if (!rows) return std::unexpected(rows.error());
+    auto rows =
+        SYZYGY_TRY(query("select exists (select 1 from pragma_table_info($2) where name = 'target') from sqlite_master "
+                         "where type = 'table' and name = $1",
+                         {table("meta"), table("fence")}));
     Found found;
-    found.schema = !rows->empty();
-    found.has_target = found.schema && rows->front()[0] == "1";
+    found.schema = !rows.empty();
+    found.has_target = found.schema && rows.front()[0] == "1";
     return found;
   }
   Sql<bool> lock_for_prepare() override { return true; }  // BEGIN IMMEDIATE suffices
@@ -322,9 +309,9 @@ class SqliteDriver final : public Driver {
   }
 
   Sql<bool> has_table(const std::string& table) override {
-    auto rows = query("select 1 from sqlite_master where type = 'table' and '\"' || name || '\"' = $1", {table});
-    if (!rows) return std::unexpected(rows.error());
-    return !rows->empty();
+    auto rows =
+        SYZYGY_TRY(query("select 1 from sqlite_master where type = 'table' and '\"' || name || '\"' = $1", {table}));
+    return !rows.empty();
   }
   [[nodiscard]] std::string bytes(std::string_view hex) const override { return "x'" + std::string(hex) + "'"; }
   [[nodiscard]] std::string column_type(const std::string& table, const std::string& column) const override {
@@ -344,22 +331,20 @@ class SqliteDriver final : public Driver {
   }
 
   Sql<std::vector<migration::ExistingObject>> existing_objects() override {
-    auto rows = query(
-        "select name from sqlite_master where substr(name, 1, 7) not in ('sqlite_', 'syzygy_') and "
-        "substr(tbl_name, 1, 7) <> 'syzygy_'",
-        {});
-    if (!rows) return std::unexpected(rows.error());
+    auto rows =
+        SYZYGY_TRY(query("select name from sqlite_master where substr(name, 1, 7) not in ('sqlite_', 'syzygy_') and "
+                         "substr(tbl_name, 1, 7) <> 'syzygy_'",
+                         {}));
     std::vector<migration::ExistingObject> objects;
-    for (const Row& row : *rows) objects.push_back({"main", row[0], true});
+    for (const Row& row : rows) objects.push_back({"main", row[0], true});
     return objects;
   }
 
   // SQLite's catalog consists of the statements themselves.
   Sql<migration::DependencyGraph> dependency_graph() override {
-    const auto rows = query("select sql from sqlite_master where sql is not null", {});
-    if (!rows) return std::unexpected(rows.error());
+    const auto rows = SYZYGY_TRY(query("select sql from sqlite_master where sql is not null", {}));
     migration::DependencyGraph graph(migration::Dialect::kSqlite);
-    for (const Row& row : *rows) graph.read(row[0]);
+    for (const Row& row : rows) graph.read(row[0]);
     return graph;
   }
 
@@ -421,7 +406,7 @@ class SqliteDriver final : public Driver {
   Sql<void> apply_pragmas(bool of_file) {
     for (const auto& [name, value] : address_.pragmas) {
       if ((name == "journal_mode" || name == "auto_vacuum") != of_file) continue;
-      if (auto set = simple("pragma " + name + " = " + value); !set) return set;
+      SYZYGY_TRY(simple("pragma " + name + " = " + value));
     }
     return {};
   }
@@ -496,10 +481,9 @@ class SqliteDriver final : public Driver {
   }
 
   Sql<void> simple(std::string_view sql) {
-    if (auto open_already = usable(); !open_already) return open_already;
+    SYZYGY_TRY(usable());
     if (db_ == nullptr) return {};  // reading what does not exist yet
-    auto rows = rows_of(sql, {}, {});
-    if (!rows) return std::unexpected(rows.error());
+    SYZYGY_TRY(rows_of(sql, {}, {}));
     return {};
   }
 
@@ -602,13 +586,12 @@ std::vector<Finding> SqliteDriver::diagnose() {
 }  // namespace
 
 Result<std::unique_ptr<Driver>> sqlite_driver(const std::string& url, const TargetOptions& options) {
-  auto address = address::read_sqlite(url);
-  if (!address) return std::unexpected(address.error());
+  auto address = SYZYGY_TRY(address::read_sqlite(url));
   TargetOptions own = options;
-  for (const auto& [name, value] : address->pragmas) {
+  for (const auto& [name, value] : address.pragmas) {
     if (name == "busy_timeout") own.lock_timeout = Duration{std::atoi(value.c_str())};
   }
-  return std::make_unique<SqliteDriver>(std::move(*address), std::move(own));
+  return std::make_unique<SqliteDriver>(std::move(address), std::move(own));
 }
 
 }  // namespace syzygy::db

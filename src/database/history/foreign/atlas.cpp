@@ -9,18 +9,16 @@ db::Sql<void> read_atlas(db::Driver& db, ForeignHistory& history) {
   const std::string half_done =
       "applied <> total and type <> 1 and (type & 4) = 0 and version = (select max(version) from {table} where version "
       "not like '.%')";
-  auto versions = ask_list(db, history.table,
-                           "select version from {table} where type <> 1 and version not like '.%' and not (" +
-                               half_done + ") order by version");
-  if (!versions) return std::unexpected(versions.error());
-  history.versions = std::move(*versions);
-  auto baseline = ask_list(db, history.table, "select version from {table} where type = 1 order by version desc");
-  if (!baseline) return std::unexpected(baseline.error());
-  if (!baseline->empty()) history.baseline = baseline->front();
-  auto unfinished = ask_list(db, history.table, "select version from {table} where " + half_done);
-  if (!unfinished) return std::unexpected(unfinished.error());
-  history.dirty = !unfinished->empty();
-  if (history.dirty) history.dirty_version = unfinished->front();
+  history.versions =
+      SYZYGY_TRY(ask_list(db, history.table,
+                          "select version from {table} where type <> 1 and version not like '.%' and not (" +
+                              half_done + ") order by version"));
+  auto baseline =
+      SYZYGY_TRY(ask_list(db, history.table, "select version from {table} where type = 1 order by version desc"));
+  if (!baseline.empty()) history.baseline = baseline.front();
+  auto unfinished = SYZYGY_TRY(ask_list(db, history.table, "select version from {table} where " + half_done));
+  history.dirty = !unfinished.empty();
+  if (history.dirty) history.dirty_version = unfinished.front();
   return {};
 }
 

@@ -10,9 +10,7 @@ namespace {
 
 // A version is any text.
 db::Sql<void> read_diesel(db::Driver& db, ForeignHistory& history) {
-  auto versions = ask_list(db, history.table, "select version from {table} order by version");
-  if (!versions) return std::unexpected(versions.error());
-  history.versions = std::move(*versions);
+  history.versions = SYZYGY_TRY(ask_list(db, history.table, "select version from {table} order by version"));
   return {};
 }
 std::vector<db::Query> keep_diesel(const KeptStep& kept) { return replace_row(kept, "version", kept.step.id.value); }

@@ -10,9 +10,7 @@ bool fits_dbmate(const db::Driver::ForeignTable& table) {
 }
 
 db::Sql<void> read_dbmate(db::Driver& db, ForeignHistory& history) {
-  auto versions = ask_list(db, history.table, "select version from {table} order by version");
-  if (!versions) return std::unexpected(versions.error());
-  history.versions = std::move(*versions);
+  history.versions = SYZYGY_TRY(ask_list(db, history.table, "select version from {table} order by version"));
   return {};
 }
 

@@ -11,9 +11,8 @@ bool fits_drizzle(const db::Driver::ForeignTable& table) {
 }
 
 db::Sql<void> read_drizzle(db::Driver& db, ForeignHistory& history) {
-  const auto all = ask_all(db, history.table, {"select created_at, hash from {table} order by created_at"});
-  if (!all) return std::unexpected(all.error());
-  for (const db::Row& row : all->front()) history.rows.push_back({row[0], row[1]});
+  const auto all = SYZYGY_TRY(ask_all(db, history.table, {"select created_at, hash from {table} order by created_at"}));
+  for (const db::Row& row : all.front()) history.rows.push_back({row[0], row[1]});
   return {};
 }
 

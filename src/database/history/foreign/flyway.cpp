@@ -15,21 +15,20 @@ db::Sql<void> read_flyway(db::Driver& db, ForeignHistory& history) {
   const std::string repeatables =
       "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
       "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)";
-  const auto all = ask_all(
+  const auto all = SYZYGY_TRY(ask_all(
       db, history.table,
       {"select version from {table} f where success and version is not null and type not in " + baselines +
            " and type <> 'DELETE' and type not like 'UNDO%' and installed_rank = (select max(installed_rank) from "
            "{table} g where g.version = f.version and g.success) order by installed_rank",
        "select version from {table} where success and type in " + baselines + " order by installed_rank desc",
        repeatables, "select version from {table} where not success",
-       "select version from {table} where version is not null and type in ('JDBC', 'SPRING_JDBC', 'CUSTOM')"});
-  if (!all) return std::unexpected(all.error());
-  const db::Rows& baseline = (*all)[1];
-  const db::Rows& failed = (*all)[3];
-  history.versions = first_column(all->front());
-  history.programs = first_column((*all)[4]);
+       "select version from {table} where version is not null and type in ('JDBC', 'SPRING_JDBC', 'CUSTOM')"}));
+  const db::Rows& baseline = all[1];
+  const db::Rows& failed = all[3];
+  history.versions = first_column(all.front());
+  history.programs = first_column(all[4]);
   if (!baseline.empty()) history.baseline = baseline.front()[0];
-  for (const db::Row& row : (*all)[2]) history.repeatables.emplace_back(row[0], row[1]);
+  for (const db::Row& row : all[2]) history.repeatables.emplace_back(row[0], row[1]);
   history.dirty = !failed.empty();
   if (history.dirty) history.dirty_version = failed.front()[0];
   return {};

@@ -7,11 +7,10 @@ namespace {
 
 db::Sql<void> read_golang_migrate(db::Driver& db, ForeignHistory& history) {
   history.cumulative = true;
-  const auto all = ask_all(db, history.table,
-                           {"select version from {table} order by version", "select version from {table} where dirty"});
-  if (!all) return std::unexpected(all.error());
-  history.versions = first_column(all->front());
-  history.dirty = !all->back().empty();
+  const auto all = SYZYGY_TRY(ask_all(
+      db, history.table, {"select version from {table} order by version", "select version from {table} where dirty"}));
+  history.versions = first_column(all.front());
+  history.dirty = !all.back().empty();
   return {};
 }
 

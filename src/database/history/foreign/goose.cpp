@@ -6,11 +6,10 @@ namespace syzygy::history {
 namespace {
 
 db::Sql<void> read_goose(db::Driver& db, ForeignHistory& history) {
-  auto versions = ask_list(db, history.table,
-                           "select version_id from {table} g where is_applied and version_id > 0 and id = (select "
-                           "max(id) from {table} h where h.version_id = g.version_id) order by version_id");
-  if (!versions) return std::unexpected(versions.error());
-  history.versions = std::move(*versions);
+  history.versions =
+      SYZYGY_TRY(ask_list(db, history.table,
+                          "select version_id from {table} g where is_applied and version_id > 0 and id = (select "
+                          "max(id) from {table} h where h.version_id = g.version_id) order by version_id"));
   return {};
 }
 

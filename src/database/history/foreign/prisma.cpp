@@ -7,13 +7,12 @@ namespace syzygy::history {
 namespace {
 
 db::Sql<void> read_prisma(db::Driver& db, ForeignHistory& history) {
-  const auto failed =
+  const auto failed = SYZYGY_TRY(
       ask_list(db, history.table,
                "select migration_name from {table} where finished_at is null and rolled_back_at is null order by "
-               "migration_name");
-  if (!failed) return std::unexpected(failed.error());
-  history.dirty = !failed->empty();
-  if (history.dirty) history.dirty_version = failed->front();
+               "migration_name"));
+  history.dirty = !failed.empty();
+  if (history.dirty) history.dirty_version = failed.front();
   return read_names(
       db, history,
       "select distinct migration_name from {table} where finished_at is not null and rolled_back_at is null order by "

@@ -18,9 +18,8 @@ bool fits_ecto(const db::Driver::ForeignTable& table) {
 // Hasura's engine has its table even if another tool runs the migrations. Those of Hasura's CLI appear in it as
 // {"migrations": {"default": {"1700000000000": false}}}, or in version 1 in a second table.
 db::Sql<bool> lists_hasura_migrations(db::Driver& db, const std::string& table) {
-  const auto states = ask_list(db, table, "select cli_state from {table}");
-  if (!states) return std::unexpected(states.error());
-  for (const std::string& state : *states) {
+  const auto states = SYZYGY_TRY(ask_list(db, table, "select cli_state from {table}"));
+  for (const std::string& state : states) {
     for (auto at = state.find("\":", 1); at != std::string::npos; at = state.find("\":", at + 1)) {
       const auto before = state.find_last_not_of("0123456789", at - 1);
       if (before < at - 1 && state[before] == '"') return true;  // a key that is a number
@@ -118,9 +117,8 @@ db::Sql<const ForeignTool*> tool_of(db::Driver& db, const db::Driver::ForeignTab
     });
     if (!has_them || (tool->fits != nullptr && !tool->fits(table))) continue;
     if (!tool->beside.empty()) {
-      auto there = db.has_table(neighbour(table, tool->beside));
-      if (!there) return std::unexpected(there.error());
-      if (!*there) continue;
+      auto there = SYZYGY_TRY(db.has_table(neighbour(table, tool->beside)));
+      if (!there) continue;
     }
     return tool;
   }
@@ -169,9 +167,8 @@ std::vector<std::string> first_column(const db::Rows& rows) {
 }
 
 db::Sql<std::vector<std::string>> ask_list(db::Driver& db, std::string_view table, std::string_view sql) {
-  const auto rows = db.query(with_table(sql, table));
-  if (!rows) return std::unexpected(rows.error());
-  return first_column(*rows);
+  const auto rows = SYZYGY_TRY(db.query(with_table(sql, table)));
+  return first_column(rows);
 }
 
 std::vector<db::Query> replace_row(const KeptStep& kept, const std::string& column, const std::string& value,
@@ -183,9 +180,8 @@ std::vector<db::Query> replace_row(const KeptStep& kept, const std::string& colu
 }
 
 db::Sql<void> read_names(db::Driver& db, ForeignHistory& history, std::string_view names) {
-  const auto list = ask_list(db, history.table, names);
-  if (!list) return std::unexpected(list.error());
-  for (const std::string& name : *list) {
+  const auto list = SYZYGY_TRY(ask_list(db, history.table, names));
+  for (const std::string& name : list) {
     history.versions.push_back(version_in(name));
     history.rows.push_back({name, step_key(StepId{history.versions.back()})});
   }
@@ -196,11 +192,10 @@ db::Sql<void> read_versions(db::Driver& db, ForeignHistory& history, std::string
                             std::string_view dirty_version) {
   std::vector<std::string> sql{std::string(applied)};
   if (!dirty_version.empty()) sql.emplace_back(dirty_version);
-  const auto all = ask_all(db, history.table, sql);
-  if (!all) return std::unexpected(all.error());
-  for (const db::Row& row : all->front()) history.versions.push_back(version_in(row[0]));
-  history.dirty = !dirty_version.empty() && !all->back().empty();
-  if (history.dirty) history.dirty_version = all->back().front()[0];
+  const auto all = SYZYGY_TRY(ask_all(db, history.table, sql));
+  for (const db::Row& row : all.front()) history.versions.push_back(version_in(row[0]));
+  history.dirty = !dirty_version.empty() && !all.back().empty();
+  if (history.dirty) history.dirty_version = all.back().front()[0];
   return {};
 }
 
