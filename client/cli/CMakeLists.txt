@@ -9,11 +9,11 @@ target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE 
 syzygy_library(syzygy_cli
   context.cpp
   commands/abandon.cpp commands/audit.cpp commands/backfill.cpp commands/can_deploy.cpp commands/capture.cpp commands/check.cpp commands/doctor.cpp
-  commands/drift.cpp commands/exec.cpp commands/explain.cpp commands/guard.cpp commands/history.cpp commands/image_check.cpp commands/init.cpp
-  commands/lint.cpp commands/list.cpp commands/mark_applied.cpp commands/migrate.cpp commands/new.cpp commands/operator.cpp commands/plan.cpp
-  commands/presence.cpp commands/redo.cpp commands/run.cpp commands/schema.cpp commands/sidecar.cpp commands/split.cpp commands/status.cpp
-  commands/target_command.cpp commands/verify.cpp commands/vote.cpp commands/wait.cpp commands/withdraw.cpp commands/workload.cpp
-  lint/directory.cpp lint/exposed_down.cpp lint/findings.cpp lint/output.cpp lint/report.cpp
+  commands/drift.cpp commands/exec.cpp commands/explain.cpp commands/guard.cpp commands/history.cpp commands/init.cpp commands/lint.cpp commands/list.cpp
+  commands/migrate.cpp commands/new.cpp commands/operator.cpp commands/plan.cpp commands/presence.cpp commands/redo.cpp commands/run.cpp commands/schema.cpp
+  commands/sidecar.cpp commands/split.cpp commands/status.cpp commands/target_command.cpp commands/verify.cpp commands/vote.cpp commands/wait.cpp
+  commands/withdraw.cpp commands/workload.cpp
+  lint/output.cpp lint/report.cpp
   output/activity_report.cpp output/check_report.cpp output/drift_report.cpp output/gate_report.cpp output/json.cpp output/line_diff.cpp
   output/progress_reporter.cpp output/result.cpp output/row_report.cpp output/target_report.cpp
   run/instance_reporter.cpp run/job_control.cpp run/process_exit.cpp run/sidecar_machine.cpp run/supervisor.cpp)

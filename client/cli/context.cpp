@@ -1,21 +1,26 @@
 #include "client/cli/context.h"
 
-#include "base/escaping.h"
 #include "base/text.h"
 #include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/text/region_terms.h"
-#include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {
 
+workflow::Connect connector(const Context& context) {
+  return [&config = context.config]() -> workflow::Attempt<std::shared_ptr<Client>> {
+    auto options = client_options(config);
+    auto client = options ? Client::open(*std::move(options)) : std::unexpected(options.error());
+    if (!client) return workflow::exit_with(workflow::exit_code(client.error()), client.error());
+    keep(*client);
+    return *client;
+  };
+}
+
 OpenedClient open_client(const Context& context) {
-  auto options = client_options(context.settings);
-  auto client = options ? Client::open(*std::move(options)) : std::unexpected(options.error());
-  if (!client) return {nullptr, fail_locally(context, client.error())};
-  keep(*client);
-  return {*client};
+  const auto client = connector(context)();
+  return client ? OpenedClient{*client} : OpenedClient{nullptr, fail(context, client.error())};
 }
 
 Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Client& client, bool with_archived) {
@@ -43,10 +48,12 @@ Error explain_old_daemon(Error error, const std::string& feature) {
                std::nullopt};
 }
 
+int fail(const Context& context, const workflow::Failure& failure) {
+  return failure.error.message.empty() ? failure.exit_code : fail(context, failure.exit_code, failure.error);
+}
+
 int fail(const Context& context, const Error& error) {
-  Error completed = error;
-  completed.message = error_text(context.settings, error);
-  return fail(context, workflow::exit_code(error), completed);
+  return fail(context, daemon_failure(context.settings, error).error());
 }
 
 int fail_locally(const Context& context, const Error& error) {
@@ -58,13 +65,7 @@ int fail_to_plan(const Context& context, const Error& error) {
 }
 
 int fail_replay(const Context& context, Error error) {
-  if (const int signal = context.stop.signal()) {
-    return fail(context, kExitSignalBase + signal, "interrupted by a signal; nothing was changed");
-  }
-  error.message = shown_lines(error.message);  // it quotes the server
-  const bool is_setup = error.reason.starts_with("SCRATCH_") || error.reason == "SCHEMA_FILE_INVALID" ||
-                        error.reason == "SCHEMA_UNREADABLE";
-  return fail(context, is_setup ? kExitUsage : workflow::plan_exit_code(error), error);
+  return fail(context, replay_failure(context, std::move(error)).error());
 }
 
 int fail(const Context& context, int code, const Error& error) {
@@ -74,20 +75,22 @@ int fail(const Context& context, int code, const Error& error) {
 }
 
 int fail(const Context& context, int code, const std::string& message) {
-  return fail(context, code, plain_error(message));
+  return fail(context, code, workflow::plain_error(message));
 }
 
-int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example) {
-  if (!value.empty()) return 0;
+std::unexpected<workflow::Failure> missing_setting(const std::string& flag, const std::string& example) {
   std::string variable = "SYZYGY_";
   std::string key;
   for (const char c : flag.substr(2)) {
     variable.push_back(c == '-' ? '_' : to_upper(c));
     key.push_back(c == '-' ? '_' : c);
   }
-  return fail(context, kExitUsage,
-              flag + " is required: pass " + flag + " " + example + ", set " + variable + ", or write " + key +
-                  " = \"" + example + "\" in syzygy.toml");
+  return workflow::exit_with(kExitUsage, flag + " is required: pass " + flag + " " + example + ", set " + variable +
+                                             ", or write " + key + " = \"" + example + "\" in syzygy.toml");
+}
+
+int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example) {
+  return value.empty() ? fail(context, missing_setting(flag, example).error()) : 0;
 }
 
 int require_party(const Context& context) {

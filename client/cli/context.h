@@ -6,8 +6,7 @@
 #include <vector>
 
 #include "client/cli/config/settings.h"
-#include "workflow/context.h"
-#include "workflow/exit_codes.h"
+#include "workflow/failure.h"
 
 namespace syzygy::cli {
 
@@ -24,6 +23,7 @@ struct OpenedClient {
   int code = kExitOk;
 };
 OpenedClient open_client(const Context& context);
+workflow::Connect connector(const Context& context);  // prints nothing
 
 // Every target that the daemon lists, in order.
 Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Client& client, bool with_archived);
@@ -36,13 +36,16 @@ Error explain_old_daemon(Error error, const std::string& feature);
 // commands in the daemon's text. The others print the message unchanged. With --output json they also print the error
 // on standard output (output/result.h), so a command calls at most one of them.
 int fail(const Context& context, const Error& error);
+int fail(const Context& context, const workflow::Failure& failure);
 int fail_locally(const Context& context, const Error& error);
 int fail_to_plan(const Context& context, const Error& error);  // see plan_exit_code()
 int fail_replay(const Context& context, Error error);          // in a temporary database
 int fail(const Context& context, int code, const Error& error);
 int fail(const Context& context, int code, const std::string& message);
 
-// Returns 0 if `value` is set. Otherwise prints the ways to set it and returns kExitUsage.
+// Lists the ways to give a required setting.
+std::unexpected<workflow::Failure> missing_setting(const std::string& flag, const std::string& example);
+// Returns 0 if `value` is set. Otherwise prints that failure and returns kExitUsage.
 int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example);
 // The same for --party. Where `regions` is set, the name must also be one of them or of --expect.
 int require_party(const Context& context);

@@ -111,7 +111,7 @@ int run(int argc, char** argv) {
                                      [](const std::string& name) -> const char* { return std::getenv(name.c_str()); });
     if (const Ends* ends = std::get_if<Ends>(&parsed)) {
       std::fputs(ends->text.c_str(), ends->code == 0 ? stdout : stderr);
-      if (ends->json) print_error_json(ends->code, plain_error(ends->text));
+      if (ends->json) print_error_json(ends->code, syzygy::workflow::plain_error(ends->text));
       return shown() ? ends->code : not_shown(ends->code, changes_nothing);
     }
     const auto& invocation = std::get<Invocation>(parsed);
@@ -127,13 +127,15 @@ int run(int argc, char** argv) {
     const int code = std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments);
     return shown() ? code : not_shown(code, changes_nothing);
   } catch (const std::bad_alloc&) {
-    if (json) print_error_json(unexpected_exit_code(), plain_error("out of memory"));
+    if (json) print_error_json(unexpected_exit_code(), syzygy::workflow::plain_error("out of memory"));
     return out_of_memory();
   } catch (const std::exception& error) {
     if (std::ferror(stdout) != 0) return not_shown(kExitOk, changes_nothing);  // fmt::print() throws on a write error
     std::fprintf(stderr, "syzygy: internal error (%s); the command was stopped. Please report this message as a bug.\n",
                  error.what());
-    if (json) print_error_json(unexpected_exit_code(), plain_error(std::string("internal error: ") + error.what()));
+    if (json)
+      print_error_json(unexpected_exit_code(),
+                       syzygy::workflow::plain_error(std::string("internal error: ") + error.what()));
     return unexpected_exit_code();
   }
 }

@@ -114,12 +114,89 @@ struct ExecOptions {
   Duration apply_timeout{0};
   Duration lock_timeout{0};  // 0: the command's own
   std::vector<std::string> child;
+  std::string mode = "settings";  // or "reject", "require": what the target's DDL guard must do
 };
 
 struct StartOptions {
   Duration start_within{30'000};
   bool start_within_given = false;  // then it also applies if the database has confirmed the schema
   bool allow_incompatible = false;
+};
+
+struct WaitOptions {
+  std::string plan_hash;
+  std::string on_failure = "wait";  // or "fail"
+  bool fail_on_incompatible = false;
+};
+
+struct BackfillOptions {
+  std::string step;      // empty: all
+  Duration time_max{0};  // of run; 0: no limit
+};
+
+struct ResolveOptions {
+  std::string round;
+  std::string verdict;  // "succeeded", "failed" or empty
+  std::uint64_t revision = 0;
+  bool attest_stopped = false;
+  bool attest_database_gone = false;
+};
+
+struct AbandonOptions {
+  std::string migration;
+  bool ignore_gate = false;
+  bool by_hand = false;
+};
+
+struct LintOptions {
+  std::vector<std::string> paths;  // a directory, or files of one
+  std::string since;
+  std::vector<std::string> include;
+  std::vector<std::string> exclude;
+  bool quality = false;
+  bool one_phase = false;
+  std::optional<int> server_version;
+  std::vector<std::string> severity;  // RULE=LEVEL
+};
+
+struct VerifyOptions {
+  std::string workload;
+  std::string from;
+  std::string schema;
+  bool down = false;
+};
+
+struct SplitOptions {
+  std::string file;
+  std::string since;  // a git revision; used if there is no file
+  bool check = false;
+  bool organize = false;
+  bool bridge_renames = false;
+  bool allow_triggers = false;
+  bool allow_published = false;
+  bool drop_defaults = false;
+  std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
+  std::vector<std::string> answers;            // [LINE=]STAGE
+};
+
+struct CheckOptions {
+  std::string base;      // empty: the default branch
+  std::string database;  // only from the command line
+  bool strict = false;
+};
+
+struct WithdrawOptions {
+  std::vector<std::string> migrations;
+  std::string base;  // empty: the default branch
+  bool corrected = false;
+};
+
+struct CaptureOptions {
+  bool check = false;
+  std::string base;                 // of --check; empty: the default branch
+  std::string baseline;             // the path of a dump
+  std::vector<std::string> accept;  // numbers of captured files, or "all"
+  Duration time_limit{600'000};
 };
 
 }  // namespace syzygy::workflow

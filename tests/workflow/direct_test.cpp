@@ -45,7 +45,7 @@ class WithoutDaemon : public testing::Test {
     return ended ? *ended : plan_failure(ended.error());
   }
 
-  std::optional<StartRefusal> start(const StartOptions& options = {}) {
+  Attempt<void> start(const StartOptions& options = {}) {
     auto directory = migration::read_directory(config.dir, source_options(config));
     return StartCheck(context, options, nullptr, std::move(directory).value()).await_migrations();
   }
@@ -87,11 +87,11 @@ TEST_F(WithoutDaemon, AnInstanceStartsOnlyAfterItsMigrations) {
   ASSERT_EQ(migrate().outcome, Outcome::kApplied);
   write("0002_phone", "ALTER TABLE users ADD COLUMN phone text;");
   const auto refusal = start();
-  ASSERT_TRUE(refusal);
-  EXPECT_EQ(refusal->exit_code, kExitNoQuorum);
-  EXPECT_THAT(refusal->message, testing::HasSubstr("migration 0002 is not applied"));
+  ASSERT_FALSE(refusal);
+  EXPECT_EQ(refusal.error().exit_code, kExitNoQuorum);
+  EXPECT_THAT(refusal.error().error.message, testing::HasSubstr("migration 0002 is not applied"));
   ASSERT_EQ(migrate().outcome, Outcome::kApplied);
-  EXPECT_FALSE(start());
+  EXPECT_TRUE(start());
 }
 
 TEST_F(WithoutDaemon, AReleaseThatLacksADropStartsOnlyIfAllowed) {
@@ -100,9 +100,9 @@ TEST_F(WithoutDaemon, AReleaseThatLacksADropStartsOnlyIfAllowed) {
   ASSERT_EQ(migrate().outcome, Outcome::kApplied);
   std::filesystem::remove(config.dir + "/0002_drop_fax.up.sql");
   const auto refusal = start();
-  ASSERT_TRUE(refusal);
-  EXPECT_EQ(refusal->exit_code, kExitPlan);
-  EXPECT_FALSE(start({.allow_incompatible = true}));
+  ASSERT_FALSE(refusal);
+  EXPECT_EQ(refusal.error().exit_code, kExitPlan);
+  EXPECT_TRUE(start({.allow_incompatible = true}));
   EXPECT_THAT(reporter.warnings, testing::Contains(testing::StartsWith("starting despite this")));
 }
 

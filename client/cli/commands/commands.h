@@ -34,7 +34,7 @@ int run_command(const Context& context, const WithdrawArgs& args);
 int run_command(const Context& context, const LintArgs& args);
 int run_command(const Context& context, const SplitArgs& args);
 int run_command(const Context& context, const PlanArgs& args);
-int run_command(const Context& context, const CheckArgs& args);
+int run_command(const Context& given, const CheckArgs& args);
 int run_command(const Context& context, const VerifyArgs& args);
 int run_command(const Context& context, const SchemaArgs& args);
 int run_command(const Context& context, const DriftArgs& args);
@@ -42,8 +42,6 @@ int run_command(const Context& context, const ExplainArgs& args);
 int run_command(const Context& context, const DoctorArgs& args);
 int run_command(const Context& context, const AuditArgs& args);
 int run_command(const Context& context, const BackfillArgs& args);
-
-int run_mark_applied(const Context& context, const HistoryArgs& args);  // history mark-applied
 
 // For `plan` and `migrate --plan`. `where` describes what the plan is for, such as "postgresql://db/orders".
 int show_plan(const Context& context, const std::string& where, const migration::MigrationPlan& plan);

@@ -5,9 +5,9 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/lint/exposed_down.h"
 #include "migration/rules/page.h"
 #include "verify/findings.h"
+#include "workflow/lint/exposed_down.h"
 
 namespace syzygy::cli {
 
@@ -24,7 +24,8 @@ int run_command(const Context& context, const ExplainArgs& args) {
     std::fputs(text.c_str(), stdout);
     return kExitOk;
   }
-  const migration::Rule* rule = wanted == kExposedDown.id ? &kExposedDown : migration::find_rule(wanted);
+  const migration::Rule* rule =
+      wanted == workflow::kExposedDown.id ? &workflow::kExposedDown : migration::find_rule(wanted);
   if (rule == nullptr) {
     return fail(context, kExitUsage,
                 "unknown rule \"" + printable(wanted) + "\"; run syzygy explain without arguments to list the rules");

@@ -1,21 +1,17 @@
-// syzygy history: shows the database's migration history or the daemon's events; also adopt, accept and repair.
+// syzygy history: shows the database's migration history or the daemon's events, and prints the result of an edit.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
 
-#include <algorithm>
-
 #include "applier/compare.h"
+#include "base/escaping.h"
 #include "base/join.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/result.h"
-#include "history/foreign.h"
-#include "history/ledger.h"
 #include "history/undo_record.h"
-#include "migration/source/amendment.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/repair/history_edits.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/messages.h"
 
@@ -117,24 +113,6 @@ int of_daemon(const Context& context) {
   }
 }
 
-// If `at` is an interrupted migration, records it with its stage. Target::adopt() records none, and a post-deploy
-// migration that is still pending below it would then be refused as out of order. False: it is not such a migration.
-Result<bool> record_interrupted(const Settings& settings, workflow::Migrations& migrations, const StepId& at) {
-  const auto current = migrations.read_plan();
-  if (!current || current->snapshot.applied.empty()) return false;
-  const history::BegunStep* mark = applier::unfinished(current->snapshot, at);
-  const std::vector<Step>& pending = current->plan.plan.steps;
-  const auto step = std::ranges::find_if(pending, [&](const Step& one) { return same_id(one.id, at); });
-  if (mark == nullptr || step == pending.end() || mark->direction != step->direction) return false;
-  history::RunInfo run;
-  run.round = mark->round;
-  run.token = mark->token;
-  run.who = actor_of(settings);
-  run.directory = migrations.known();
-  SYZYGY_TRY(migrations.target().record_begun(run, *step, false, settings.reason));
-  return true;
-}
-
 void show_adoption(const Settings& settings, const applier::Adoption& adoption) {
   const auto count = [](std::size_t n) { return fmt::format("{} migration{}", n, n == 1 ? "" : "s"); };
   std::string what = adoption.adopted.empty() && !adoption.reverted.empty() ? "" : count(adoption.adopted.size());
@@ -155,79 +133,15 @@ void show_adoption(const Settings& settings, const applier::Adoption& adoption) 
                            adoption.kept ? "; Syzygy will keep that table up to date" : ""));
 }
 
-// Best effort, because the adoption is committed.
-void warn_of_empty_tables(const Context& context, applier::Target& target) {
-  const auto snapshot = target.snapshot();
-  if (!snapshot) return;
-  for (const history::ForeignHistory& theirs : snapshot->foreign) {
-    if (theirs.kept || !theirs.refuses || !history::records_nothing(theirs)) continue;
-    context.reporter.warn(theirs.tool + "'s " + theirs.table + " stays empty. Do not run " + theirs.tool +
-                          " with these migrations on this database, because it would apply them again");
-  }
-}
-
 int adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   auto opened = workflow::Migrations::open(context);
   if (!opened) return fail_to_plan(context, opened.error());
-  if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
-  std::optional<StepId> at;
-  if (!args.at.empty()) at = StepId{args.at};
-  const auto recorded = at ? record_interrupted(s, *opened, *at) : false;
-  if (!recorded) return fail_to_plan(context, recorded.error());
-  if (*recorded) {
-    show_adoption(s, {{*at}, {}, "--at " + args.at, false});
-    return kExitOk;
-  }
-  const auto adopted = opened->target().adopt(opened->known(), at, actor_of(s));
-  if (!adopted) return fail_to_plan(context, adopted.error());
-  if (!adopted->kept && !adopted->adopted.empty()) warn_of_empty_tables(context, opened->target());
+  const auto adopted = adopt_history(context, *opened, args.at);
+  if (!adopted) return fail(context, adopted.error());
   show_adoption(s, *adopted);
-  return kExitOk;
-}
-
-// The history tells migrations with one number apart by their checksums. After an edit it cannot, and accepting the
-// wrong one would skip it and run the applied one again.
-Result<void> check_unambiguous(workflow::Migrations& migrations, const migration::Migration& edited) {
-  if (edited.number.empty() || edited.id.value != edited.number) return {};
-  const auto shares = [&](const migration::Migration& one) {
-    return &one != &edited && !one.number.empty() && same_id(StepId{one.number}, edited.id);
-  };
-  if (std::ranges::none_of(migrations.directory(), shares)) return {};
-  const auto snapshot = SYZYGY_TRY(migrations.target().snapshot());
-  const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
-  const auto row_of = [&](const StepId& id) {
-    return std::ranges::find_if(applied, [&](const migration::AppliedStep& step) { return same_id(step.id, id); });
-  };
-  if (const auto row = row_of(edited.id); row == applied.end() || row->content == edited.up.content) return {};
-  for (const migration::Migration& other : migrations.directory()) {
-    if (!shares(other) || row_of(other.id) != applied.end()) continue;
-    return failure(ErrorCode::kFailedPrecondition, "STEP_AMBIGUOUS",
-                   edited.up.path + " and " + other.up.path + " share the number " + edited.number +
-                       ", and neither has the applied checksum, so it is not known which one was applied. Move the "
-                       "migrations with that number that are not applied out of the directory, rerun this command, and "
-                       "move them back.");
-  }
-  return {};
-}
-
-// A withdrawn or corrected migration has no checksum in a database in which its earlier text has only begun.
-bool is_amended_after_begun(workflow::Migrations& migrations, const migration::Migration& file) {
-  if (!migration::is_amended(file.up)) return false;
-  const auto snapshot = migrations.target().snapshot();
-  return snapshot && std::ranges::any_of(snapshot->begun, [&](const history::BegunStep& mark) {
-           return same_id(mark.id, file.id) && mark.direction == Direction::kUp && !history::is_of_keyed_backfill(mark);
-         });
-}
-
-int accept_begun(const Context& context, workflow::Migrations& migrations, const migration::Migration& file) {
-  const Settings& s = context.settings;
-  const auto forgotten = migrations.target().forget_begun(file.id, actor_of(s), s.reason);
-  if (!forgotten) return fail_to_plan(context, forgotten.error());
-  print_result(s, {{"id", file.id.value}, {"content", file.up.content}, {"previous_content", ""}},
-               "accepted " + file.id.value + ": it is pending again, and will run from its first statement");
   return kExitOk;
 }
 
@@ -238,21 +152,27 @@ int accept(const Context& context, const HistoryArgs& args) {
   if (const int code = require(context, s.reason, "--reason", "only a comment changed")) return code;
   auto opened = workflow::Migrations::open(context);
   if (!opened) return fail_to_plan(context, opened.error());
-  for (const migration::Migration& migration : opened->directory()) {
-    if (!same_id(migration.id, StepId{args.step})) continue;
-    if (migration.up.cannot_run) return fail(context, kExitPlan, migration.up.cannot_run->message);
-    if (const auto clear = check_unambiguous(*opened, migration); !clear) return fail_to_plan(context, clear.error());
-    if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
-    if (is_amended_after_begun(*opened, migration)) return accept_begun(context, *opened, migration);
-    const auto before = opened->target().accept(migration.id, migration.up.content, actor_of(s), s.reason);
-    if (!before) return fail_to_plan(context, before.error());
-    print_result(s, {{"id", migration.id.value}, {"content", migration.up.content}, {"previous_content", *before}},
-                 fmt::format("accepted {}: {} instead of {}", migration.id.value, migration.up.content.substr(0, 12),
-                             before->substr(0, 12)));
-    return kExitOk;
-  }
-  return fail(context, kExitPlan,
-              "the directory " + s.dir + " has no migration " + args.step + "; check the ID and --dir");
+  const auto accepted = accept_file(s, *opened, args.step);
+  if (!accepted) return fail(context, accepted.error());
+  const auto& [id, content, previous] = *accepted;
+  print_result(s, {{"id", id.value}, {"content", content}, {"previous_content", previous.value_or("")}},
+               "accepted " + id.value + ": " +
+                   (previous ? content.substr(0, 12) + " instead of " + previous->substr(0, 12)
+                             : "it is pending again, and will run from its first statement"));
+  return kExitOk;
+}
+
+int mark(const Context& context, const HistoryArgs& args) {
+  const Settings& s = context.settings;
+  if (const int code = require_project(context)) return code;
+  if (const int code = require(context, s.reason, "--reason", "created by hand during INC-1234")) return code;
+  auto opened = workflow::Migrations::open(context);
+  if (!opened) return fail_to_plan(context, opened.error());
+  const auto step = mark_applied(s, *opened, args.step, args.required);
+  if (!step) return fail(context, step.error());
+  print_result(s, {{"id", step->id.value}, {"stage", to_string(step->stage)}, {"content", step->content}},
+               "marked " + shown(step->id.value) + " as applied in " + opened->describe() + ", without running it");
+  return kExitOk;
 }
 
 int repair(const Context& context, const HistoryArgs& args) {
@@ -274,7 +194,7 @@ int repair(const Context& context, const HistoryArgs& args) {
 int run_command(const Context& context, const HistoryArgs& args) {
   if (context.settings.subcommand == "adopt") return adopt(context, args);
   if (context.settings.subcommand == "accept") return accept(context, args);
-  if (context.settings.subcommand == "mark-applied") return run_mark_applied(context, args);
+  if (context.settings.subcommand == "mark-applied") return mark(context, args);
   if (context.settings.subcommand == "repair") return repair(context, args);
   if (!context.settings.database.empty()) return of_database(context);
   if (context.settings.target.empty()) {

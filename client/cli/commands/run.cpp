@@ -16,18 +16,11 @@ constexpr Duration kBriefFinalReportMax{1'500};
 
 // nullopt without --dir.
 Result<std::optional<std::vector<migration::Migration>>> read_release(const Context& context) {
-  const Settings& s = context.settings;
-  if (s.dir.empty()) return std::nullopt;
-  std::vector<std::string> notes;
-  auto directory = migration::read_directory(s.dir, source_options(s, &notes));
-  for (const std::string& note : notes) context.reporter.info(note);
+  if (context.settings.dir.empty()) return std::nullopt;
+  auto directory = read_migrations(context);
   if (directory) return std::move(*directory);
   directory.error().message += "\nIf this instance does not ship its migrations, pass --dir \"\".";
   return std::unexpected(directory.error());
-}
-
-int refuse_start(const Context& context, const workflow::StartRefusal& refusal) {
-  return refusal.message.empty() ? refusal.exit_code : fail(context, refusal.exit_code, refusal.message);
 }
 
 // Returns 0 once the application may start. Sets how long the report of its end may delay this process's exit.
@@ -36,7 +29,7 @@ int admit_instance(const Context& context, const RunArgs& args, InstanceReporter
   if (!directory) return fail_to_plan(context, directory.error());
   workflow::StartCheck check(context, args, instance.client(), std::move(*directory));
   // This comes first, because even a brief report of an old release restarts the hold.
-  if (const auto refusal = check.await_migrations()) return refuse_start(context, *refusal);
+  if (const auto admitted = check.await_migrations(); !admitted) return fail(context, admitted.error());
   instance.begin(check.unanswered_since());
   instance.hurry(check.patience());
   if (check.is_confirmed()) end_within = kBriefFinalReportMax;
@@ -45,8 +38,8 @@ int admit_instance(const Context& context, const RunArgs& args, InstanceReporter
     waker.wait(instance.due(), context.stop.fd());
     if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
   }
-  const auto refusal = check.confirm(instance.was_reported());
-  return refusal ? refuse_start(context, *refusal) : kExitOk;
+  const auto confirmed = check.confirm(instance.was_reported());
+  return confirmed ? kExitOk : fail(context, confirmed.error());
 }
 
 int run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {

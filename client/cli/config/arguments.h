@@ -21,15 +21,10 @@ struct MigrateArgs : workflow::MigrateOptions {
   bool coordination_given = false;
 };
 
-struct ExecArgs : workflow::ExecOptions {
-  std::string mode = "settings";  // or "reject", "require": what the target's DDL guard must do
-};
+using ExecArgs = workflow::ExecOptions;
 
-struct WaitArgs {
-  std::string plan_hash;
+struct WaitArgs : workflow::WaitOptions {
   std::string steps_file;
-  std::string on_failure = "wait";  // or "fail"
-  bool fail_on_incompatible = false;
 };
 
 // What the command line asks for, which takes precedence over the environment and syzygy.toml.
@@ -97,9 +92,7 @@ struct HistoryArgs {
   std::string required;  // of mark-applied
 };
 
-struct BackfillArgs {
-  std::string step;      // empty: all
-  Duration time_max{0};  // of run; 0: no limit
+struct BackfillArgs : workflow::BackfillOptions {
   bool watch = false;
   bool edited = false;  // of resume
 };
@@ -120,13 +113,7 @@ struct LeaveArgs {
   std::string incarnation;
 };
 
-struct ResolveArgs {
-  std::string round;
-  std::string verdict;  // "succeeded", "failed" or empty
-  std::uint64_t revision = 0;
-  bool attest_stopped = false;
-  bool attest_database_gone = false;
-};
+using ResolveArgs = workflow::ResolveOptions;
 
 struct DoctorArgs {};
 
@@ -145,35 +132,19 @@ struct ListArgs {};
 
 struct RedoArgs {};
 
-struct AbandonArgs {
-  std::string migration;
-  bool ignore_gate = false;
-  bool by_hand = false;
-};
+using AbandonArgs = workflow::AbandonOptions;
 
-struct LintArgs {
-  std::vector<std::string> paths;  // a directory, or files of one
-  std::string since;
-  std::vector<std::string> include;
-  std::vector<std::string> exclude;
+struct LintArgs : workflow::LintOptions {
   std::string baseline;
   std::string write_baseline;
   bool warnings_as_errors = false;
-  bool quality = false;
-  bool one_phase = false;
-  std::optional<int> server_version;
-  std::vector<std::string> severity;  // RULE=LEVEL
 };
 
-struct VerifyArgs {
-  std::string workload;
-  std::string from;
-  std::string schema;
+struct VerifyArgs : workflow::VerifyOptions {
   std::string baseline;
   std::string write_baseline;
   bool warnings_as_errors = false;
   std::uint32_t min_coverage = 90;  // percent of the calls
-  bool down = false;
 };
 
 struct SchemaArgs {
@@ -193,43 +164,20 @@ struct PlanArgs {
   std::string since;
 };
 
-struct SplitArgs {
-  std::string file;
-  std::string since;  // a git revision; used if there is no file
-  bool check = false;
+struct SplitArgs : workflow::SplitOptions {
   bool diff = false;
-  bool organize = false;
-  bool bridge_renames = false;
-  bool allow_triggers = false;
-  bool allow_published = false;
-  bool drop_defaults = false;
-  std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
-  std::vector<std::string> answers;            // [LINE=]STAGE
-  std::string finish;                          // the directory of an interrupted split
+  std::string finish;  // the directory of an interrupted split
 };
 
-struct CheckArgs {
+struct CheckArgs : workflow::CheckOptions {
   std::string directory;  // takes precedence over --dir
-  std::string base;       // empty: the default branch
-  std::string database;   // only from the command line
-  bool strict = false;
-  bool rows = false;  // likewise; Settings::database is then the configured one
+  bool rows = false;      // only from the command line; Settings::database is then the configured one
   Duration rows_timeout{30'000};
 };
 
-struct WithdrawArgs {
-  std::vector<std::string> migrations;
-  std::string base;  // empty: the default branch
-  bool corrected = false;
-};
+using WithdrawArgs = workflow::WithdrawOptions;
 
-struct CaptureArgs {
-  bool check = false;
-  std::string base;                 // of --check; empty: the default branch
-  std::string baseline;             // the path of a dump
-  std::vector<std::string> accept;  // numbers of captured files, or "all"
-  Duration time_limit{600'000};
-};
+using CaptureArgs = workflow::CaptureOptions;
 
 // The alternative identifies the command.
 using Arguments =

@@ -9,23 +9,22 @@
 
 #include "base/escaping.h"
 #include "base/name.h"
+#include "client/cli/lint/output.h"
 #include "client/cli/output/row_report.h"
 #include "workflow/check/git.h"
+#include "workflow/text/row_check_text.h"
 
 namespace syzygy::cli {
 namespace {
+
+using workflow::CheckedFile;
+using workflow::CheckProblem;
+using workflow::CheckReport;
 
 // They keep a comment below GitHub's limit of 65,536 characters.
 constexpr std::size_t kCommentFilesMax = 25;  // of each stage
 constexpr std::size_t kCommentNotesMax = 10;  // problems, and findings
 constexpr std::size_t kCommentNoteBytesMax = 1'500;
-
-bool fails_strictly(const migration::Finding& finding) {
-  const bool locks = finding.rule->group == migration::HazardGroup::kBlocks ||
-                     finding.rule->group == migration::HazardGroup::kRewrites;
-  return finding.severity == migration::Severity::kError ||
-         (locks && finding.severity == migration::Severity::kWarning);
-}
 
 std::string counted_noun(std::size_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
@@ -83,14 +82,16 @@ std::vector<std::string> row_notes(const CheckReport& report) {
   std::vector<std::string> notes;
   for (const auto outcome : {rows::RowCheck::Outcome::kUnknown, rows::RowCheck::Outcome::kSatisfied}) {
     for (const rows::RowCheck& check : report.rows.value_or(std::vector<rows::RowCheck>{})) {
-      if (check.outcome == outcome) notes.push_back(row_check_text(check));
+      if (check.outcome == outcome) notes.push_back(workflow::row_check_text(check));
     }
   }
   return notes;
 }
 
 std::string rendered_findings(const CheckReport& report, std::string_view format) {
-  LintView view{report.lint, std::vector<bool>(report.lint.findings.size(), true), {}, report.presentation};
+  Presentation presentation;
+  presentation.format = report.advice_format;
+  LintView view{report.lint, std::vector<bool>(report.lint.findings.size(), true), {}, presentation};
   for (const migration::Finding& finding : report.lint.findings) {
     if (finding.severity == migration::Severity::kError) ++view.counts.errors;
     if (finding.severity == migration::Severity::kWarning) ++view.counts.warnings;
@@ -261,10 +262,6 @@ std::string check_as_markdown(const CheckReport& report) {
 }
 
 }  // namespace
-
-std::size_t strict_failures(const CheckReport& report) {
-  return report.strict ? static_cast<std::size_t>(std::ranges::count_if(report.lint.findings, fails_strictly)) : 0;
-}
 
 std::string render_check(CheckReport report, std::string_view format) {
   if (format == "json") return check_as_json(report);

@@ -18,7 +18,7 @@ std::string labelled_definition(std::string label, const std::optional<std::stri
   return text;
 }
 
-std::string drift_text(const DriftReport& report) {
+std::string drift_text(const workflow::DriftReport& report) {
   std::string text;
   for (const schema::Difference& one : report.drift.differences) {
     text += fmt::format("{} {}\n", schema::change_of(one), shown(schema::subject_of(one))) +
@@ -51,7 +51,7 @@ boost::json::object difference_json(const schema::Difference& difference) {
   return json;
 }
 
-boost::json::object drift_json(const DriftReport& report) {
+boost::json::object drift_json(const workflow::DriftReport& report) {
   boost::json::array differences;
   boost::json::array unfinished;
   boost::json::array invalid;
@@ -64,7 +64,7 @@ boost::json::object drift_json(const DriftReport& report) {
 
 }  // namespace
 
-void print_drift(const Settings& settings, const DriftReport& report) {
+void print_drift(const Settings& settings, const workflow::DriftReport& report) {
   print_result(settings, drift_json(report), drift_text(report));
 }
 

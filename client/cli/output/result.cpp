@@ -109,8 +109,6 @@ void print_error_json(int exit_code, const Error& error) {
   std::fputs((boost::json::serialize(line) + "\n").c_str(), stdout);
 }
 
-Error plain_error(std::string message) { return {ErrorCode::kInternal, "", std::move(message), {}, std::nullopt}; }
-
 int finish(const Context& context, const workflow::Ended& ended) {
   const Settings& settings = context.settings;
   const std::string message = ended.message + (ended.cause.empty() ? "" : "\n" + ended.cause);
@@ -130,7 +128,7 @@ int finish(const Context& context, const workflow::Ended& ended) {
   };
   if (!settings.regions.empty()) result["pending"] = boost::json::array(ended.pending.begin(), ended.pending.end());
   if (ended.exit_code != kExitOk) {
-    Error error = plain_error(message);
+    Error error = workflow::plain_error(message);
     error.reason = ended.reason;
     result["error"] = error_json(ended.exit_code, error);
   }

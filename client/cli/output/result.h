@@ -19,9 +19,6 @@ boost::json::object error_json(int exit_code, const Error& error);
 // Prints {"error": ...}. A failed write is ignored, because the exit code reports a failure already.
 void print_error_json(int exit_code, const Error& error);
 
-// An error that has only a message.
-Error plain_error(std::string message);
-
 // Prints the final line, writes --result and the same JSON for --output json, and returns the exit code. Failure to
 // write the file is only a warning.
 int finish(const Context& context, const workflow::Ended& ended);

@@ -24,20 +24,7 @@ const char* row_outcome_name(RowOutcome outcome) {
   return "unknown";
 }
 
-std::string row_verdict(const rows::RowCheck& check) {
-  if (check.outcome == RowOutcome::kUnknown) return "unknown, because " + check.why;
-  if (check.outcome == RowOutcome::kSatisfied) return "no row violates it";
-  if (!check.rows) return "at least one row violates it: " + check.why + ". Correct the rows in an earlier migration";
-  if (check.rows == 1U) return "1 row violates it. Correct it in an earlier migration";
-  return fmt::format("{} rows violate it. Correct them in an earlier migration", *check.rows);
-}
-
 }  // namespace
-
-std::string row_check_text(const rows::RowCheck& check) {
-  return shown(fmt::format("{}:{}: {}: {}", check.file, check.line, check.subject, row_verdict(check))) +
-         (check.query.empty() ? "" : "\n  " + shown(check.query));
-}
 
 std::string row_summary(std::span<const rows::RowCheck> checks) {
   const auto count = [&](RowOutcome outcome) { return std::ranges::count(checks, outcome, &rows::RowCheck::outcome); };

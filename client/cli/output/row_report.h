@@ -9,8 +9,6 @@
 
 namespace syzygy::cli {
 
-// A line with the place and the outcome, and another with the query. It does not end with a line break.
-std::string row_check_text(const rows::RowCheck& check);
 // "existing rows: 3 constraints satisfied, 1 violated, 0 unknown"
 std::string row_summary(std::span<const rows::RowCheck> checks);
 boost::json::array row_checks_json(std::span<const rows::RowCheck> checks);

@@ -5,11 +5,16 @@
 
 #include "history/captured_table.h"
 #include "migration/source/steps.h"
-#include "schema/drift.h"
 #include "workflow/pending/accepted.h"
 #include "workflow/pending/migrations.h"
 
 namespace syzygy::workflow {
+namespace {
+
+struct InspectedTarget {
+  db::TargetOptions options;
+  std::unique_ptr<applier::Target> target;
+};
 
 Result<InspectedTarget> open_for_inspection(const Context& context, const ProjectFiles& files) {
   db::TargetOptions options = target_options(context);
@@ -29,6 +34,7 @@ Result<InspectedTarget> open_for_inspection(const Context& context, const Projec
   return open();
 }
 
+// Also matches the directory's IDs with the history.
 Result<std::vector<migration::AppliedStep>> applied_in(const InspectedTarget& database,
                                                        const history::Snapshot& snapshot,
                                                        schema::Directory& directory) {
@@ -36,6 +42,25 @@ Result<std::vector<migration::AppliedStep>> applied_in(const InspectedTarget& da
   auto refusal = applier::refuses_unadopted(snapshot, history::known_steps(directory), database.options.command_flags);
   if (refusal) return std::unexpected(std::move(*refusal));
   return applied_steps_for(directory, snapshot, *database.target);
+}
+
+}  // namespace
+
+Result<DriftReport> drift_report(const Context& context, const std::vector<std::string>& ignore) {
+  auto files = SYZYGY_TRY(read_project(context));
+  auto database = SYZYGY_TRY(open_for_inspection(context, files));
+  auto inspection = SYZYGY_TRY(schema::inspect(*database.target, context.config.database, database.options));
+  const auto applied = SYZYGY_TRY(applied_in(database, inspection.snapshot, files.directory));
+  DriftReport report{database.target->describe(), inspection.snapshot.applied.size(),
+                     inspection.description.invalid_indexes};
+  database.target.reset();  // the replay may take long
+
+  report.drift = SYZYGY_TRY(schema::find_drift(std::move(inspection), files.directory, applied, replay_request(context),
+                                               replay_options(context, files)));
+  report.ignored = std::erase_if(report.drift.differences, [&](const schema::Difference& difference) {
+    return schema::is_ignored(difference, ignore);
+  });
+  return report;
 }
 
 Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Duration time_limit) {

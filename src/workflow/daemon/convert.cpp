@@ -120,6 +120,11 @@ v1::Binding binding_of(const db::Identity& identity, const std::string& applicat
   return binding;
 }
 
+bool same_database(const v1::Binding& one, const v1::Binding& other) {
+  return one.minted_id() == other.minted_id() && one.system_id() == other.system_id() &&
+         one.database() == other.database();
+}
+
 v1::Snapshot snapshot_of(const history::Snapshot& snapshot, const std::vector<Step>& recent,
                          const std::optional<StepId>& last_known) {
   v1::Snapshot out;

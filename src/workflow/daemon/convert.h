@@ -22,6 +22,7 @@ Plan from_proto(const TargetName& target, const v1::Plan& plan);
 Result<ClientOptions> client_options(const Config& config);
 std::optional<v1::Quorum> quorum_of(const Config& config);
 v1::Binding binding_of(const db::Identity& identity, const std::string& application);
+bool same_database(const v1::Binding& one, const v1::Binding& other);
 
 // The database state sent with a join: the fencing token, the latest outcome, and up to 256 of the newest applied
 // steps.

@@ -195,6 +195,13 @@ migration::SourceOptions source_options(const Config& config, std::vector<std::s
   return options;
 }
 
+Result<std::vector<migration::Migration>> read_migrations(const Context& context) {
+  std::vector<std::string> notes;
+  auto directory = migration::read_directory(context.config.dir, source_options(context.config, &notes));
+  for (const std::string& note : notes) context.reporter.info(note);
+  return directory;
+}
+
 Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   const Config& config = context.config;
   Migrations migrations;

@@ -105,6 +105,8 @@ migration::PlanRequest plan_request(const Config& config);
 migration::ToolStepRules tool_step_rules(const Config& config);
 // Options for reading the directory. `notes` receives a line for each skipped file.
 migration::SourceOptions source_options(const Config& config, std::vector<std::string>* notes = nullptr);
+// read_directory() with those options. It reports the notes.
+Result<std::vector<migration::Migration>> read_migrations(const Context& context);
 db::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);
 // How long to wait for the session of an earlier applier, or for a database that has gone away during a step: the
 // shorter of --timeout and --lock-patience.

@@ -95,11 +95,12 @@ v1::Compatibility compatibility_at_daemon(const Context& context, Client& client
 
 v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
                                              const v1::AppliedSteps& applied, const std::string& release,
-                                             const std::function<std::shared_ptr<Client>()>& connect) {
+                                             const Connect& connect) {
   v1::Compatibility own = compatibility_of(manifest, applied, release);
   if (own.kind() != v1::Compatibility::KIND_LACKS_APPLIED || context.config.target.empty()) return own;
   const auto client = connect();
-  return client == nullptr ? own : compatibility_at_daemon(context, *client, manifest, applied, release);
+  if (!client) context.reporter.info(client.error().error.message);
+  return client ? compatibility_at_daemon(context, **client, manifest, applied, release) : own;
 }
 
 std::string compatibility_text(const Config& config, const v1::Compatibility& answer) {

@@ -1,10 +1,9 @@
 // compatibility.h - whether a release can run on the history in --database, by the daemon's rules (round/).
 #pragma once
 
-#include <functional>
 #include <string>
 
-#include "workflow/context.h"
+#include "workflow/failure.h"
 
 namespace syzygy::workflow {
 
@@ -20,10 +19,10 @@ v1::Compatibility compatibility_at_daemon(const Context& context, Client& client
                                           BootTime until = BootTime::max());
 
 // The same as compatibility_of(). Before it reports a missing migration, it asks the target's daemon, which holds the
-// operators' declarations, for at most two seconds. Only then does it call `connect`, which may return nullptr.
+// operators' declarations, for at most two seconds. Only then does it call `connect`.
 v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
                                              const v1::AppliedSteps& applied, const std::string& release,
-                                             const std::function<std::shared_ptr<Client>()>& connect);
+                                             const Connect& connect);
 
 // The answer's text, followed by what to do about it.
 std::string compatibility_text(const Config& config, const v1::Compatibility& answer);

@@ -39,29 +39,29 @@ StartCheck::StartCheck(const Context& context, const StartOptions& args, Client*
   if (directory) reader_.emplace(context, std::move(*directory));
 }
 
-std::optional<StartRefusal> StartCheck::await_migrations() {
+Attempt<void> StartCheck::await_migrations() {
   using enum Verdict::Kind;
   const BootTime until = plus(BootClock::now(), config_.timeout);
   Backoff backoff(kStartPollMin, kStartPollMax);
   std::mt19937_64 random{std::random_device{}()};
   for (;;) {
     const Verdict seen = check();
-    if (const int signal = context_.stop.signal()) return StartRefusal{kExitSignalBase + signal, ""};
+    if (const int signal = context_.stop.signal()) return exit_with(kExitSignalBase + signal, "");
     // An outage does not apply the migrations that were missing before it.
     if (last_.kind != kPending || (seen.kind != kUnanswered && seen.kind != kUnmigrated)) last_ = seen;
     const BootTime now = BootClock::now();
     const bool retries = last_.kind == kUnanswered && now < plus(unanswered_since(), args_.start_within);
     if (!retries && last_.kind != kPending && last_.kind != kUnmigrated) {
       context_.reporter.set_status("");
-      return last_.kind == kContested ? std::nullopt : conclude(last_);
+      return last_.kind == kContested ? Attempt<void>{} : conclude(last_);
     }
     if (!retries && now >= until) {
       context_.reporter.set_status("");
-      return StartRefusal{
+      return exit_with(
           kExitNoQuorum,
           "not starting the command: timed out after " + duration_text(config_.timeout) + " (--timeout); " +
               last_.text + ". Run syzygy migrate --pre-deploy for release " + legible(config_.release) +
-              ", or check why it failed: " + migration::suggest(migration::suggested::kStatus, command_flags(config_))};
+              ", or check why it failed: " + migration::suggest(migration::suggested::kStatus, command_flags(config_)));
     }
     context_.reporter.set_status("waiting to start: " + last_.text);
     context_.reporter.tick();
@@ -71,7 +71,7 @@ std::optional<StartRefusal> StartCheck::await_migrations() {
   }
 }
 
-std::optional<StartRefusal> StartCheck::confirm(bool daemon_answers) {
+Attempt<void> StartCheck::confirm(bool daemon_answers) {
   if (!daemon_answers) return conclude(last_);  // asking again would exceed --start-within
   unanswered_since_.reset();
   reads_database_ = reads_database_ && !database_failed_;
@@ -176,23 +176,23 @@ StartCheck::Verdict StartCheck::verdict_of(const v1::Compatibility& answer) cons
   }
 }
 
-std::optional<StartRefusal> StartCheck::conclude(const Verdict& verdict) {
+Attempt<void> StartCheck::conclude(const Verdict& verdict) {
   const auto tolerate = [&](const std::string& warning) {
     if (std::exchange(warned_, warning) != warning) context_.reporter.warn(warning);
-    return std::nullopt;
+    return Attempt<void>{};
   };
   switch (verdict.kind) {
     case Verdict::Kind::kCompatible:
-      return std::nullopt;
+      return {};
     case Verdict::Kind::kPending:
-      return StartRefusal{kExitPlan, "not starting the command: " + verdict.text};
+      return exit_with(kExitPlan, "not starting the command: " + verdict.text);
     case Verdict::Kind::kContested:
     case Verdict::Kind::kIncompatible:
     case Verdict::Kind::kInvalid:
       if (args_.allow_incompatible) return tolerate("starting despite this (--allow-incompatible): " + verdict.text);
-      return StartRefusal{
+      return exit_with(
           verdict.code != 0 ? verdict.code : kExitPlan,
-          "not starting the command: " + verdict.text + "\nTo start it anyway, pass --allow-incompatible."};
+          "not starting the command: " + verdict.text + "\nTo start it anyway, pass --allow-incompatible.");
     case Verdict::Kind::kUnmigrated:
     case Verdict::Kind::kUnknown:
     case Verdict::Kind::kUnanswered:

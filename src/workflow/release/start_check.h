@@ -9,15 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "workflow/context.h"
+#include "workflow/failure.h"
 #include "workflow/release/release_reader.h"
 
 namespace syzygy::workflow {
-
-struct StartRefusal {
-  int exit_code = 0;
-  std::string message;  // empty after a signal
-};
 
 class StartCheck {
  public:
@@ -26,11 +21,11 @@ class StartCheck {
   StartCheck(const Context& context, const StartOptions& args, Client* client,
              std::optional<std::vector<migration::Migration>> directory);
 
-  // Waits for the release's pre-deploy migrations. nullopt: it may start.
-  std::optional<StartRefusal> await_migrations();
+  // Waits for the release's pre-deploy migrations. If it succeeds, the release may start.
+  Attempt<void> await_migrations();
 
   // The same without a wait, once the instance is reported: a migration may have begun before that closed the gate.
-  std::optional<StartRefusal> confirm(bool daemon_answers);
+  Attempt<void> confirm(bool daemon_answers);
 
   // The start of the time in which the daemon was asked but has not answered. It counts towards --start-within.
   [[nodiscard]] BootTime unanswered_since() const { return unanswered_since_.value_or(BootClock::now()); }
@@ -64,7 +59,7 @@ class StartCheck {
   Bound daemon_bound(Duration most);
   Verdict unanswered(const Error& error);
   [[nodiscard]] Verdict verdict_of(const v1::Compatibility& answer) const;
-  std::optional<StartRefusal> conclude(const Verdict& verdict);
+  Attempt<void> conclude(const Verdict& verdict);
 
   const Context& context_;
   const Config& config_;

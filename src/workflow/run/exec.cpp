@@ -238,7 +238,40 @@ class ExecRunner : public Runner {
   std::optional<Error> disqualification_;
 };
 
+// Explains why the target's DDL guard does not satisfy --mode, or returns an empty string if it does.
+std::string guard_problem(const ExecOptions& args, applier::Target& target) {
+  const auto fencing = target.fencing();
+  if (!fencing) return fencing.error().message;
+  const auto guard = target.ddl_guard();
+  if (!guard) return guard.error().message;
+  const std::string install = "; as a superuser, run: syzygy guard install --mode " + args.mode + " --database URL";
+  if (guard->mode == db::DdlGuard::Mode::kNone)
+    return target.describe() + " has no DDL guard, which --mode " + args.mode + " requires" + install;
+  if (!guard->enabled) return "the DDL guard in " + target.describe() + " is disabled" + install;
+  if (args.mode == "require" && guard->mode != db::DdlGuard::Mode::kRequire)
+    return "the DDL guard in " + target.describe() + " allows DDL without a token" + install;
+  if (!fencing->outside_transaction)
+    return "a connection pooler is in front of " + target.describe() +
+           ": it refuses or drops the session settings that carry the token, so --mode " + args.mode +
+           " cannot work. Connect both --database and the command directly to the server";
+  return "";
+}
+
 }  // namespace
+
+Attempt<std::unique_ptr<applier::Target>> open_exec_target(const Context& context, const ExecOptions& args) {
+  const bool needs_guard = args.mode != "settings";
+  if (context.config.database.empty()) {
+    if (!needs_guard) return nullptr;
+    return exit_with(kExitUsage, "--mode " + args.mode + " needs --database to check for the DDL guard");
+  }
+  auto target = applier::open_target(context.config.database, target_options(context, Reach::kWithRetries));
+  const auto prepared = target ? (*target)->prepare() : std::unexpected(target.error());
+  if (!prepared) return exit_with(kExitDatabase, prepared.error().message);
+  if (std::string lacks = needs_guard ? guard_problem(args, **target) : ""; !lacks.empty())
+    return exit_with(kExitDatabase, std::move(lacks));
+  return std::move(*target);
+}
 
 Ended run_exec(const Context& context, const ExecOptions& args, const std::shared_ptr<Client>& client,
                std::unique_ptr<applier::Target> target) {

@@ -2,12 +2,15 @@
 #pragma once
 
 #include "applier/target.h"
-#include "workflow/context.h"
+#include "workflow/failure.h"
 #include "workflow/outcome.h"
 
 namespace syzygy::workflow {
 
-// `target` is null without --database, and otherwise prepared. Call it from the main thread (see child.h).
+// Opens and prepares --database, and checks that its DDL guard satisfies --mode. Null without --database.
+Attempt<std::unique_ptr<applier::Target>> open_exec_target(const Context& context, const ExecOptions& args);
+
+// Call it from the main thread (see child.h).
 Ended run_exec(const Context& context, const ExecOptions& args, const std::shared_ptr<Client>& client,
                std::unique_ptr<applier::Target> target);
 

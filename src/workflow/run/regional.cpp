@@ -49,7 +49,7 @@ std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOp
   return Ended{exit_code(answer), Outcome::kNotDeployable, compatibility_text(config, answer)};
 }
 
-Ended daemon_failure(const Context& context, const Error& error) {
+Ended ended_by_daemon(const Context& context, const Error& error) {
   if (const int signal = context.stop.signal()) {
     return Ended{kExitSignalBase + signal, Outcome::kLeft, "interrupted before voting"};
   }
@@ -155,7 +155,7 @@ std::expected<v1::Target, Ended> read_target(const Context& context, Client& cli
   const auto seen = get_target(client, config.target, context.call_bound());
   if (seen) return seen->target();
   if (seen.error().reason == "TARGET_UNKNOWN") return v1::Target{};
-  return std::unexpected(daemon_failure(context, seen.error()));
+  return std::unexpected(ended_by_daemon(context, seen.error()));
 }
 
 std::optional<Ended> end_vote_for_others(const Context& context, Client& client, const v1::Target& target,
@@ -163,7 +163,7 @@ std::optional<Ended> end_vote_for_others(const Context& context, Client& client,
   const Config& config = context.config;
   if (config.release.empty() || !may_be_unseen_rollback(config, target)) return std::nullopt;
   const auto narrowed = narrow_vote(context, client, migrations);
-  return narrowed ? std::nullopt : std::optional(daemon_failure(context, narrowed.error()));
+  return narrowed ? std::nullopt : std::optional(ended_by_daemon(context, narrowed.error()));
 }
 
 void end_vote_after_refusal(const Context& context, Client& client, const Migrations& migrations, const Ended& ended) {

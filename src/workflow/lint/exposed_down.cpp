@@ -1,11 +1,11 @@
-#include "client/cli/lint/exposed_down.h"
+#include "workflow/lint/exposed_down.h"
 
 #include <string>
 
 #include "base/sha256.h"
 #include "migration/source/formats.h"
 
-namespace syzygy::cli {
+namespace syzygy::workflow {
 
 const migration::Rule kExposedDown{
     .id = "exposed-down",
@@ -43,4 +43,4 @@ std::optional<migration::Finding> find_exposed_down(std::string_view format, con
   return finding;
 }
 
-}  // namespace syzygy::cli
+}  // namespace syzygy::workflow

@@ -1,4 +1,4 @@
-#include "workflow/check/split_guards.h"
+#include "workflow/edit/split_guards.h"
 
 #include <algorithm>
 #include <string>

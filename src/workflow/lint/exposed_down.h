@@ -9,10 +9,10 @@
 #include "migration/rules/linter.h"
 #include "migration/source/source.h"
 
-namespace syzygy::cli {
+namespace syzygy::workflow {
 
 extern const migration::Rule kExposedDown;
 
 std::optional<migration::Finding> find_exposed_down(std::string_view format, const migration::Migration& migration);
 
-}  // namespace syzygy::cli
+}  // namespace syzygy::workflow

@@ -1,4 +1,4 @@
-#include "client/cli/lint/directory.h"
+#include "workflow/lint/directory.h"
 
 #include <algorithm>
 #include <iterator>
@@ -8,7 +8,7 @@
 
 #include "migration/source/formats.h"
 
-namespace syzygy::cli {
+namespace syzygy::workflow {
 namespace {
 
 constexpr std::string_view kTwins = "MIGRATIONS_TWO_OF_ONE_NUMBER";
@@ -85,4 +85,4 @@ Result<LintedDirectory> read_leniently(const std::string& directory, migration::
   return read;
 }
 
-}  // namespace syzygy::cli
+}  // namespace syzygy::workflow

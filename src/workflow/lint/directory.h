@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "migration/source/source.h"
 
-namespace syzygy::cli {
+namespace syzygy::workflow {
 
 struct LintedDirectory {
   std::vector<migration::Migration> migrations;  // in read_directory()'s order; duplicates are adjacent
@@ -20,4 +20,4 @@ struct LintedDirectory {
 // Fails if the directory itself cannot be read, or contains no readable migration.
 Result<LintedDirectory> read_leniently(const std::string& directory, migration::SourceOptions options);
 
-}  // namespace syzygy::cli
+}  // namespace syzygy::workflow

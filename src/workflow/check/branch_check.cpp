@@ -1,0 +1,287 @@
+#include "workflow/check/branch_check.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/shell.h"
+#include "capture/source_binding.h"
+#include "migration/rules/steps_lint.h"
+#include "migration/rules/verdict.h"
+#include "migration/source/amendment.h"
+#include "migration/source/detect.h"
+#include "migration/source/text.h"
+#include "workflow/check/captured_checks.h"
+#include "workflow/check/inspected_target.h"
+#include "workflow/check/merged_checks.h"
+#include "workflow/check/schema_file.h"
+#include "workflow/lint/lint.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/pending/steps_checks.h"
+#include "workflow/text/migration_summary.h"
+#include "workflow/text/row_check_text.h"
+
+namespace syzygy::workflow {
+namespace {
+
+namespace fs = std::filesystem;
+
+CheckProblem problem_of(const Error& error) {
+  const auto of = [&](const std::string& key) {
+    const auto found = error.metadata.find(key);
+    return found == error.metadata.end() ? std::string() : found->second;
+  };
+  CheckProblem problem{error.reason, of("file").empty() ? of("path") : of("file"), "1", shown_lines(error.message)};
+  if (!of("line").empty() && of("line") != "0") problem.line = of("line");
+  return problem;
+}
+
+bool is_sql_file(std::string_view name) { return name.ends_with(".sql"); }
+
+// The directory after the merge: the work tree plus the files added to the base since the branch point.
+migration::Listing as_merged(const Config& config, migration::Listing listing, const std::string& base,
+                             const BranchFiles& files, std::vector<CheckProblem>& problems) {
+  for (const auto& [name, bytes] : files.merged) {
+    if (files.added.contains(name)) {
+      const std::string path = (fs::path(config.dir) / name).string();
+      if (is_sql_file(name)) {
+        problems.push_back({"MERGED_CHANGED", path, "1",
+                            shown(path + ": " + base + " now has a migration with the same name; rebase on " + base +
+                                  " and renumber this one")});
+      }
+      continue;
+    }
+    if (migration::may_be_steps_file(name)) listing.others[name] = bytes;
+    if (!is_sql_file(name)) continue;
+    auto text = migration::clean_text(bytes, name);
+    if (!text) continue;  // not this branch's problem
+    migration::SourceFile file{name, fs::path(config.dir) / name, std::move(*text), {}};
+    if (file.text != bytes) file.bytes = bytes;
+    listing.files.push_back(std::move(file));
+  }
+  std::ranges::sort(listing.files, {}, &migration::SourceFile::name);
+  if (!files.merged.empty() && listing.others.contains("atlas.sum")) {
+    listing.others["atlas.sum"] = migration::atlas_sum(listing);  // git reports the conflict in that file
+  }
+  return listing;
+}
+
+bool is_pending(const Config& config, const BranchFiles& files, const migration::Migration& migration) {
+  const migration::Script& up = original_of(migration).up;
+  const std::string name = fs::path(up.path).lexically_relative(config.dir).string();
+  return files.added.contains(name) || changes_steps(config, files, migration) ||
+         (files.changed.contains(name) && (migration.repeatable || migration::is_amended(up)));
+}
+
+std::string reason_of(const migration::Objection& objection) {
+  if (objection.rule == "stage-ambiguous") return "STAGE_AMBIGUOUS";
+  if (objection.split_has_recipe) return "NEEDS_SPLIT";
+  return objection.answer == migration::ReleaseAnswer::kBreaksRelease ? "BREAKS_RELEASE" : "NEEDS_DECISION";
+}
+
+CheckProblem problem_of(const migration::Objection& objection) {
+  return {reason_of(objection), objection.file, std::to_string(objection.place.line), migration::describe(objection)};
+}
+
+std::vector<bool> pending_of(const Config& config, const std::vector<migration::Migration>& migrations,
+                             const BranchFiles& files) {
+  std::vector<bool> pending;
+  pending.reserve(migrations.size());
+  for (const migration::Migration& migration : migrations) pending.push_back(is_pending(config, files, migration));
+  return pending;
+}
+
+// Replaces the plan's question about stages with the verdict, which knows whether any stage would help.
+void put_verdict_first(const Config& config, const std::vector<migration::Migration>& migrations,
+                       const BranchFiles& files, std::vector<CheckProblem>& problems) {
+  if (problems.empty() || problems.back().reason != "STAGE_AMBIGUOUS") return;
+  const migration::ReleaseVerdict verdict = migration::judge_release(
+      migrations, pending_of(config, migrations, files), {.dialect = dialect_of(config), .stages = config.stages});
+  if (verdict.objections.empty()) return;
+  problems.pop_back();
+  for (const migration::Objection& one : verdict.objections) problems.push_back(problem_of(one));
+}
+
+// Judges and lints the branch's migrations. A finding that is also an objection is reported once, as a problem.
+void judge_branch(const Config& config, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
+                  const std::string& format, const migration::LintOptions& options, CheckReport& report) {
+  const std::vector<bool> pending = pending_of(config, migrations, files);
+  const migration::ReleaseVerdict verdict =
+      migration::judge_release(migrations, pending, {.dialect = options.dialect, .stages = config.stages});
+  report.lint = migration::lint_with_steps(migrations, pending, options);
+  report.advice_format = adapt_to_format(format, migrations, pending, report.lint);
+  for (const migration::Objection& one : verdict.objections) {
+    report.problems.push_back(problem_of(one));
+    if (const auto* about = migration::find_migration(migrations, one.id); about != nullptr && about->step > 0)
+      report.problems.back().message += "\n" + edit_advice(*about->steps_file);
+    std::erase_if(report.lint.findings, [&](const migration::Finding& finding) {
+      // The advice of any other finding would complete the loss.
+      return finding.file == one.file &&
+             (one.loses_data || (finding.rule->id == one.rule && finding.place.line == one.place.line));
+    });
+  }
+  for (const Error& missing : missing_steps_files(config, migrations, pending)) {
+    const auto is_its = [&](const CheckProblem& one) { return one.file == missing.metadata.at("file"); };
+    if (std::ranges::none_of(report.problems, is_its)) report.problems.push_back(problem_of(missing));
+  }
+  std::erase_if(report.lint.findings,
+                [](const migration::Finding& finding) { return finding.ignored_because.has_value(); });
+}
+
+std::string amendment_note(const migration::Script& up) {
+  if (!migration::is_amended(up)) return "";
+  return migration::is_withdrawn(up) ? " (withdrawn)" : " (corrected)";
+}
+
+// False if a plan cannot be made.
+bool make_plans(const Config& config, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
+                CheckReport& verdict) {
+  migration::PlanRequest request = plan_request(config);
+  request.stage = PlanStage::kPreDeploy;
+  request.for_author = true;
+  request.command_flags = {};  // the report is read on other machines
+  std::vector<migration::AppliedStep> applied;
+  for (const migration::Migration& migration : migrations) {
+    if (!is_pending(config, files, migration)) applied.push_back({migration.id, "", std::nullopt});
+    // A merged migration can get its steps later. If the next ones have overtaken it, `migrate` says so.
+    const std::string name = fs::path(original_of(migration).up.path).lexically_relative(config.dir).string();
+    request.allow_out_of_order |= !files.added.contains(name) && changes_steps(config, files, migration);
+  }
+  const auto described = [&](const migration::PlannedStep& step) {
+    const migration::Migration* migration = migration::find_migration(migrations, step.step.id);
+    if (migration == nullptr) return CheckedFile{step.file, ""};
+    const migration::Script& up = original_of(*migration).up;
+    return CheckedFile{up.path, migration_summary(request.dialect, *migration), amendment_note(up),
+                       migration->step > 0};
+  };
+  auto before = migration::make_plan(migrations, applied, request);
+  if (!before) {
+    verdict.problems.push_back(problem_of(before.error()));
+    return false;
+  }
+  const auto check_tool_steps = [&](const migration::MigrationPlan& plan) {
+    const auto checked = migration::check_tool_steps(plan, migrations, tool_step_rules(config));
+    if (!checked) verdict.problems.push_back(problem_of(checked.error()));
+  };
+  check_tool_steps(*before);
+  for (const migration::PlannedStep& step : before->steps) {
+    verdict.before.push_back(described(step));
+    applied.push_back({step.step.id, "", step.step.stage});
+  }
+  request.stage = PlanStage::kAll;
+  request.allow_out_of_order = true;  // deferred migrations may precede applied ones
+  auto after = migration::make_plan(migrations, applied, request);
+  if (!after) {
+    verdict.problems.push_back(problem_of(after.error()));
+    return false;
+  }
+  check_tool_steps(*after);
+  for (const migration::PlannedStep& step : after->steps) {
+    verdict.after.push_back(described(step));
+    if (verdict.first_irreversible.empty() && step.step.stage != Stage::kPreDeploy)
+      verdict.first_irreversible = verdict.after.back().path;
+  }
+  return true;
+}
+
+bool fails_strictly(const migration::Finding& finding) {
+  const bool locks = finding.rule->group == migration::HazardGroup::kBlocks ||
+                     finding.rule->group == migration::HazardGroup::kRewrites;
+  return finding.severity == migration::Severity::kError ||
+         (locks && finding.severity == migration::Severity::kWarning);
+}
+
+}  // namespace
+
+std::size_t strict_failures(const CheckReport& report) {
+  return report.strict ? static_cast<std::size_t>(std::ranges::count_if(report.lint.findings, fails_strictly)) : 0;
+}
+
+int exit_code(const CheckReport& report) {
+  if (!report.problems.empty()) return kExitPlan;
+  return strict_failures(report) > 0 ? kExitFindings : kExitOk;
+}
+
+Result<std::string> find_directory(const Config& config) {
+  for (const std::string& root : {std::string("."), work_tree_root()}) {
+    if (root.empty()) continue;
+    auto project = migration::detect_project(root, {}, source_options(config));
+    if (!project && project.error().reason == "MIGRATIONS_WHICH") {
+      project.error().message +=
+          "\nName the directory, for example: syzygy check " + for_shell(shown(project.error().metadata.at("path")));
+    }
+    if (!project) return std::unexpected(project.error());
+    if (std::error_code error; fs::is_directory(project->directory, error)) return project->directory.string();
+  }
+  return failure(ErrorCode::kNotFound, "MIGRATIONS_MISSING",
+                 "found no migrations directory; run syzygy check migrations/, or set dir = \"migrations\" in "
+                 "syzygy.toml");
+}
+
+Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args) {
+  const migration::SourceOptions source = source_options(config);
+  auto there = SYZYGY_TRY(or_exit(migration::list_directory(config.dir, source)));
+  CheckReport report;
+  report.directory = config.dir;
+  report.strict = args.strict;
+  report.base = SYZYGY_TRY(or_exit(kExitUsage, args.base.empty() ? default_base(config.dir) : args.base));
+  const auto files = SYZYGY_TRY(or_exit(kExitUsage, branch_files(config.dir, report.base)));
+  migration::LintOptions options;
+  options.dialect = dialect_of(config);
+  options.stages = config.stages;
+  options.one_plan = true;
+  options.severities = SYZYGY_TRY(or_exit(kExitUsage, chosen_severities(config, {})));
+  LiveSchema live;
+  SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(config, args.database, live, options)));
+
+  report.problems = SYZYGY_TRY(or_exit(kExitUsage, check_merged(config, report.base, files, there)));
+  const migration::Listing listing = as_merged(config, std::move(there), report.base, files, report.problems);
+  report.extends_tool_history = extends_tool_history(config, files, listing);
+  add_outdated_captures(config, files, listing, report.problems);
+  const auto migrations = migration::read_listing(listing, source);
+  if (!migrations) {
+    report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), listing)));
+    return report;
+  }
+  for (const Error& fault : faults_of_steps_files(config, files, listing, *migrations))
+    report.problems.push_back(problem_of(fault));
+  if (make_plans(config, *migrations, files, report)) {
+    const auto format = migration::choose_format(listing, config.format);
+    judge_branch(config, *migrations, files, format ? std::string((*format)->name) : "", options, report);
+  } else {
+    put_verdict_first(config, *migrations, files, report.problems);
+  }
+  return report;
+}
+
+// A migration that fails in the temporary database is the branch's problem; a missing server is not.
+Attempt<void> check_schema(const Context& context, CheckReport& report) {
+  if (!report.problems.empty()) return {};
+  const auto problem = check_schema_file(context);
+  if (!problem && !problem.error().metadata.contains("line")) return replay_failure(context, problem.error());
+  if (!problem || *problem) report.problems.push_back(problem ? **problem : problem_of(problem.error()));
+  return {};
+}
+
+Attempt<void> check_existing_rows(const Context& context, Duration time_limit, CheckReport& report) {
+  if (dialect_of(context.config) != migration::Dialect::kPostgres) {
+    return exit_with(kExitUsage, "--rows needs PostgreSQL; omit it for SQLite");
+  }
+  auto checks = row_checks_of(context, time_limit);
+  if (!checks) {
+    // The report already says why the directory cannot be planned.
+    const int code = plan_exit_code(checks.error());
+    if (code != kExitPlan || report.problems.empty()) return exit_with(code, checks.error());
+    context.reporter.warn("existing rows were not checked: " + shown(checks.error().message));
+    return {};
+  }
+  for (const rows::RowCheck& check : *checks) {
+    if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
+    report.problems.push_back({"ROWS_VIOLATE", shown(check.file), std::to_string(check.line), row_check_text(check)});
+  }
+  report.rows = std::move(*checks);
+  return {};
+}
+
+}  // namespace syzygy::workflow

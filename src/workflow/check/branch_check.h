@@ -1,0 +1,52 @@
+// branch_check.h - `syzygy check`: whether a branch can ship in one release (pre-deploy, deploy, post-deploy).
+//
+// What is wrong with the branch goes into the report. A function fails only if it cannot check.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "migration/rules/linter.h"
+#include "rows/row_check.h"
+#include "workflow/check/problem.h"
+#include "workflow/failure.h"
+
+namespace syzygy::workflow {
+
+struct CheckedFile {
+  std::string path;
+  std::string summary;    // may be empty
+  std::string note = {};  // follows its name: " (withdrawn)"
+  bool is_step = false;   // of the migration in `path`
+};
+
+struct CheckReport {
+  std::string directory;
+  std::string base;
+  bool strict = false;
+  std::vector<CheckProblem> problems;
+  std::vector<CheckedFile> before;  // the deployment, in their order
+  std::vector<CheckedFile> after;
+  std::string first_irreversible;                   // the first file that rules out a rollback; empty if none
+  bool extends_tool_history = false;                // which the previous release may read when it starts
+  migration::LintReport lint;                       // without ignored findings, and without those that are problems
+  std::string advice_format;                        // see adapt_to_format()
+  std::optional<std::vector<rows::RowCheck>> rows;  // with --rows; the violations are problems too
+};
+
+// With --strict, the number of lock hazards and other lint errors; otherwise 0.
+std::size_t strict_failures(const CheckReport& report);
+
+int exit_code(const CheckReport& report);
+
+// For a project that does not set `dir`. Looks below the current directory, then in the whole repository.
+Result<std::string> find_directory(const Config& config);
+
+Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args);
+// Replays the migrations in a temporary database, unless the report has a problem already.
+Attempt<void> check_schema(const Context& context, CheckReport& report);
+Attempt<void> check_existing_rows(const Context& context, Duration time_limit, CheckReport& report);
+
+}  // namespace syzygy::workflow

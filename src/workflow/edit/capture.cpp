@@ -1,0 +1,122 @@
+#include "workflow/edit/capture.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/escaping.h"
+#include "base/join.h"
+#include "base/step_order.h"
+#include "migration/source/detect.h"
+#include "migration/source/text.h"
+#include "workflow/check/git.h"
+#include "workflow/check/replay_setup.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+namespace {
+
+Result<capture::CaptureOptions> capture_options(const Context& context, const CaptureOptions& args) {
+  const Config& config = context.config;
+  migration::SourceOptions source = source_options(config);
+  auto listing = SYZYGY_TRY(migration::list_or_empty(config.dir, source));
+  const auto format = SYZYGY_TRY(migration::choose_format(listing, config.format));
+  if (format != &migration::kPlain) {
+    return failure(
+        ErrorCode::kInvalidArgument, "MIGRATIONS_FORMAT",
+        fmt::format("capture writes plain files, but {} is read as {}; give it a directory of its own with --dir",
+                    shown(config.dir), format->name));
+  }
+  ProjectFiles project;
+  if (!config.setup_file.empty()) project.setup = SYZYGY_TRY(read_sql_file("--setup-file", config.setup_file));
+  return capture::CaptureOptions{config.tool,
+                                 std::move(listing),
+                                 replay_request(context),
+                                 replay_options(context, project),
+                                 args.time_limit,
+                                 [&reporter = context.reporter](const std::string& line) { reporter.info(line); }};
+}
+
+Result<std::vector<capture::CapturedFile>> baseline_from(const capture::CaptureOptions& options,
+                                                         const std::string& path) {
+  auto bytes = migration::read_bytes(path);
+  const auto dump = SYZYGY_TRY(bytes ? migration::clean_text(std::move(*bytes), path) : bytes);
+  auto file = SYZYGY_TRY(capture::capture_baseline(options, dump));
+  return std::vector{std::move(file)};
+}
+
+void warn_of_unbound(const Context& context, const std::vector<capture::CapturedFile>& files) {
+  const auto first = std::ranges::find_if(files, &capture::CapturedFile::lacks_source);
+  if (first == files.end()) return;
+  const auto others = std::ranges::count_if(files, &capture::CapturedFile::lacks_source) - 1;
+  context.reporter.warn(fmt::format(
+      "found no file that is named after migration {}{}, so a change to its code goes unnoticed once it is merged. If "
+      "there is one, set sources under [capture] in syzygy.toml, delete the new files and run syzygy capture again",
+      shown(first->tool_id), others == 0 ? "" : fmt::format(" (and {} more)", others)));
+}
+
+Result<BranchFiles> captured_branch(const Config& config, const CaptureOptions& args) {
+  const auto base = args.base.empty() ? default_base(config.dir) : args.base;
+  return base ? branch_files(config.dir, *base) : std::unexpected(base.error());
+}
+
+// Without git, the advice covers both merged and unmerged files.
+std::vector<capture::Mismatch> source_mismatches(const std::vector<capture::ChangedSource>& changes,
+                                                 const Result<BranchFiles>& branch) {
+  std::vector<capture::Mismatch> mismatches;
+  for (const capture::ChangedSource& change : changes) {
+    const capture::Merged merged = !branch                               ? capture::Merged::kUnknown
+                                   : branch->added.contains(change.name) ? capture::Merged::kNo
+                                                                         : capture::Merged::kYes;
+    mismatches.push_back({"CAPTURE_OUTDATED", change.file, message_of(change, merged)});
+  }
+  return mismatches;
+}
+
+}  // namespace
+
+Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& context, const CaptureOptions& args) {
+  const auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
+  if (const auto changes = capture::changed_sources(options.listing, options.tool); !changes.empty()) {
+    const auto mismatches = source_mismatches(changes, captured_branch(context.config, args));
+    const std::string text = join_text(mismatches, "\n", &capture::Mismatch::message);
+    return exit_with(kExitPlan, failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED", text).error());
+  }
+  auto files = args.baseline.empty() ? capture::capture_new(options) : baseline_from(options, args.baseline);
+  if (!files) return replay_failure(context, files.error());
+  SYZYGY_TRY(or_exit(kExitUsage, capture::write_new_files(context.config.dir, *files)));
+  warn_of_unbound(context, *files);
+  return std::move(*files);
+}
+
+Attempt<std::vector<capture::Mismatch>> check_captured(const Context& context, const CaptureOptions& args) {
+  const auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
+  const auto changes = capture::changed_sources(options.listing, options.tool);
+  const auto branch = captured_branch(context.config, args);
+  if (!branch) return exit_with(kExitUsage, branch.error().message);
+  if (!changes.empty()) return source_mismatches(changes, branch);
+  auto mismatches = capture::check_capture(options, branch->added);
+  if (!mismatches) return replay_failure(context, mismatches.error());
+  return std::move(*mismatches);
+}
+
+Attempt<std::vector<capture::ChangedSource>> accept_changed(const Context& context, const CaptureOptions& args) {
+  const auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
+  auto changes = capture::changed_sources(options.listing, options.tool);
+  const auto names = [](const std::string& id, const capture::ChangedSource& change) {
+    return id == "all" || same_id(StepId{id}, StepId{change.number});
+  };
+  for (const std::string& id : args.accept) {
+    if (id == "all" || std::ranges::any_of(changes, [&](const auto& change) { return names(id, change); })) continue;
+    return exit_with(kExitUsage,
+                     "no captured file with the number " + shown(id) +
+                         " has a changed source, so nothing was accepted; syzygy check lists those that have");
+  }
+  std::erase_if(changes, [&](const capture::ChangedSource& change) {
+    return std::ranges::none_of(args.accept, [&](const std::string& id) { return names(id, change); });
+  });
+  if (!changes.empty()) SYZYGY_TRY(or_exit(kExitUsage, capture::accept_sources(context.config.dir, changes)));
+  return changes;
+}
+
+}  // namespace syzygy::workflow

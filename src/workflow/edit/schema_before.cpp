@@ -1,0 +1,95 @@
+#include "workflow/edit/schema_before.h"
+
+#include <set>
+#include <utility>
+
+#include "migration/schema/replay.h"
+#include "migration/source/order.h"
+#include "migration/sql/sqlite_replay.h"
+#include "workflow/check/live_schema.h"
+#include "workflow/edit/split_guards.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+namespace {
+
+// Replays the files to get SQLite's tables before the migration, and the migration's net effects.
+migration::Schema sqlite_before(const std::vector<migration::Migration>& migrations,
+                                const migration::Migration& migration, std::vector<migration::Analysis>& effects) {
+  migration::SqliteReplay replay;
+  migration::Schema schema;
+  for (const migration::Migration* one = migrations.data(); one <= &migration; ++one) {
+    if (one == &migration) {
+      for (const migration::SqliteReplay::Table& table : replay.tables()) {
+        migration::KnownTable known;
+        known.name = {migration::ObjectKind::kTable, "", table.name};
+        for (const migration::SqliteReplay::Column& column : table.columns) {
+          known.add(migration::KnownColumn{.name = column.name,
+                                           .type = column.type,
+                                           .not_null = column.not_null,
+                                           .has_default = column.fallback.has_value()});
+        }
+        schema.add(std::move(known));
+      }
+    }
+    const auto statements = migration::statements_of(migration::Dialect::kSqlite, one->up);
+    if (!statements) continue;  // reported when that migration is applied
+    std::vector<migration::Analysis> analyses;
+    for (const migration::Statement& statement : *statements)
+      analyses.push_back(migration::analyze_statement(migration::Dialect::kSqlite, statement.text));
+    effects = replay.effect(*statements, std::move(analyses));
+  }
+  return schema;
+}
+
+}  // namespace
+
+Result<SchemaBefore> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
+                                   const migration::Migration& migration) {
+  const Config& config = context.config;
+  const migration::Dialect dialect = dialect_of(config);
+  SchemaBefore before;
+  std::set<std::string> applied;  // the files
+  if (!config.database.empty()) {
+    auto target = SYZYGY_TRY(applier::open_target(config.database, target_options(context)));
+    const auto snapshot = SYZYGY_TRY(target->snapshot());
+    const std::vector<migration::AppliedStep> history = history::applied_steps(snapshot);
+    std::vector<migration::Migration> matched = migrations;
+    migration::match_history(matched, history);
+    matched = migration::as_written(std::move(matched));
+    const migration::DirectoryOrder order(matched);
+    for (const migration::AppliedStep& step : history) {
+      if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
+    }
+    if (dialect == migration::Dialect::kPostgres) {
+      auto live = SYZYGY_TRY(read_live_schema(config.database, config.password_command));
+      before.database = std::move(live.schema);
+      for (const std::string& definition : live.definitions)
+        before.database->add_definition(migration::analyze_statement(dialect, definition).actions.front());
+    }
+  }
+  const auto is_applied = [&](const migration::Migration& one) { return applied.contains(one.up.path); };
+  if (is_applied(migration)) {
+    return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
+                   migration.up.path + ": migration " + migration.id.value +
+                       " is already applied in that database, so the split files would never run there; make the "
+                       "change in a new migration",
+                   {{"file", migration.up.path}});
+  }
+  if (dialect == migration::Dialect::kSqlite) {
+    before.directory = sqlite_before(migrations, migration, before.effects);
+    return before;
+  }
+  for (const migration::Migration* one = migrations.data(); one != &migration; ++one) {
+    const std::vector<migration::Analysis> analyses =
+        migration::replay(dialect, migration::statements_of(dialect, one->up), before.directory, one->schema);
+    if (!before.database || is_applied(*one)) continue;
+    before.is_settled = before.is_settled && leaves_obstacles(analyses);
+    before.database->begin_migration();
+    for (const migration::Analysis& analysis : analyses) before.database->apply(analysis);
+  }
+  if (before.database) before.database->prefer_definitions_of(before.directory);
+  return before;
+}
+
+}  // namespace syzygy::workflow

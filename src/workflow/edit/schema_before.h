@@ -1,0 +1,25 @@
+// schema_before.h - the schema on which a migration runs, for `split`.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "migration/schema/schema.h"
+#include "migration/source/source.h"
+#include "workflow/context.h"
+
+namespace syzygy::workflow {
+
+struct SchemaBefore {
+  migration::Schema directory;                // from the earlier migrations; it determines the stages
+  std::optional<migration::Schema> database;  // from --database, and the earlier migrations that it lacks
+  bool is_settled = true;                     // as for run_split_guards()
+  std::vector<migration::Analysis> effects;   // of the migration itself, for SQLite
+};
+
+// REQUIRES: `migration` is an element of `migrations`. Errors: those of the database; SPLIT_REFUSED if that has applied
+// the migration.
+Result<SchemaBefore> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
+                                   const migration::Migration& migration);
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,75 @@
+#include "workflow/run/take_back.h"
+
+#include "applier/compare.h"
+#include "history/undo_record.h"
+#include "migration/plan/abandon_plan.h"
+#include "migration/plan/single_step.h"
+#include "migration/source/step_identity.h"
+#include "workflow/run/direct.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+Result<migration::MigrationPlan> plan_abandonment(const Config& config, const AbandonOptions& args,
+                                                  Migrations& migrations, const history::Snapshot& snapshot) {
+  const migration::PlanRequest request = plan_request(config);
+  migration::Abandonment abandonment{.id = migration::migration_id(StepId{args.migration}),
+                                     .undos = {},
+                                     .begun = {},
+                                     .ignore_gate = args.ignore_gate || config.local,
+                                     .by_hand = args.by_hand};
+  for (const history::BegunStep& mark : snapshot.begun) {
+    if (!same_id(migration::migration_id(mark.id), abandonment.id)) continue;
+    if (mark.ended.empty() && !args.by_hand) {
+      return failure(ErrorCode::kFailedPrecondition, "STEP_UNFINISHED",
+                     applier::left_unfinished(mark, request.command_flags) + ". Then rerun this command.");
+    }
+    abandonment.begun.push_back(mark.id);
+  }
+  const auto audit = SYZYGY_TRY(migrations.target().audit());
+  abandonment.undos = history::undos_in(audit);
+  return migration::make_abandon_plan(migrations.directory(), history::applied_steps(snapshot), abandonment, request);
+}
+
+Result<migration::MigrationPlan> plan_redo(const Config& config, Migrations& migrations,
+                                           const history::Snapshot& snapshot) {
+  if (!snapshot.backfills.empty()) {
+    return failure(ErrorCode::kFailedPrecondition, "BACKFILL_INCOMPLETE",
+                   "the backfill of migration " + snapshot.backfills.front().step.id.value +
+                       " is incomplete, so nothing was reverted. To see how to complete it, run: " +
+                       migration::suggest(migration::suggested::kMigrate, command_flags(config)));
+  }
+  std::optional<StepId> just_reverted;
+  if (!snapshot.recent.empty() && snapshot.recent.front().direction == Direction::kDown) {
+    just_reverted = snapshot.recent.front().id;
+  }
+  const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
+  const migration::AppliedStep* last = migration::last_applied(applied);
+  const auto then = SYZYGY_TRY(last != nullptr ? migrations.target().local_step(*last) : std::nullopt);
+  auto plan = migration::make_redo_plan(migrations.directory(), applied, then, just_reverted, plan_request(config));
+  if (!plan) plan.error().message = migrations.in_tool_syntax(plan.error().message);
+  if (plan) SYZYGY_TRY(migrations.default_schema().check(*plan));
+  return plan;
+}
+
+}  // namespace
+
+Result<bool> is_coordinated(const Context& context) {
+  const auto target = applier::open_target(context.config.database, target_options(context));
+  const auto allowed = target ? (*target)->refuse_coordinated() : std::unexpected(target.error());
+  if (!allowed && allowed.error().reason != "COORDINATED") return std::unexpected(allowed.error());
+  return !allowed;
+}
+
+Result<Ended> run_abandon(const Context& context, Migrations& migrations, const AbandonOptions& args) {
+  const auto plan = [&](const auto& snapshot) { return plan_abandonment(context.config, args, migrations, snapshot); };
+  return run_direct(context, migrations, {}, plan);
+}
+
+Result<Ended> run_redo(const Context& context, Migrations& migrations) {
+  const auto plan = [&](const auto& snapshot) { return plan_redo(context.config, migrations, snapshot); };
+  return run_direct(context, migrations, {}, plan);
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,26 @@
+#include "workflow/text/row_check_text.h"
+
+#include <fmt/format.h>
+
+#include "base/escaping.h"
+
+namespace syzygy::workflow {
+namespace {
+
+std::string row_verdict(const rows::RowCheck& check) {
+  using enum rows::RowCheck::Outcome;
+  if (check.outcome == kUnknown) return "unknown, because " + check.why;
+  if (check.outcome == kSatisfied) return "no row violates it";
+  if (!check.rows) return "at least one row violates it: " + check.why + ". Correct the rows in an earlier migration";
+  if (check.rows == 1U) return "1 row violates it. Correct it in an earlier migration";
+  return fmt::format("{} rows violate it. Correct them in an earlier migration", *check.rows);
+}
+
+}  // namespace
+
+std::string row_check_text(const rows::RowCheck& check) {
+  return shown(fmt::format("{}:{}: {}: {}", check.file, check.line, check.subject, row_verdict(check))) +
+         (check.query.empty() ? "" : "\n  " + shown(check.query));
+}
+
+}  // namespace syzygy::workflow
