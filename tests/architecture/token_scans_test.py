@@ -17,7 +17,7 @@ EXEMPT = "tests/architecture/token_scans_exempt.txt"
 HEADING = "# Files that still scan SQL tokens themselves (token_scans_test.py). Lines may be removed, but not added."
 READERS = ("src/migration/sql/", "src/migration/source/")
 
-TOKEN_TYPE = re.compile(r"\b(Lexer|Lexeme|LexemeKind|TokenList)\b")
+TOKEN_TYPE = re.compile(r"\b(Lexer|Lexeme|LexemeKind|TokenList|visible_tokens)\b")
 # Comments, raw strings, strings and characters. The ' in 1'000 begins nothing.
 NOT_CODE = re.compile(r"""//[^\n]*|/\*.*?\*/|\bR"(\w*)\(.*?\)\1"|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)'""", re.DOTALL)
 

@@ -3,6 +3,7 @@
 
 #include "capture/recording.h"
 #include "migration/source/formats.h"
+#include "migration/sql/edits.h"
 #include "target.h"
 
 namespace syzygy::fuzz {
@@ -34,7 +35,7 @@ SYZYGY_FUZZ_TARGET(capture_statements) {
   const capture::Tool tool{.history = {"", "v", "id"}, .ignore = {"l"}};
   capture::Transcript run;
   for (const migration::Line& line : migration::lines_of(input)) run.statements.push_back({std::string(line.text)});
-  require(capture::with_literals(input, {}) == input, "only parameters are replaced", input);
+  require(migration::with_literals(input, {}) == input, "only parameters are replaced", input);
   const bool has_code = capture::has_condition(input) || !capture::outside_input_of(input).empty();
   require(!has_code || !capture::squeezed_code(input).empty(), "a comment is no evidence of a program", input);
   const auto recording = capture::cut_transcript(run, {}, true, tool, {{"pg_class"}, {{"set_config", true}}});

@@ -2,11 +2,11 @@
 #include <array>
 #include <string>
 
+#include "migration/sql/conflict_target.h"
+#include "migration/sql/row_copies.h"
 #include "target.h"
-#include "verify/conflict_target.h"
 #include "verify/plan_facts.h"
 #include "verify/repair.h"
-#include "verify/row_copies.h"
 
 namespace syzygy::fuzz {
 namespace {
@@ -30,9 +30,9 @@ SYZYGY_FUZZ_TARGET(repair) {
   require(attempts <= verify::kRepairAttemptsMax, "the attempts are limited", input);
   require(form.has_value() == (succeeds_at != 0 && attempts >= succeeds_at), "only the server accepts a statement",
           input);
-  for (const std::string& copy : verify::row_copies_in(input, "t"))
+  for (const std::string& copy : migration::row_copies_in(input, "t"))
     require(copy.contains("(NULL::t)"), "a row copy has the row", input);
-  if (const auto text = verify::with_constants_of_index(input, "CREATE UNIQUE INDEX i ON t (a) WHERE b = 1"))
+  if (const auto text = migration::with_constants_of_index(input, "CREATE UNIQUE INDEX i ON t (a) WHERE b = 1"))
     require(text->size() <= input.size(), "only a parameter is replaced", input);
   if (form) require(attempts == succeeds_at && form->text == last, "the result is what was prepared last", input);
 }

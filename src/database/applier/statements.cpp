@@ -7,7 +7,7 @@
 #include "applier/repeat.h"
 #include "db/quote.h"
 #include "migration/effects/effects.h"
-#include "migration/sql/graph/code.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::applier {
 namespace {
@@ -25,7 +25,7 @@ bool sets(const migration::PlannedStep& step, std::size_t index, std::initialize
 
 bool begins_with(const migration::PlannedStep& step, std::size_t index, std::string_view word) {
   return index < step.statements.size() &&
-         migration::graph::begins_with(migration::Dialect::kPostgres, step.statements[index].text, {word});
+         migration::begins_with(migration::Dialect::kPostgres, step.statements[index].text, {word});
 }
 
 }  // namespace

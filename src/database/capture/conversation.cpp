@@ -5,7 +5,7 @@
 
 #include "base/name.h"
 #include "db/quote.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::capture {
@@ -395,16 +395,12 @@ bool Conversation::record(Sent statement) {
 // ROLLBACK TO has the tag of ROLLBACK, and so has the COMMIT of a failed transaction.
 void Conversation::follow_savepoint(std::string_view tag, std::string_view sql) {
   if (tag != "SAVEPOINT" && tag != "RELEASE" && tag != "ROLLBACK") return;
-  migration::Lexer lexer(migration::Dialect::kPostgres, sql);
-  bool has_to = false;
-  std::string name;
-  while (const auto token = lexer.next_visible()) {
-    has_to = has_to || token->is("TO");
-    name = migration::name_of(migration::Dialect::kPostgres, *token);
-  }
+  const std::vector<std::string> names = migration::names_in(migration::Dialect::kPostgres, sql);
+  const std::string name = names.empty() ? "" : names.back();
   if (tag == "SAVEPOINT") {
     savepoints_.emplace_back(name, uncommitted_.size());
-  } else if (tag == "ROLLBACK" && !has_to) {
+  } else if (tag == "ROLLBACK" &&
+             migration::find_keyword(migration::Dialect::kPostgres, sql, "TO") == std::string_view::npos) {
     roll_back_to(0);
     begin_transaction();
   } else {

@@ -1,14 +1,13 @@
 #include "capture/meaning.h"
 
 #include <algorithm>
-#include <charconv>
 #include <initializer_list>
 #include <utility>
 
 #include "base/name.h"
 #include "base/text.h"
 #include "migration/source/formats.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
 
@@ -244,36 +243,9 @@ Meaning meaning_of(const Sent& statement, const Tool& tool, const SystemCatalog&
   if (parsed && parsed->root().empty()) return {Role::kRead};
   if (parsed) return read_parsed(statement, parsed->root(), tool, catalog);
   // The syntax is newer than the parser, or the statement is too large for it.
-  const migration::Lexeme first =
-      migration::Lexer(migration::Dialect::kPostgres, statement.sql).next_visible().value_or(migration::Lexeme{});
-  const bool is_plain = !statement.returns_rows && (first.is("CREATE") || first.is("ALTER") || first.is("INSERT"));
+  const bool is_plain = !statement.returns_rows &&
+                        has_keyword_at(migration::Dialect::kPostgres, statement.sql, 0, {"CREATE", "ALTER", "INSERT"});
   return {Role::kSchema, is_plain ? "" : "Syzygy cannot analyse one of its statements", true};
-}
-
-std::string shape_of(std::string_view sql) {
-  std::string shape;
-  migration::Lexer lexer(migration::Dialect::kPostgres, sql);
-  while (const auto token = lexer.next_visible()) {
-    const bool constant =
-        token->kind == migration::LexemeKind::kString || token->kind == migration::LexemeKind::kNumber;
-    shape.append(constant ? "?" : token->text).append(" ");
-  }
-  return shape;
-}
-
-std::string with_literals(std::string_view sql, const std::vector<std::string>& literals) {
-  std::string text;
-  std::size_t copied = 0;
-  migration::Lexer lexer(migration::Dialect::kPostgres, sql);
-  while (const auto token = lexer.next_visible()) {
-    if (token->text != "$") continue;
-    std::size_t number = 0;
-    const char* end = std::from_chars(sql.data() + token->end(), sql.data() + sql.size(), number).ptr;
-    if (number == 0 || number > literals.size()) continue;
-    text.append(sql.substr(copied, token->offset - copied)).append(literals[number - 1]);
-    copied = static_cast<std::size_t>(end - sql.data());
-  }
-  return text.append(sql.substr(copied));
 }
 
 }  // namespace syzygy::capture

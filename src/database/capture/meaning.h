@@ -43,10 +43,4 @@ struct Meaning {
 
 Meaning meaning_of(const Sent& statement, const Tool& tool, const SystemCatalog& catalog);
 
-// The statement without its constants, comments and layout.
-std::string shape_of(std::string_view sql);
-
-// Replaces $1, $2, ... with the literals.
-std::string with_literals(std::string_view sql, const std::vector<std::string>& literals);
-
 }  // namespace syzygy::capture

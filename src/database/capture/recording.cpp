@@ -12,6 +12,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/sha256.h"
+#include "migration/sql/edits.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::capture {
@@ -259,7 +260,7 @@ std::string short_digest(const Texts& texts) {
 
 std::string digest_of_shapes(const RecordedMigration& migration) {
   std::set<std::string> shapes;
-  for (const std::string& sql : changes_of(migration)) shapes.insert(shape_of(sql));
+  for (const std::string& sql : changes_of(migration)) shapes.insert(migration::without_constants(sql));
   return short_digest(shapes);
 }
 
@@ -301,7 +302,7 @@ RowCountFilter misreport_row_counts(WrongCount wrong, const Tool& tool, const Sy
       by_shape.clear();
     }
     if (!meaning.count_varies || spared.contains(position)) return count;
-    std::set<std::string>& alike = by_shape[shape_of(sent.sql)];
+    std::set<std::string>& alike = by_shape[migration::without_constants(sent.sql)];
     if (alike.size() == kAlteredAlikeMax || !alike.insert(sent.sql).second) return count;
     // The numbers differ, for a program that compares two counts.
     const std::uint64_t few = wrong == WrongCount::kOne ? 1 : 0;

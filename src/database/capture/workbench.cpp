@@ -10,6 +10,7 @@
 #include "db/pacing.h"
 #include "db/quote.h"
 #include "history/captured_table.h"
+#include "migration/sql/edits.h"
 #include "scratch/server_guard.h"
 
 namespace syzygy::capture {
@@ -165,7 +166,7 @@ void Workbench::render_parameters(Sent& statement) {
     }
     literals.push_back((parameter.value ? db::quoted_literal(value) : "NULL") + cast);
   }
-  if (!literals.empty()) statement.sql = with_literals(statement.sql, literals);
+  if (!literals.empty()) statement.sql = migration::with_literals(statement.sql, literals);
 }
 
 Result<std::vector<migration::ToolRecord>> Workbench::history_rows() {

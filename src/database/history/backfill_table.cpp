@@ -6,7 +6,7 @@
 #include "db/backfilling.h"
 #include "db/quote.h"
 #include "history/ledger.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::history {
 namespace {
@@ -62,8 +62,7 @@ BackfillRecord backfill_from(const db::Row& row) {
   record.table = text();
   record.statement = text();
   record.settings = text();
-  const migration::TokenList key(migration::Dialect::kPostgres, text());
-  for (std::size_t i = 0; i < key.size(); i += 2) record.key.push_back(key.name(i));
+  record.key = migration::names_in(migration::Dialect::kPostgres, text());
   record.last_key = text();
   record.position = text();
   record.done = number();

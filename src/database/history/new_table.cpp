@@ -8,7 +8,7 @@
 
 #include "base/step_order.h"
 #include "history/foreign/tool.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::history {
 namespace {
@@ -86,25 +86,6 @@ constexpr std::array kTableDefinitions = {
                     "id serial primary key, hash text not null, created_at bigint",
                     "id serial primary key, hash text not null, created_at numeric", "", "drizzle"},
 };
-
-// Whether the text has CREATE `kind` [IF NOT EXISTS] [SCHEMA.]`name`.
-bool creates_object(migration::Dialect dialect, std::string_view text, std::string_view kind, std::string_view name) {
-  if (name.empty() || !text.contains(name)) return false;
-  migration::Lexer lexer(dialect, text);
-  while (auto token = lexer.next_visible()) {
-    if (!token->is("CREATE")) continue;
-    token = lexer.next_visible();
-    if (!token || !token->is(kind)) continue;
-    while ((token = lexer.next_visible()) && token->kind != migration::LexemeKind::kOpen &&
-           token->kind != migration::LexemeKind::kSemicolon) {
-      const bool is_name =
-          token->kind == migration::LexemeKind::kWord || token->kind == migration::LexemeKind::kQuotedName;
-      if (is_name && migration::name_of(dialect, *token) == name) return true;
-      if (token->is("AS")) break;
-    }
-  }
-  return false;
-}
 
 bool needs_int8(const std::vector<migration::Migration>& directory) {
   return compare_ids(directory.back().id.value, std::to_string(std::numeric_limits<std::int32_t>::max())) > 0;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "schema/sqlite_text.h"
 
 namespace syzygy::schema {
@@ -24,14 +24,14 @@ ReadRows rows_from(db::Connection& connection) {
 }
 
 void remove_tool_table(Description& description, const std::string& table) {
-  const auto first = migration::Lexer(description.dialect, table).next_visible();
-  if (!first) return;
+  const std::vector<std::string> names = migration::names_in(description.dialect, table);
+  if (names.empty()) return;
   if (description.dialect == migration::Dialect::kSqlite) {
-    description.objects.erase({"table", sqlite_name(migration::name_of(description.dialect, *first))});
+    description.objects.erase({"table", sqlite_name(names.front())});
     return;
   }
   description.objects.erase({"table", table});
-  const std::string schema(first->text);
+  const std::string schema(migration::first_token(description.dialect, table));
   const auto is_inside = [prefix = schema + "."](const auto& entry) { return entry.first.name.starts_with(prefix); };
   if (schema != "public" && std::ranges::none_of(description.objects, is_inside)) {
     description.objects.erase({"schema", schema});

@@ -7,7 +7,7 @@
 
 #include "db/driver.h"
 #include "db/quote.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "schema/catalog.h"
 #include "scratch/migrator.h"
 #include "scratch/temporary_directory.h"
@@ -145,9 +145,9 @@ class SqliteReplay final : public Replay {
   // ATTACH and VACUUM INTO are the statements that can write to another file.
   Result<void> run_statement(const migration::PlannedStep& step, std::size_t index) {
     const std::string& text = step.statements[index].text;
-    const auto first = migration::Lexer(migration::Dialect::kSqlite, text).next_visible().value_or(migration::Lexeme{});
-    if (first.is("ATTACH")) return skipped_statement(step, index, "it would open another database");
-    if (first.is("VACUUM")) return {};
+    constexpr auto kSqlite = migration::Dialect::kSqlite;
+    if (begins_with(kSqlite, text, {"ATTACH"})) return skipped_statement(step, index, "it would open another database");
+    if (begins_with(kSqlite, text, {"VACUUM"})) return {};
     if (auto done = database_->run(text, run_); !done) return scratch::migration_failure(step, index, done.error());
     return {};
   }

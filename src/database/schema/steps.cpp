@@ -11,17 +11,6 @@
 namespace syzygy::schema {
 namespace {
 
-migration::PlanRequest for_both_stages(const migration::PlanRequest& request) {
-  migration::PlanRequest asked;
-  asked.target = request.target;
-  asked.dialect = request.dialect;
-  asked.allow_out_of_order = true;  // whether that is allowed is for `migrate` to decide
-  asked.stages = request.stages;
-  asked.quit = request.quit;
-  asked.command_flags = request.command_flags;
-  return asked;
-}
-
 // "R__views@" of "R__views@5d41402abc4b"; empty for a numbered migration.
 std::string repeatable_name(const StepId& id) {
   return migration::has_number(id) ? "" : id.value.substr(0, id.value.rfind('@') + 1);

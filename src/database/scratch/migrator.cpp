@@ -8,8 +8,9 @@
 
 #include "db/quote.h"
 #include "migration/rewrite/backfill.h"
+#include "migration/sql/edits.h"
 #include "migration/sql/generated/validation.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
 #include "scratch/isolation.h"
@@ -22,21 +23,17 @@ constexpr const char* kReachesOutside = "it would affect the scratch server outs
 constexpr const char* kCommitsItself = "it commits its own transactions, so it runs only without --scratch";
 constexpr std::string_view kNeedsOwnTransaction = "25001";  // a SQLSTATE
 
-bool is_one_of(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
+bool has_word(std::string_view text, std::size_t position, std::initializer_list<std::string_view> words) {
+  return has_keyword_at(migration::Dialect::kPostgres, text, position, words);
 }
 
 bool controls_transaction(std::string_view text) {
-  migration::Lexer lexer(migration::Dialect::kPostgres, text);
-  const migration::Lexeme first = lexer.next_visible().value_or(migration::Lexeme{});
-  return is_one_of(first, {"BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "SAVEPOINT", "RELEASE"});
+  return has_word(text, 0, {"BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "SAVEPOINT", "RELEASE"});
 }
 
 // CREATE INDEX CONCURRENTLY and its like, which change only their own table. A DO block may contain more.
 bool is_concurrent(std::string_view text, const migration::Analysis& analysis) {
-  const migration::Lexeme first =
-      migration::Lexer(migration::Dialect::kPostgres, text).next_visible().value_or(migration::Lexeme{});
-  return is_one_of(first, {"CREATE", "DROP", "ALTER"}) &&
+  return has_word(text, 0, {"CREATE", "DROP", "ALTER"}) &&
          std::ranges::any_of(analysis.actions, &migration::Action::concurrently);
 }
 
@@ -47,16 +44,13 @@ bool is_generated_block(std::string_view text) {
 
 // What the guards cannot stop (COPY to a file), cannot run in a transaction, or names what only production has.
 bool is_about_the_server(std::string_view text) {
-  migration::Lexer lexer(migration::Dialect::kPostgres, text);
-  const migration::Lexeme first = lexer.next_visible().value_or(migration::Lexeme{});
-  const migration::Lexeme second = lexer.next_visible().value_or(migration::Lexeme{});
-  const migration::Lexeme third = lexer.next_visible().value_or(migration::Lexeme{});
-  if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
-    return is_one_of(second, {"DATABASE", "TABLESPACE", "SUBSCRIPTION", "SYSTEM"}) ||
-           (second.is("USER") && third.is("MAPPING"));
+  if (has_word(text, 0, {"CREATE", "ALTER", "DROP"})) {
+    return has_word(text, 1, {"DATABASE", "TABLESPACE", "SUBSCRIPTION", "SYSTEM"}) ||
+           (has_word(text, 1, {"USER"}) && has_word(text, 2, {"MAPPING"}));
   }
-  if (first.is("COPY") || (first.is("PREPARE") && second.is("TRANSACTION"))) return true;
-  return is_one_of(first, {"COMMIT", "ROLLBACK"}) && second.is("PREPARED");
+  if (has_word(text, 0, {"COPY"}) || (has_word(text, 0, {"PREPARE"}) && has_word(text, 1, {"TRANSACTION"})))
+    return true;
+  return has_word(text, 0, {"COMMIT", "ROLLBACK"}) && has_word(text, 1, {"PREPARED"});
 }
 
 // Such a function is missing if an administrator, rather than a migration, has installed its extension.
@@ -68,23 +62,10 @@ bool is_isolated(const db::SqlError& error, std::string_view text) {
 
 // Of a statement that was skipped. A GRANT, REVOKE or COMMENT is skipped only if its object is shared.
 bool may_change_schema(std::string_view text) {
-  migration::Lexer lexer(migration::Dialect::kPostgres, text);
-  const migration::Lexeme first = lexer.next_visible().value_or(migration::Lexeme{});
-  const migration::Lexeme second = lexer.next_visible().value_or(migration::Lexeme{});
-  if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
-    return !is_one_of(second, {"DATABASE", "GROUP", "ROLE", "SUBSCRIPTION", "SYSTEM", "TABLESPACE", "USER"});
+  if (has_word(text, 0, {"CREATE", "ALTER", "DROP"})) {
+    return !has_word(text, 1, {"DATABASE", "GROUP", "ROLE", "SUBSCRIPTION", "SYSTEM", "TABLESPACE", "USER"});
   }
-  return !is_one_of(first, {"COMMENT", "COPY", "GRANT", "REFRESH", "REVOKE", "SECURITY"});
-}
-
-// REQUIRES: it is a CREATE TABLE ... AS or a CREATE MATERIALIZED VIEW.
-std::string with_no_data(const std::string& text) {
-  migration::Lexer lexer(migration::Dialect::kPostgres, text);
-  migration::Lexeme previous;
-  migration::Lexeme last;
-  while (const auto token = lexer.next_visible()) previous = std::exchange(last, *token);
-  const bool with_data = previous.is("WITH") && last.is("DATA");
-  return text.substr(0, with_data ? previous.offset : last.end()) + " WITH NO DATA";
+  return !has_word(text, 0, {"COMMENT", "COPY", "GRANT", "REFRESH", "REVOKE", "SECURITY"});
 }
 
 void add_roles(std::span<const migration::Action> actions, std::set<std::string>& named,
@@ -114,19 +95,6 @@ std::set<std::string> roles_needed_by(std::string_view text, const migration::An
   }
   std::erase_if(named, [&](const std::string& role) { return created.contains(role); });
   return named;
-}
-
-std::string in_default_tablespace(std::string_view text) {
-  std::string changed;
-  std::size_t copied = 0;
-  migration::Lexer lexer(migration::Dialect::kPostgres, text);
-  while (const auto token = lexer.next_visible()) {
-    const auto name = token->is("TABLESPACE") ? lexer.next_visible() : std::nullopt;
-    if (!name) continue;
-    changed.append(text.substr(copied, name->offset - copied)).append("pg_default");
-    copied = name->end();
-  }
-  return changed.append(text.substr(copied));
 }
 
 // undefined_object; SET reports invalid_parameter_value instead.
@@ -221,7 +189,7 @@ db::Sql<std::string> Migrator::run_statement(const std::string& text, const migr
   if (is_isolated(confined.error(), text)) {
     // Later statements may need the relation. An empty materialized view has lost nothing that a query could notice.
     if (!first.is<migration::op::AsQuery>()) return kReachesOutside;
-    const bool created = run_confined(session, with_no_data(text), stop_).value_or(false);
+    const bool created = run_confined(session, migration::with_no_data(text), stop_).value_or(false);
     return created && first.object.kind == migration::ObjectKind::kMaterializedView ? "" : kReachesOutside;
   }
 
@@ -244,7 +212,7 @@ db::Sql<bool> Migrator::run_with_substitutes(const std::string& text, const migr
   }
   result = run_confined(session, text, stop_);
   if (!lacks_an_object(result)) return result;
-  const std::string moved = in_default_tablespace(text);
+  const std::string moved = migration::in_default_tablespace(text);
   return moved == text ? result : run_confined(session, moved, stop_);
 }
 

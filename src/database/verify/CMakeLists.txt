@@ -1,3 +1,3 @@
 syzygy_library(syzygy_verify
-  checker.cpp conflict_target.cpp findings.cpp observation.cpp plan_facts.cpp repair.cpp row_copies.cpp steps.cpp verify.cpp)
+  checker.cpp findings.cpp observation.cpp plan_facts.cpp repair.cpp steps.cpp verify.cpp)
 target_link_libraries(syzygy_verify PUBLIC syzygy_workload syzygy_scratch syzygy_migration_rules PRIVATE fmt::fmt)

@@ -7,9 +7,9 @@
 
 #include "base/utf8.h"
 #include "db/quote.h"
-#include "migration/sql/lexer.h"
-#include "verify/conflict_target.h"
-#include "verify/row_copies.h"
+#include "migration/sql/conflict_target.h"
+#include "migration/sql/keywords.h"
+#include "migration/sql/row_copies.h"
 
 namespace syzygy::verify {
 namespace {
@@ -60,12 +60,9 @@ constexpr std::string_view kIndexDefinitions =
 
 // Empty for CALL, which has no plan. The arguments do not affect a generic plan.
 std::string explain_command(std::string_view text, std::size_t parameters) {
-  migration::Lexer lexer(migration::Dialect::kPostgres, text);
-  auto token = lexer.next_visible();
-  if (token && token->is("CALL")) return "";
-  while (token && !token->is("INSERT")) token = lexer.next_visible();
-  std::string command =
-      fmt::format("explain (format json, costs off, verbose {}) execute {}", token.has_value(), kStatementName);
+  if (begins_with(migration::Dialect::kPostgres, text, {"CALL"})) return "";
+  const bool inserts = find_keyword(migration::Dialect::kPostgres, text, "INSERT") != std::string_view::npos;
+  std::string command = fmt::format("explain (format json, costs off, verbose {}) execute {}", inserts, kStatementName);
   for (std::size_t i = 0; i < parameters; ++i) command += i == 0 ? "(null" : ",null";
   return parameters == 0 ? command : command + ")";
 }
@@ -120,7 +117,7 @@ std::expected<Checker::Seen, Refusal> Checker::record_text(const std::string& te
 
 std::string Checker::restore_conflict_target(Seen& seen) {
   for (const auto& [name, definition] : indexes()) {
-    const auto text = with_constants_of_index(seen.form.text, definition);
+    const auto text = migration::with_constants_of_index(seen.form.text, definition);
     if (!text) continue;
     if (auto other = record_text(*text); other && !other->refused_with(kNoMatchingIndex)) {
       seen = std::move(*other);
@@ -264,7 +261,7 @@ const RowCopies& Checker::row_copies(const std::pair<std::string, std::string>& 
   const auto [copies, added] = row_copies_.try_emplace(change);
   if (!added) return copies->second;
   for (const db::Row& row : query(kRowTriggers, {change.first, change.second})) {
-    for (const std::string& sql : row_copies_in(row[2], row[1])) {
+    for (const std::string& sql : migration::row_copies_in(row[2], row[1])) {
       const auto refusal = prepare({sql});
       if (!refusal) discard();
       copies->second[sql] =

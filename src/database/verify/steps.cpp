@@ -66,13 +66,7 @@ Result<migration::PlannedStep> read_dump(std::string text, const std::string& pa
 
 Result<Steps> choose_steps(std::vector<migration::Migration> directory, const std::vector<std::string>& applied,
                            std::optional<migration::PlannedStep> dump, const migration::PlanRequest& request) {
-  migration::PlanRequest asked;
-  asked.target = request.target;
-  asked.allow_out_of_order = true;  // whether that is allowed is for `migrate` to decide
-  asked.stages = request.stages;
-  asked.quit = request.quit;
-  asked.command_flags = request.command_flags;
-
+  migration::PlanRequest asked = for_both_stages(request);
   std::vector<migration::AppliedStep> history;
   for (const std::string& id : applied) history.push_back({StepId{id}, "", std::nullopt});
   migration::match_history(directory, history);

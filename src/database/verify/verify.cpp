@@ -8,7 +8,7 @@
 #include <tuple>
 #include <utility>
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "scratch/migrator.h"
 #include "verify/checker.h"
 
@@ -41,9 +41,8 @@ struct Symptom {
 
 std::set<std::string> names_in(const Recorded& recorded) {
   std::set<std::string> names = recorded.before.plan ? recorded.before.plan->tables : std::set<std::string>{};
-  migration::Lexer lexer(migration::Dialect::kPostgres, recorded.form.text);
-  while (const auto token = lexer.next_visible())
-    names.insert(migration::name_of(migration::Dialect::kPostgres, *token));
+  for (std::string& name : migration::names_in(migration::Dialect::kPostgres, recorded.form.text))
+    names.insert(std::move(name));
   return names;
 }
 

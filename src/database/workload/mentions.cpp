@@ -20,7 +20,7 @@ using migration::JsonValue;
 constexpr std::string_view kOwnSchema = "syzygy";
 
 bool is_block(std::string_view statement) {
-  return graph::begins_with(migration::Dialect::kPostgres, statement, {"DO"});
+  return migration::begins_with(migration::Dialect::kPostgres, statement, {"DO"});
 }
 
 bool is_system_name(std::string_view schema, std::string_view name) {
@@ -250,7 +250,7 @@ Mentions mentions_of(std::string_view statement) {
 std::string shape_of(std::string_view statement) {
   if (is_block(statement)) return std::string(statement);
   std::string shape;
-  for (const std::string& name : graph::names_in(migration::Dialect::kPostgres, statement)) {
+  for (const std::string& name : migration::names_in(migration::Dialect::kPostgres, statement)) {
     if (name != "true" && name != "false" && name != "null") shape.append(name).push_back(' ');
   }
   return shape;

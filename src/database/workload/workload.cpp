@@ -12,7 +12,7 @@
 #include "base/name.h"
 #include "base/sha256.h"
 #include "base/text_decoding.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/statements.h"
 #include "workload/scrub.h"
 
@@ -38,10 +38,7 @@ std::unexpected<Error> oversized_workload(std::string_view name) {
 
 // False for EXPLAIN and the like, of which scrub() returns only the query inside.
 bool begins_alike(std::string_view one, std::string_view other) {
-  const auto first = [](std::string_view text) {
-    return migration::Lexer(migration::Dialect::kPostgres, text).next_visible().value_or(migration::Lexeme{}).text;
-  };
-  return first(one) == first(other);
+  return first_token(migration::Dialect::kPostgres, one) == first_token(migration::Dialect::kPostgres, other);
 }
 
 void add_statement(Workload& workload, WorkloadStatement statement) {
@@ -118,12 +115,9 @@ std::set<EntryId> entries_of(const WorkloadStatement& statement, const boost::js
 // It becomes a part of SQL that a superuser is advised to run.
 std::string extension_schema_of(const boost::json::object& file) {
   const std::string schema = text_field(file, "extension_schema").value_or("");
-  const migration::Lexeme name =
-      migration::Lexer(migration::Dialect::kPostgres, schema).next().value_or(migration::Lexeme{});
-  return (name.kind == migration::LexemeKind::kWord || name.kind == migration::LexemeKind::kQuotedName) &&
-                 name.text == schema
-             ? schema
-             : "";
+  const bool is_one_name = first_token(migration::Dialect::kPostgres, schema) == schema &&
+                           !names_in(migration::Dialect::kPostgres, schema).empty();
+  return is_one_name ? schema : "";
 }
 
 // False if the field is neither null nor a list of strings.

@@ -28,12 +28,6 @@ std::unexpected<Error> cannot_abandon(const Migration& migration, const StepId& 
                           {{"id", migration.id.value}, {"file", path}});
 }
 
-std::string as_literal(std::string_view text) {
-  std::string literal = "'";
-  for (const char c : text) literal.append(c == '\'' ? 2 : 1, c);
-  return literal + "'";
-}
-
 std::string run_if(const std::string& query, const std::string& statement) {
   return "DO $syzygy_undo$ BEGIN IF EXISTS (" + query + ") THEN " + statement + "; END IF; END $syzygy_undo$;\n";
 }
@@ -46,7 +40,7 @@ std::string undo_of_failure(const Undo& undo) {
        split_statements(Dialect::kPostgres, undo.sql, "").value_or(std::vector<Statement>{})) {
     if (!statement.text.starts_with(kDropIndex)) continue;
     sql += run_if("SELECT FROM pg_index WHERE NOT indisvalid AND indexrelid = to_regclass(" +
-                      as_literal(statement.text.substr(kDropIndex.size())) + ")",
+                      as_sql_text(statement.text.substr(kDropIndex.size())) + ")",
                   statement.text);
   }
   return sql;
@@ -119,7 +113,7 @@ Result<Script> script_of_undo(Dialect dialect, const std::string& sql, const std
     if (validation) {  // its own failure would count as an unknown outcome
       validations +=
           run_if("SELECT FROM " + validation->table + " WHERE NOT " + validation->check,
-                 "RAISE EXCEPTION 'the change cannot be abandoned yet' USING HINT = " + as_literal(validation->hint));
+                 "RAISE EXCEPTION 'the change cannot be abandoned yet' USING HINT = " + as_sql_text(validation->hint));
     }
     (validation ? validations : changes) += statement.text + ";\n";
   }

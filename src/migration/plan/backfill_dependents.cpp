@@ -151,8 +151,8 @@ class BackfillDependents::Conflicts {
                               ? ours_.routines.contains(object.name)
                               : !action.if_exists && ours_.relations.contains(object.name);
     if (competes) return "it creates another " + legible(describe(object));
-    if (graph::begins_with(dialect_, statement, {"CREATE", "CAST"}) ||
-        graph::begins_with(dialect_, statement, {"CREATE", "OPERATOR"})) {
+    if (begins_with(dialect_, statement, {"CREATE", "CAST"}) ||
+        begins_with(dialect_, statement, {"CREATE", "OPERATOR"})) {
       return "it creates a cast or operator";
     }
     return object.kind == ObjectKind::kTable ? by_new_constraints(statement, action) : "";
@@ -176,9 +176,9 @@ class BackfillDependents::Conflicts {
   // The analysis does not name the object of ALTER SEQUENCE, ALTER EXTENSION and the like.
   [[nodiscard]] std::string by_other_change(std::string_view statement, const Action& action) const {
     if (action.object.kind == ObjectKind::kFunction) return by_object_change(action.object);
-    if (action.object.kind != ObjectKind::kNone || graph::begins_with(dialect_, statement, {"COMMENT"})) return "";
-    return graph::begins_with(dialect_, statement, {"ALTER", "EXTENSION"}) ? "it changes an extension"
-                                                                           : by_shared_object(statement);
+    if (action.object.kind != ObjectKind::kNone || begins_with(dialect_, statement, {"COMMENT"})) return "";
+    return begins_with(dialect_, statement, {"ALTER", "EXTENSION"}) ? "it changes an extension"
+                                                                    : by_shared_object(statement);
   }
 
   [[nodiscard]] std::string by_shared_object(std::string_view statement) const {

@@ -491,7 +491,7 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
     if (dialect != Dialect::kSqlite || i >= statements.size()) continue;
     // SQLite statements are read from tokens, not from a tree, so any word may be a table name.
     const bool alters = analyses[i].actions.front().is<op::AddColumn, op::DropColumn>();
-    for (const std::string& name : graph::names_in(dialect, statements[i].text)) {
+    for (const std::string& name : names_in(dialect, statements[i].text)) {
       const ObjectName word{ObjectKind::kTable, "", name};
       if (alters) {
         tracks.need(kItself, word);

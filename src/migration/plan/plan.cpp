@@ -82,4 +82,15 @@ Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const 
   return result;
 }
 
+PlanRequest for_both_stages(const PlanRequest& request) {
+  PlanRequest asked;
+  asked.target = request.target;
+  asked.dialect = request.dialect;
+  asked.allow_out_of_order = true;  // whether that is allowed is for `migrate` to decide
+  asked.stages = request.stages;
+  asked.quit = request.quit;
+  asked.command_flags = request.command_flags;
+  return asked;
+}
+
 }  // namespace syzygy::migration

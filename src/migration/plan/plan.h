@@ -117,4 +117,7 @@ bool may_wait_for_backfill(const std::vector<Migration>& migrations, const std::
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                 const PlanRequest& request);
 
+// For a replay: every pending migration, in any order. Keeps the target, dialect, stages, flags and `quit`.
+PlanRequest for_both_stages(const PlanRequest& request);
+
 }  // namespace syzygy::migration

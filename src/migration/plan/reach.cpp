@@ -37,7 +37,7 @@ class ReachFinder {
   explicit ReachFinder(const DependencyGraph& definitions) : graph_(definitions), dialect_(definitions.dialect) {}
 
   Reach find(std::string_view statement) && {
-    const bool is_block = graph::begins_with(dialect_, statement, {"DO"});
+    const bool is_block = begins_with(dialect_, statement, {"DO"});
     read_code(is_block ? graph::strings_in(dialect_, statement) : std::string(statement), {}, false);
     for (std::size_t known = 0; known != size();) {
       known = size();
@@ -76,7 +76,7 @@ class ReachFinder {
   }
 
   void add_objects(std::string_view code) {
-    for (std::string& name : graph::names_in(dialect_, code)) reach_.objects.insert(std::move(name));
+    for (std::string& name : names_in(dialect_, code)) reach_.objects.insert(std::move(name));
   }
 
   // Returns the words of the code.
@@ -185,7 +185,7 @@ class ReachFinder {
 
   [[nodiscard]] bool has_assigned_input(const Definition& column) const {
     const auto is_assigned = [this](const std::string& name) { return reach_.assigned.contains(name); };
-    return std::ranges::any_of(graph::names_in(dialect_, column.text), is_assigned) ||
+    return std::ranges::any_of(names_in(dialect_, column.text), is_assigned) ||
            intersects(references_with(dialect_, "", column).words, reach_.assigned);
   }
 

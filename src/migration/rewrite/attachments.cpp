@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
 #include "migration/sql/split_output.h"
@@ -48,19 +48,6 @@ bool may_drop_anything(const std::string& statement, const Analysis& analysis) {
 bool calls_nextval(const JsonValue& expression) {
   const JsonValue& name = postgres::list(postgres::child(expression, "FuncCall"), "funcname");
   return !name.empty() && postgres::view_of(name.back()) == "nextval";
-}
-
-// Whether the body of a CREATE FUNCTION has NEW.field or OLD.field.
-bool uses_row_field(std::string_view code, const std::string& field, bool in_body = false) {
-  Lexer lexer(Dialect::kPostgres, code);
-  Lexeme row;
-  Lexeme dot;
-  while (const auto token = lexer.next_visible()) {
-    if ((row.is("NEW") || row.is("OLD")) && dot.text == "." && spells(Dialect::kPostgres, *token, field)) return true;
-    if (!in_body && uses_row_field(string_value(*token).value_or(""), field, true)) return true;
-    row = std::exchange(dot, *token);
-  }
-  return false;
 }
 
 ColumnUser statistics_object(const JsonValue& node, const Analysis& analysis, const Schema& schema) {

@@ -8,7 +8,7 @@
 #include "migration/rewrite/conversion.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/source/formats.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 
@@ -69,12 +69,10 @@ std::string Bridge::marked_default(std::string_view value, std::string_view of_t
 
 // A partition that was attached later may lack the marked default.
 std::string Bridge::was_omitted(std::string_view marked_column) const {
-  const std::string name =
-      name_of(Dialect::kPostgres, Lexer(Dialect::kPostgres, marked_column).next_visible().value_or(Lexeme{}));
   return fmt::format(
       "({0} IS NOT DISTINCT FROM 'omitted' OR NEW.{1} IS NOT DISTINCT FROM NULL\n"
       "        AND NOT (SELECT atthasdef FROM pg_attribute WHERE attrelid = TG_RELID AND attname = {2}))",
-      read_signal(), marked_column, as_sql_text(name));
+      read_signal(), marked_column, as_sql_text(names_in(Dialect::kPostgres, marked_column).at(0)));
 }
 
 std::string Bridge::read_signal() const { return "current_setting('" + signal + "', true)"; }

@@ -2,17 +2,46 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/sha256.h"
+#include "base/text.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rewrite/positional_use.h"
+#include "migration/source/formats.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
 
 std::string trigger_list(const std::vector<std::string>& names) {
   return fmt::format("{} {}", names.size() == 1 ? "trigger" : "triggers", fmt::join(names, ", "));
+}
+
+// A routine of `schema` that the change would break; empty if there is none. `own` holds the statements of the current
+// migration so far.
+std::string positional_routine(const LayoutChange& change, const Schema& schema, std::span<const Migration> earlier,
+                               std::span<const Statement> own) {
+  std::set<std::string> defined;  // only the last definition of a routine counts
+  const auto find_among = [&](std::span<const Statement> statements) {
+    for (const Statement& statement : statements | std::views::reverse) {
+      if (!begins_with(Dialect::kPostgres, statement.text, {"CREATE"})) continue;
+      const Action made = analyze_statement(Dialect::kPostgres, statement.text).actions.back();
+      if (made.object.kind != ObjectKind::kFunction || schema.was_dropped(made.object)) continue;
+      if (defined.insert(key_of(made.object) + signature_of(made)).second && uses_by_position(statement.text, change)) {
+        return made.object.name;
+      }
+    }
+    return std::string();
+  };
+  std::string found = find_among(own);
+  for (const Migration& migration : earlier | std::views::reverse) {
+    if (!found.empty()) break;
+    const std::string text = to_lower(migration.up.text);
+    if (!text.contains("function") && !text.contains("procedure")) continue;
+    if (const auto statements = statements_of(Dialect::kPostgres, migration.up)) found = find_among(*statements);
+  }
+  return found;
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/schema/types.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -95,12 +95,7 @@ Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
   if (std::ranges::none_of(parts_of(action), scans) || !std::ranges::all_of(parts_of(action), its_own))
     return std::nullopt;
   // Separate statements would lose IF EXISTS, IF NOT EXISTS and index options.
-  Lexer lexer(Dialect::kPostgres, statement_);
-  Lexeme before;
-  while (const auto token = lexer.next_visible()) {
-    if (token->is("EXISTS") || (before.is("WITH") && token->kind == LexemeKind::kOpen)) return std::nullopt;
-    before = *token;
-  }
+  if (has_conditions_or_options(statement_)) return std::nullopt;
   ColumnChange change;
   change.drop_constraints = true;
   const auto added = change_added_column(statement_, action.position, change);

@@ -399,15 +399,6 @@ bool is_expression(std::string_view text) {
   return tree != nullptr && target_of(*tree) != nullptr;
 }
 
-std::string as_sql_text(std::string_view text) {
-  std::string literal = text.contains('\\') ? "E'" : "'";
-  for (const char c : text) {
-    literal.push_back(c);
-    if (c == '\'' || c == '\\') literal.push_back(c);
-  }
-  return literal + "'";
-}
-
 std::string made_name(const std::vector<std::string_view>& words) {
   std::string name;
   for (const std::string_view word : words) append_item(name, "_", word);

@@ -79,8 +79,6 @@ std::optional<Apart> concurrently(std::string_view statement, std::size_t positi
 // Whether the text is exactly one expression.
 bool is_expression(std::string_view text);
 
-std::string as_sql_text(std::string_view text);  // as a string literal
-
 // A generated name, truncated to PostgreSQL's limit: {"users", "email", "key"} -> "users_email_key".
 std::string made_name(const std::vector<std::string_view>& words);
 

@@ -9,7 +9,7 @@
 
 #include "base/join.h"
 #include "migration/schema/replay.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/edits.h"
 
 namespace syzygy::migration {
 namespace {
@@ -46,25 +46,6 @@ Labels labels_where(const Labels& labels, const Labels& others, bool shared) {
 }
 
 std::string as_literals(const Labels& labels) { return join_text(labels, ", ", as_sql_text); }
-
-// The expression with another type in its casts to `from`.
-std::string with_type_name(std::string_view expression, const std::string& from, const std::string& to) {
-  std::string text;
-  std::size_t copied = 0;
-  bool in_type = false;
-  Lexer lexer(Dialect::kPostgres, expression);
-  for (auto token = lexer.next_visible(); token;) {
-    const auto next = lexer.next_visible();
-    const bool is_schema = next && next->text == ".";
-    if (in_type && !is_schema && token->kind != LexemeKind::kSymbol && name_of(Dialect::kPostgres, *token) == from) {
-      text.append(expression.substr(copied, token->offset - copied)).append(sql_name(to));
-      copied = token->end();
-    }
-    in_type = token->text == ":" || token->is("AS") || (in_type && (is_schema || token->text == "."));
-    token = next;
-  }
-  return text.append(expression.substr(copied));
-}
 
 // Recognises the statements that replace one type.
 class EnumReader {

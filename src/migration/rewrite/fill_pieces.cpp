@@ -9,8 +9,8 @@
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/stale_fill.h"
+#include "migration/sql/edits.h"
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/lexer.h"
 #include "migration/sql/own_conditions.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
@@ -50,17 +50,7 @@ std::optional<std::string> only_where_null(const std::string& statement, const s
     missing.push_back(sql_name(table) + "." + sql_name(column) + " IS NULL");
   }
   if (missing.empty()) return statement;
-  const std::string restriction = fmt::format("{}", fmt::join(missing, " AND "));
-  Lexer lexer(Dialect::kPostgres, statement);
-  int depth = 0;
-  while (const auto token = lexer.next_visible()) {
-    if (token->kind == LexemeKind::kOpen) ++depth;
-    if (token->kind == LexemeKind::kClose) --depth;
-    if (depth != 0 || !token->is("WHERE")) continue;
-    const std::size_t condition = lexer.next_visible().value_or(*token).offset;
-    return statement.substr(0, condition) + restriction + " AND (" + statement.substr(condition) + ")";
-  }
-  return statement + " WHERE " + restriction;
+  return with_restriction(statement, fmt::format("{}", fmt::join(missing, " AND ")));
 }
 
 // Whether the rows that exist get the default without a backfill.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/join.h"
+#include "base/text.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/sql/split_output.h"
 
@@ -190,6 +191,34 @@ std::string dependents_query(const Preconditions& preconditions, const std::stri
   if (!preconditions.recreated_views.empty())
     query += fmt::format(fmt::runtime(kExceptViews), fmt::arg("names", text_array(preconditions.recreated_views)));
   return query + (preconditions.moves_sequence ? kExceptSequence : "");
+}
+
+// Matches the name in a regular expression of PostgreSQL, whatever characters it has.
+std::string name_pattern(const std::string& name) {
+  std::string pattern;
+  for (const char c : to_lower(name)) {
+    const bool plain = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || (c & 0x80) != 0;
+    pattern += plain ? std::string(1, c) : ".{1,2}";
+  }
+  return pattern;
+}
+
+// Describes each routine that the change would break, by the rules of uses_by_position().
+std::string positional_routines_query(const LayoutChange& change, const std::string& table_sql) {
+  const std::string name = name_pattern(change.table);
+  const std::string table = "([^ ]+[.])?\"?" + name + "\"?";
+  const std::string list = "(select|distinct|values ?[(]|,) ?([[:alnum:]_\"]+[.])?[*]";
+  std::string copies = fmt::format("([[:<:]](insert|union)[[:>:]][^;]*{0}|{0}[^;]* union )", list);
+  if (change.moves) copies += "|[*] into (strict )?[^ ,]+ ?,|insert into " + table + " (values|select)";
+  return fmt::format(
+      R"(SELECT format('function %I uses the table''s columns by position; name the columns in its body', proname)
+      FROM pg_proc, regexp_replace(lower(prosrc), '([[:space:]]|--[^[:cntrl:]]*|exists *[(][[:space:]]*select *[*])+', ' ', 'g') AS body
+      WHERE pronamespace::regnamespace::text NOT IN ('pg_catalog', 'information_schema', 'syzygy') AND proname !~ '^syzygy_'
+        AND body ~ {0} AND (body ~ {1}
+          OR (prorettype = 'record'::regtype AND body ~ {2})
+          OR (prorettype = (SELECT reltype FROM pg_class WHERE oid = {3}::regclass) AND body ~ '^[^*]*select[^*]*$')))",
+      as_sql_text("(^|[^[:alnum:]_'])" + name + "($|[^[:alnum:]_])"), as_sql_text(copies),
+      as_sql_text(list + " from " + table + "($|[ ;)])"), as_sql_text(table_sql));
 }
 
 }  // namespace

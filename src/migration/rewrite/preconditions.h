@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "migration/rewrite/conversion.h"
-#include "migration/rewrite/positional_use.h"
 #include "migration/schema/schema.h"
+#include "migration/sql/positional_use.h"
 
 namespace syzygy::migration {
 

@@ -3,46 +3,10 @@
 #include "base/name.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/clause_text.h"
 #include "migration/sql/sqlite_replay.h"
 
 namespace syzygy::migration {
-namespace {
-
-// A number, string or boolean: the defaults that ADD COLUMN accepts on a non-empty table.
-bool is_literal(std::string_view expression) {
-  Lexer lexer(Dialect::kSqlite, expression);
-  auto token = lexer.next_visible();
-  int open = 0;
-  for (; token && token->kind == LexemeKind::kOpen; token = lexer.next_visible()) ++open;
-  if (token && (token->text == "-" || token->text == "+")) token = lexer.next_visible();
-  const bool value = token && (token->kind == LexemeKind::kNumber || token->kind == LexemeKind::kString ||
-                               token->is("TRUE") || token->is("FALSE"));
-  if (!value) return false;
-  while ((token = lexer.next_visible())) {
-    if (token->kind != LexemeKind::kClose || open-- == 0) return false;
-  }
-  return open == 0;
-}
-
-// The DEFAULT expression of an ADD COLUMN; empty if there is none.
-std::string default_in(std::string_view statement) {
-  Lexer lexer(Dialect::kSqlite, statement);
-  auto token = lexer.next_visible();
-  while (token && !token->is("DEFAULT")) token = lexer.next_visible();
-  if (token) token = lexer.next_visible();
-  if (!token) return {};
-  const std::size_t begin = token->offset;
-  if (token->text == "-" || token->text == "+") token = lexer.next_visible();
-  for (int depth = 0; token; token = lexer.next_visible()) {
-    if (token->kind == LexemeKind::kOpen) ++depth;
-    if (token->kind == LexemeKind::kClose) --depth;
-    if (depth == 0) return std::string(statement.substr(begin, token->end() - begin));
-  }
-  return {};
-}
-
-}  // namespace
 
 Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const ClassifiedAction& classified) {
   if (classified.use != Use::kInUse) return std::nullopt;
@@ -82,11 +46,11 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
     }
     expression = *given;
   } else if (added.fills_itself && !added.generated) {
-    expression = default_in(statement_);
+    expression = sqlite_default_in(statement_);
   } else {
     return std::nullopt;
   }
-  if (!is_literal(expression)) {
+  if (!is_sqlite_literal(expression)) {
     return refuse("SPLIT_REFUSED", "adds " + described(action) + " with the default " + printable(expression) +
                                        ", but SQLite accepts only a constant default when adding a column to a "
                                        "non-empty table. Recipe: ADD COLUMN " +

@@ -3,7 +3,7 @@
 #include "base/utf8.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -20,10 +20,7 @@ void check_identifier_too_long(const Action& action, const Subject& subject, Rep
   constexpr std::size_t kLongestCharacter = 4;
   const std::string_view name = given_name(action);  // already truncated by the parser
   if (name.size() + kLongestCharacter <= kNameBytesMax) return;
-  Lexer lexer(subject.dialect, subject.statement().text);
-  while (const auto token = lexer.next_visible()) {
-    if (token->kind != LexemeKind::kWord && token->kind != LexemeKind::kQuotedName) continue;
-    const std::string written = name_of(subject.dialect, *token);
+  for (const std::string& written : names_in(subject.dialect, subject.statement().text)) {
     if (written.size() <= kNameBytesMax || whole_characters(written, kNameBytesMax) != name) continue;
     report.add("the name " + written + " has " + std::to_string(written.size()) +
                " bytes, and the server truncates it to 63: " + std::string(name));

@@ -4,8 +4,8 @@
 
 #include "migration/schema/names.h"
 #include "migration/sql/batched_statement.h"
+#include "migration/sql/edits.h"
 #include "migration/sql/keywords.h"
-#include "migration/sql/lexer.h"
 
 namespace syzygy::migration {
 
@@ -39,16 +39,7 @@ std::string as_backfill(const Subject& subject) {
 }
 
 std::string concurrently_text(const Subject& subject) {
-  std::string text = subject.statement().text;
-  Lexer lexer(subject.dialect, subject.statement().text);
-  while (const auto token = lexer.next_visible()) {
-    if (!token->is("INDEX")) continue;
-    const auto next = [&] { return lexer.next_visible().value_or(Lexeme{}); };
-    const std::size_t end = next().is("IF") && next().is("NOT") ? next().end() : token->end();
-    text.replace(token->end(), end - token->end(), " CONCURRENTLY");
-    break;
-  }
-  return text + ";";
+  return with_concurrently(subject.dialect, subject.statement().text) + ";";
 }
 
 std::string not_valid_text(const Action& action, const Subject& subject, std::string_view name) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include "migration/rules/messages.h"
-#include "migration/sql/lexer.h"
 
 namespace syzygy::migration {
 

@@ -4,7 +4,7 @@
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/references.h"
 
 namespace syzygy::migration {
@@ -13,13 +13,10 @@ namespace {
 // Whether the migration defines a trigger function that sets the column.
 bool is_kept_current(const ObjectName& table, const std::string& column, const Subject& subject) {
   return subject.any_nearby([&](const Action& action, const Statement& statement) {
-    if (!is_trigger_function(action)) return false;
-    Lexer lexer(subject.dialect, statement.text);
-    while (const auto token = lexer.next_visible()) {
-      const auto body = string_value(*token);
-      if (body && columns_set_by(subject.dialect, *body, table.name).contains(column)) return true;
-    }
-    return false;
+    const auto sets_it = [&](const auto& body) {
+      return columns_set_by(subject.dialect, body, table.name).contains(column);
+    };
+    return is_trigger_function(action) && std::ranges::any_of(string_values(subject.dialect, statement.text), sets_it);
   });
 }
 

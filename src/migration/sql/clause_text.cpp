@@ -174,4 +174,35 @@ std::ptrdiff_t count_operands(std::string_view body, std::string_view column) {
   return count;
 }
 
+bool is_sqlite_literal(std::string_view expression) {
+  Lexer lexer(Dialect::kSqlite, expression);
+  auto token = lexer.next_visible();
+  int open = 0;
+  for (; token && token->kind == LexemeKind::kOpen; token = lexer.next_visible()) ++open;
+  if (token && (token->text == "-" || token->text == "+")) token = lexer.next_visible();
+  const bool value = token && (token->kind == LexemeKind::kNumber || token->kind == LexemeKind::kString ||
+                               token->is("TRUE") || token->is("FALSE"));
+  if (!value) return false;
+  while ((token = lexer.next_visible())) {
+    if (token->kind != LexemeKind::kClose || open-- == 0) return false;
+  }
+  return open == 0;
+}
+
+std::string sqlite_default_in(std::string_view statement) {
+  Lexer lexer(Dialect::kSqlite, statement);
+  auto token = lexer.next_visible();
+  while (token && !token->is("DEFAULT")) token = lexer.next_visible();
+  if (token) token = lexer.next_visible();
+  if (!token) return {};
+  const std::size_t begin = token->offset;
+  if (token->text == "-" || token->text == "+") token = lexer.next_visible();
+  for (int depth = 0; token; token = lexer.next_visible()) {
+    if (token->kind == LexemeKind::kOpen) ++depth;
+    if (token->kind == LexemeKind::kClose) --depth;
+    if (depth == 0) return std::string(statement.substr(begin, token->end() - begin));
+  }
+  return {};
+}
+
 }  // namespace syzygy::migration

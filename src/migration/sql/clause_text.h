@@ -1,7 +1,7 @@
-// clause_text.h - the expressions and types of a PostgreSQL clause as they were written, which actions do not keep.
+// clause_text.h - the expressions and types of a clause as they were written, which actions do not keep.
 //
-// Each is on one line, without comments. A clause ends at the first comma outside parentheses, so it may be followed by
-// others. Pure; accepts any bytes.
+// The dialect is PostgreSQL, unless a name says otherwise. Each is on one line, without comments. A clause ends at the
+// first comma outside parentheses, so it may be followed by others. Pure; accepts any bytes.
 #pragma once
 
 #include <cstddef>
@@ -48,5 +48,10 @@ ExpressionNames references_in(std::string_view sql);
 bool divides(std::string_view expression);
 // How often an op::Constraint::body names the column, other than in INCLUDE or before IS [NOT] NULL.
 std::ptrdiff_t count_operands(std::string_view body, std::string_view column);
+
+// The DEFAULT expression of SQLite's ADD COLUMN; empty if there is none.
+std::string sqlite_default_in(std::string_view statement);
+// A number, string or boolean: the defaults that this accepts on a non-empty table.
+bool is_sqlite_literal(std::string_view expression);
 
 }  // namespace syzygy::migration

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/tokens.h"
 
 namespace syzygy::migration {
 
@@ -36,6 +36,73 @@ bool has_any_name(std::string_view text, std::span<const std::string> names, int
     if (inner && has_any_name(*inner, names, depth - 1)) return true;
   }
   return false;
+}
+
+std::string_view first_token(Dialect dialect, std::string_view text) {
+  return Lexer(dialect, text).next_visible().value_or(Lexeme{}).text;
+}
+
+bool begins_with(Dialect dialect, std::string_view code, std::initializer_list<std::string_view> keywords) {
+  Lexer lexer(dialect, code);
+  const auto comes_next = [&](std::string_view keyword) { return lexer.next_visible().value_or(Lexeme{}).is(keyword); };
+  return std::ranges::all_of(keywords, comes_next);
+}
+
+std::vector<std::string> names_in(Dialect dialect, std::string_view code) {
+  std::vector<std::string> names;
+  const TokenList tokens(dialect, code);
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (tokens.is_name(i)) names.push_back(tokens.name(i));
+  }
+  return names;
+}
+
+bool creates_object(Dialect dialect, std::string_view text, std::string_view kind, std::string_view name) {
+  if (name.empty() || !text.contains(name)) return false;
+  Lexer lexer(dialect, text);
+  while (auto token = lexer.next_visible()) {
+    if (!token->is("CREATE")) continue;
+    token = lexer.next_visible();
+    if (!token || !token->is(kind)) continue;
+    while ((token = lexer.next_visible()) && token->kind != LexemeKind::kOpen &&
+           token->kind != LexemeKind::kSemicolon) {
+      const bool is_name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
+      if (is_name && name_of(dialect, *token) == name) return true;
+      if (token->is("AS")) break;
+    }
+  }
+  return false;
+}
+
+bool uses_row_field(std::string_view code, const std::string& field, bool in_body) {
+  Lexer lexer(Dialect::kPostgres, code);
+  Lexeme row;
+  Lexeme dot;
+  while (const auto token = lexer.next_visible()) {
+    if ((row.is("NEW") || row.is("OLD")) && dot.text == "." && spells(Dialect::kPostgres, *token, field)) return true;
+    if (!in_body && uses_row_field(string_value(*token).value_or(""), field, true)) return true;
+    row = std::exchange(dot, *token);
+  }
+  return false;
+}
+
+bool has_conditions_or_options(std::string_view statement) {
+  const TokenList tokens(Dialect::kPostgres, statement);
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (tokens[i].is("EXISTS") || (tokens[i].is("WITH") && tokens[i + 1].text == "(")) return true;
+  }
+  return false;
+}
+
+std::vector<std::string> string_values(Dialect dialect, std::string_view code) {
+  std::vector<std::string> values;
+  Lexer lexer(dialect, code);
+  while (const auto token = lexer.next_visible()) {
+    if (token->kind != LexemeKind::kString) continue;
+    // string_value() does not decode E'...', which is read as written.
+    values.push_back(string_value(*token).value_or(std::string(token->text.substr(2, token->text.size() - 3))));
+  }
+  return values;
 }
 
 }  // namespace syzygy::migration

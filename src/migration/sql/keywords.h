@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "migration/sql/dialect.h"
 
@@ -15,6 +16,13 @@ namespace syzygy::migration {
 
 // Without its leading blanks and comments.
 std::string_view from_first_token(Dialect dialect, std::string_view text);
+// As it is written; empty if there is none.
+std::string_view first_token(Dialect dialect, std::string_view text);
+// The words and quoted names in order, each as the database stores a name.
+std::vector<std::string> names_in(Dialect dialect, std::string_view code);
+// The values of its strings, where string_value() knows them.
+std::vector<std::string> string_values(Dialect dialect, std::string_view code);
+bool begins_with(Dialect dialect, std::string_view code, std::initializer_list<std::string_view> keywords);
 // Whether the token at that position, from 0, is one of the keywords.
 bool has_keyword_at(Dialect dialect, std::string_view text, std::size_t position,
                     std::initializer_list<std::string_view> keywords);
@@ -22,5 +30,11 @@ bool has_keyword_at(Dialect dialect, std::string_view text, std::size_t position
 std::size_t find_keyword(Dialect dialect, std::string_view text, std::string_view keyword);
 // Whether PostgreSQL text has one of the names. It also looks into `depth` levels of strings.
 bool has_any_name(std::string_view text, std::span<const std::string> names, int depth = 0);
+// Whether the text has CREATE `kind` [IF NOT EXISTS] [SCHEMA.]`name`.
+bool creates_object(Dialect dialect, std::string_view text, std::string_view kind, std::string_view name);
+// Whether the body of a CREATE FUNCTION has NEW.field or OLD.field.
+bool uses_row_field(std::string_view code, const std::string& field, bool in_body = false);
+// Whether a PostgreSQL statement has IF [NOT] EXISTS, or WITH (...).
+bool has_conditions_or_options(std::string_view statement);
 
 }  // namespace syzygy::migration

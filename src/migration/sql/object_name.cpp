@@ -92,4 +92,13 @@ std::string sql_names(const std::vector<std::string>& names) {
   return all;
 }
 
+std::string as_sql_text(std::string_view text) {
+  std::string literal = text.contains('\\') ? "E'" : "'";
+  for (const char c : text) {
+    literal.push_back(c);
+    if (c == '\'' || c == '\\') literal.push_back(c);
+  }
+  return literal + "'";
+}
+
 }  // namespace syzygy::migration

@@ -51,5 +51,6 @@ std::string sql_name(const ObjectName& object);
 std::string sql_name(std::string_view name);
 // "a, b"
 std::string sql_names(const std::vector<std::string>& names);
+std::string as_sql_text(std::string_view text);  // as a string literal
 
 }  // namespace syzygy::migration

@@ -7,7 +7,7 @@
 
 #include "db/pacing.h"
 #include "migration/source/order.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/keywords.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/usage_report.h"
@@ -23,10 +23,8 @@ constexpr std::size_t kVetoExplainedMax = 100;  // later reasons appear only in 
 std::set<std::string> foreign_history_tables(const history::Snapshot& snapshot) {
   std::set<std::string> names;
   for (const history::ForeignHistory& history : snapshot.foreign) {
-    migration::Lexer lexer(migration::Dialect::kPostgres, history.table);
-    migration::Lexeme last;
-    while (const auto token = lexer.next_visible()) last = *token;
-    names.insert(migration::name_of(migration::Dialect::kPostgres, last));
+    const std::vector<std::string> parts = migration::names_in(migration::Dialect::kPostgres, history.table);
+    if (!parts.empty()) names.insert(parts.back());
   }
   return names;
 }

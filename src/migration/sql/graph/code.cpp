@@ -73,17 +73,6 @@ bool spells_removal(std::string_view sql, bool may_be_prose) {
   return false;
 }
 
-std::vector<std::string> string_values(Dialect dialect, std::string_view code) {
-  std::vector<std::string> values;
-  Lexer lexer(dialect, code);
-  while (const auto token = lexer.next_visible()) {
-    if (token->kind != LexemeKind::kString) continue;
-    // string_value() does not decode E'...', which is read as written.
-    values.push_back(string_value(*token).value_or(std::string(token->text.substr(2, token->text.size() - 3))));
-  }
-  return values;
-}
-
 // As opposed to a multiplication or count(*).
 bool is_selecting_star(const TokenList& tokens, std::size_t i) {
   return tokens[i].text == "*" && (tokens[i - 1].text == "." || is_among(tokens[i - 1], {"SELECT", "RETURNING"}) ||
@@ -103,21 +92,6 @@ void add_word(const TokenList& tokens, std::size_t i, Uses& uses) {
 }
 
 }  // namespace
-
-bool begins_with(Dialect dialect, std::string_view code, std::initializer_list<std::string_view> keywords) {
-  Lexer lexer(dialect, code);
-  const auto comes_next = [&](std::string_view keyword) { return lexer.next_visible().value_or(Lexeme{}).is(keyword); };
-  return std::ranges::all_of(keywords, comes_next);
-}
-
-std::vector<std::string> names_in(Dialect dialect, std::string_view code) {
-  std::vector<std::string> names;
-  const TokenList tokens(dialect, code);
-  for (std::size_t i = 0; i < tokens.size(); ++i) {
-    if (tokens.is_name(i)) names.push_back(tokens.name(i));
-  }
-  return names;
-}
 
 std::string strings_in(Dialect dialect, std::string_view code) {
   std::string all;

@@ -3,17 +3,12 @@
 // It reads tokens, so it serves both dialects and PL/pgSQL, and errs towards finding too much.
 #pragma once
 
-#include <initializer_list>
-
 #include "migration/sql/graph/graph.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/references.h"
 
 namespace syzygy::migration::graph {
 
-// `keywords` are uppercase.
-bool begins_with(Dialect dialect, std::string_view code, std::initializer_list<std::string_view> keywords);
-// In order, with the keywords.
-std::vector<std::string> names_in(Dialect dialect, std::string_view code);
 // The contents of its strings, each followed by a semicolon. The body of a block or routine is among them.
 std::string strings_in(Dialect dialect, std::string_view code);
 // By TABLE t, by NATURAL JOIN, or by naming a table, its alias or a trigger's row on its own.

@@ -81,7 +81,7 @@ class DefinitionReader {
   }
 
   [[nodiscard]] std::set<std::string> names_in(Range range) const {
-    const std::vector<std::string> names = graph::names_in(into_.dialect, text(range));
+    const std::vector<std::string> names = migration::names_in(into_.dialect, text(range));
     return {names.begin(), names.end()};
   }
 

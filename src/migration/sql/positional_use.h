@@ -5,12 +5,8 @@
 // `split` and the generated guard read its text, by the same rules. Pure.
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
-
-#include "migration/schema/schema.h"
-#include "migration/source/source.h"
 
 namespace syzygy::migration {
 
@@ -21,13 +17,5 @@ struct LayoutChange {
 
 // Whether a CREATE FUNCTION or CREATE PROCEDURE statement defines a routine that the change would break.
 bool uses_by_position(std::string_view definition, const LayoutChange& change);
-
-// The name of such a routine that exists in `schema`; empty if there is none. `own` holds the statements of the current
-// migration so far.
-std::string positional_routine(const LayoutChange& change, const Schema& schema, std::span<const Migration> earlier,
-                               std::span<const Statement> own);
-
-// A query that describes each such routine in the live database. `table_sql` is the table as SQL spells it.
-std::string positional_routines_query(const LayoutChange& change, const std::string& table_sql);
 
 }  // namespace syzygy::migration

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-namespace syzygy::verify {
+namespace syzygy::migration {
 
 // Each INSERT of a PL/pgSQL body that expands NEW.* or OLD.*, as plain SQL in which the row is a NULL of type `table`.
 // One that uses the function's own variables cannot be prepared.
 std::vector<std::string> row_copies_in(std::string_view body, std::string_view table);
 
-}  // namespace syzygy::verify
+}  // namespace syzygy::migration
