@@ -279,7 +279,7 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
     Schema before;
     for (std::size_t i = 0; i + 1 < migrations->size(); ++i) {
       const Migration& one = (*migrations)[i];
-      replay(Dialect::kPostgres, statements_of(Dialect::kPostgres, one.up), before, one.schema);
+      replay_with_attachments(statements_of(Dialect::kPostgres, one.up), before, one.schema);
     }
     SplitOptions options;
     options.unclear = random() % 2 == 0 ? Stage::kPreDeploy : Stage::kPostDeploy;

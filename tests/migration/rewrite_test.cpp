@@ -492,8 +492,7 @@ Result<SplitResult> split_last(const std::vector<std::string>& texts, SplitOptio
   std::vector<Migration> migrations;
   Schema before;
   for (const std::string& text : texts) {
-    if (!migrations.empty())
-      replay(Dialect::kPostgres, statements_of(Dialect::kPostgres, migrations.back().up), before);
+    if (!migrations.empty()) replay_with_attachments(statements_of(Dialect::kPostgres, migrations.back().up), before);
     migrations.push_back(migration_of(text));
   }
   options.earlier = {migrations.data(), migrations.size() - 1};

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "base/escaping.h"
 #include "migration/rewrite/conversion.h"
 #include "migration/rewrite/deparse.h"

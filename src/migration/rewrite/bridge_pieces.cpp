@@ -71,13 +71,8 @@ Result<std::string> Rewriter::guard_for(const Preconditions& preconditions, cons
   return guard_sql(preconditions, tolerated);
 }
 
-const Attachments& Rewriter::initial_attachments() {
-  if (!initial_attachments_) initial_attachments_ = Attachments::after(options_.earlier);
-  return *initial_attachments_;
-}
-
-Attachments Rewriter::current_attachments() {
-  Attachments current = initial_attachments();
+Attachments Rewriter::current_attachments() const {
+  Attachments current = directory_.attachments();
   for (std::size_t i = 0; &migration_[i] != analysis_; ++i) current.apply(statements_[i].text, migration_[i], schema_);
   return current;
 }
@@ -98,7 +93,7 @@ Result<Tolerated> Rewriter::tolerate_triggers(const Preconditions& preconditions
   std::vector<std::string> fired;
   std::vector<std::string> skipped;
   for (const std::string& name : triggers) {
-    (skips && !initial_attachments().fires_in_replica(preconditions.table, name) ? skipped : fired).push_back(name);
+    (skips && !directory_.attachments().fires_in_replica(preconditions.table, name) ? skipped : fired).push_back(name);
   }
   const std::string fires = "updates every row and fires " + trigger_list(fired);
   if (!fired.empty() && !options_.allow_triggers) {

@@ -1,11 +1,9 @@
 #include "migration/rewrite/draft_text.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <set>
 #include <span>
-#include <utility>
 
 #include "migration/rewrite/undo.h"
 #include "migration/rules/ignore.h"

@@ -122,7 +122,7 @@ Result<Rewriter::Followers> Rewriter::followers_of(const Action& action, const s
     }
   }
   const auto key = std::ranges::find_if(followers.all, [&](const Dependent& one) {
-    return one.is_unique() && !is_numbered(schema_, initial_attachments(), one);
+    return one.is_unique() && !is_numbered(schema_, directory_.attachments(), one);
   });
   if (key != followers.all.end()) followers.contested_key = key->description();
   // ALTER SEQUENCE ... OWNED BY does not show in the schema, so any key may have a sequence.

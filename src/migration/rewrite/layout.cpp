@@ -1,7 +1,6 @@
 #include "migration/rewrite/layout.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <optional>
 #include <utility>
 

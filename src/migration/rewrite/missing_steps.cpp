@@ -77,7 +77,7 @@ std::vector<Error> missing_steps(const std::vector<Migration>& migrations, const
     for (; replayed < index; ++replayed) {
       if (migrations[replayed].step > 1) continue;
       const Migration& earlier = original_of(migrations[replayed]);
-      replay(options.dialect, statements_of(options.dialect, earlier.up), schema, earlier.schema);
+      replay_with_attachments(statements_of(options.dialect, earlier.up), schema, earlier.schema);
     }
     SplitOptions split;
     split.stages = options.stages;

@@ -15,7 +15,6 @@
 
 #include "base/result.h"
 #include "migration/plan/footprint.h"
-#include "migration/rewrite/attachments.h"
 #include "migration/rewrite/backfill.h"
 #include "migration/rewrite/bridge.h"
 #include "migration/rewrite/deparse.h"
@@ -234,8 +233,7 @@ class Rewriter {
   // Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternative`.
   Result<std::string> guard_for(const Preconditions& preconditions, const std::string& what,
                                 const std::string& alternative);
-  const Attachments& initial_attachments();
-  Attachments current_attachments();  // before the current statement
+  [[nodiscard]] Attachments current_attachments() const;  // before the current statement
   [[nodiscard]] Triggers backfill_triggers(const Preconditions& preconditions) const;
   Result<Tolerated> tolerate_triggers(const Preconditions& preconditions, const std::string& what);
   Result<void> check_publications(const Preconditions& preconditions, const std::string& what);
@@ -302,8 +300,7 @@ class Rewriter {
   std::set<std::string> proved_not_null_;  // columns that the end of their bridge makes NOT NULL
   // Constraints that it has dropped, by apart_key(): true if old code needs the constraint.
   std::map<std::string, bool> dropped_constraints_;
-  std::set<std::string> copies_;                    // the new names of renamed columns, by apart_key()
-  std::optional<Attachments> initial_attachments_;  // read on first use
+  std::set<std::string> copies_;  // the new names of renamed columns, by apart_key()
   std::size_t commands_ = 0;
   bool utc_ = false;  // it has set TimeZone to UTC
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "migration/sql/column_substitution.h"
 #include "migration/sql/keywords.h"

@@ -238,7 +238,7 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   }
   if (schema_.is_constrained_domain(known->type)) return refuse_domain(renames, known->type);
   const std::string ahead =
-      initial_attachments().function_ahead_of_rename(action.object, action.part, new_name_of(action));
+      directory_.attachments().function_ahead_of_rename(action.object, action.part, new_name_of(action));
   if (!ahead.empty()) {
     return refuse("SPLIT_REFUSED",
                   renames + ", but an earlier migration has already given trigger function " + ahead + " the name " +

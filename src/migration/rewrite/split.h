@@ -46,7 +46,7 @@ struct SplitOptions {
   // For SQLite, the statements' net effects (SqliteReplay). If empty, the statements are taken literally.
   std::vector<Analysis> effects;
   const Schema* catalogue = nullptr;  // the database before the migration, if available
-  // The earlier migrations. Their text shows the views, policies and routines that use a column.
+  // The earlier migrations. Their text shows the routines that use columns by position.
   std::span<const Migration> earlier = {};
   std::span<const Migration> later = {};  // what they drop is not kept current
   bool record_stage = false;              // write `unclear` into a file that needs no change, if that is its stage
@@ -88,7 +88,7 @@ struct SplitResult {
   std::vector<SplitSource> sources = {};
 };
 
-// `before`: the schema as the migrations before this one leave it. Errors
+// `before`: the schema as replay_with_attachments() of the migrations before this one leaves it. Errors
 // (kFailedPrecondition, metadata "file", "line"): reasons SPLIT_DEFAULT_NEEDED (metadata "table", "column"),
 // SPLIT_STAGE_NEEDED, SPLIT_REFUSED (the message holds the recipe; metadata "flag" if one overcomes it), SPLIT_ORDER,
 // SPLIT_NOT_UNDERSTOOD, SPLIT_DOWN.

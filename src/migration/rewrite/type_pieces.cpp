@@ -169,7 +169,7 @@ Result<void> Rewriter::check_column_users(const Action& action, const Preconditi
     return refuse_for(users.front(), kind == ObjectKind::kView ? kRecreateView : advice);
   }
   if (copies_after_deployment(action)) return {};
-  for (const ColumnUser& user : initial_attachments().users_of(action.object, action.part)) {
+  for (const ColumnUser& user : directory_.attachments().users_of(action.object, action.part)) {
     const bool is_dropped = is_relation(user.object.kind) && schema_.was_dropped(user.object);
     if (is_dropped && std::ranges::count(preconditions.recreated_views, user.object.name) == 0)
       return refuse_for(user, "Its DROP waits for the deployment; move that to an earlier release");

@@ -1,7 +1,6 @@
 #include "migration/rewrite/undo.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/split_output.h"

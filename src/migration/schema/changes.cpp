@@ -89,6 +89,11 @@ void Schema::apply(const Analysis& analysis) {
   note_readers(analysis);
 }
 
+void Schema::apply(const std::string& statement, const Analysis& analysis) {
+  apply(analysis);
+  attachments_.apply(statement, analysis, *this);
+}
+
 void Schema::note_readers(const Analysis& analysis) {
   if (analysis.actions.size() != 1) return;
   const ObjectName& view = analysis.actions.front().object;

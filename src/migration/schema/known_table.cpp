@@ -15,6 +15,23 @@ KnownIndex index_of(const KnownConstraint& constraint) {
 
 }  // namespace
 
+ConstraintKind constraint_kind_of(char type) {
+  switch (type) {
+    case 'c':
+      return ConstraintKind::kCheck;
+    case 'f':
+      return ConstraintKind::kForeignKey;
+    case 'u':
+      return ConstraintKind::kUnique;
+    case 'p':
+      return ConstraintKind::kPrimaryKey;
+    case 'x':
+      return ConstraintKind::kExclude;
+    default:
+      return ConstraintKind::kTrigger;
+  }
+}
+
 const KnownColumn* KnownTable::column(std::string_view wanted) const { return look_up(columns, wanted); }
 
 void KnownTable::add(KnownColumn added) {

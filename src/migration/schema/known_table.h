@@ -59,6 +59,8 @@ struct KnownConstraint {
   Definition definition = {};
 };
 
+ConstraintKind constraint_kind_of(char type);  // from pg_constraint.contype
+
 struct KnownIndex {
   ObjectName name = {};
   ObjectName table = {};

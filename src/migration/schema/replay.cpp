@@ -24,4 +24,16 @@ std::vector<Analysis> replay(Dialect dialect, const Result<std::vector<Statement
   return analyses;
 }
 
+std::vector<Analysis> replay_with_attachments(const Result<std::vector<Statement>>& statements, Schema& schema,
+                                              std::string_view own) {
+  if (!statements) {
+    schema.forget_attachments();
+    return replay(Dialect::kPostgres, statements, schema, own);
+  }
+  schema.begin_migration();
+  std::vector<Analysis> analyses = analyses_of(Dialect::kPostgres, *statements, schema, own);
+  for (std::size_t i = 0; i < analyses.size(); ++i) schema.apply((*statements)[i].text, analyses[i]);
+  return analyses;
+}
+
 }  // namespace syzygy::migration

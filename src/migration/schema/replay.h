@@ -21,5 +21,8 @@ std::vector<Analysis> analyses_of(Dialect dialect, const std::vector<Statement>&
 // done anything and returns nothing; its error is reported when it is applied.
 std::vector<Analysis> replay(Dialect dialect, const Result<std::vector<Statement>>& statements, Schema& schema,
                              std::string_view own = {});
+// The same for PostgreSQL, with Schema::attachments().
+std::vector<Analysis> replay_with_attachments(const Result<std::vector<Statement>>& statements, Schema& schema,
+                                              std::string_view own = {});
 
 }  // namespace syzygy::migration

@@ -171,6 +171,17 @@ bool Schema::is_indexed(const ObjectName& name, std::string_view column) const {
   return expressions != nullptr && expressions->all > expressions->computed;  // one whose columns are not known
 }
 
+bool Schema::is_constrained(const ObjectName& name, std::string_view column) const {
+  const KnownTable* found = find_table(name);
+  if (found == nullptr) return false;
+  if (const auto* const named = look_up(found->on_column, column); named != nullptr && !named->empty()) return true;
+  const auto* const indexes = look_up(found->indexed, column);
+  return indexes != nullptr && std::ranges::any_of(indexes->keys, [&](const std::string& key) {
+           const auto index = indexes_.find(key);
+           return index != indexes_.end() && index->second.unique;
+         });
+}
+
 bool Schema::is_computed_with(const ObjectName& name, std::string_view column) const {
   const KnownTable* found = find_table(name);
   const auto* const indexes = found != nullptr ? look_up(found->indexed, column) : nullptr;

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/plan.h"
+#include "migration/schema/attachments.h"
 #include "migration/schema/known_table.h"
 #include "migration/schema/names.h"
 #include "migration/schema/privileges.h"
@@ -46,6 +47,8 @@ class Schema {
   // same `plan` are applied together; `stage` is nullopt if ambiguous.
   void begin_migration(std::size_t plan = 0, std::optional<Stage> stage = std::nullopt);
   void apply(const Analysis& analysis);
+  // The same for a PostgreSQL statement, which also updates attachments(). That is slower, and only `split` needs it.
+  void apply(const std::string& statement, const Analysis& analysis);
   // Call apply() for each action in_order(), then note_readers() for the statement.
   void apply(const Action& action);
   void note_readers(const Analysis& analysis);
@@ -95,6 +98,8 @@ class Schema {
   [[nodiscard]] bool has_index_like(const KnownTable& table, const op::CreateIndex& created) const;
   // Whether a known index or key uses the column, directly or in an expression.
   [[nodiscard]] bool is_indexed(const ObjectName& table, std::string_view column) const;
+  // Whether a known constraint or unique index uses it.
+  [[nodiscard]] bool is_constrained(const ObjectName& table, std::string_view column) const;
   // Whether the column has an expression or partial index, which any type change rebuilds.
   [[nodiscard]] bool is_computed_with(const ObjectName& table, std::string_view column) const;
   // Whether constants for these columns match at most one row.
@@ -130,6 +135,8 @@ class Schema {
   // For an action that creates a view under the name of a dropped one; nullopt if the columns of either are not known.
   [[nodiscard]] std::optional<ViewChange> view_change(const Action& created) const;
 
+  [[nodiscard]] const Attachments& attachments() const { return attachments_; }
+  void forget_attachments() { attachments_ = {}; }
   [[nodiscard]] const Privileges& privileges() const { return privileges_; }
   // Whether a migration has granted privileges on the relation by name, or given it a unique index, since its creation.
   [[nodiscard]] bool is_granted(const ObjectName& relation) const;
@@ -258,6 +265,7 @@ class Schema {
   std::map<std::string, std::set<std::pair<std::string, std::string>>> revoked_;
   std::unordered_map<std::string, std::map<std::string, Routine>> routines_;  // by key_of() and signature
   Privileges privileges_;
+  Attachments attachments_;
   bool any_partition_ = false;
   bool unnamed_indexes_ = false;  // some indexes may have generated names that were not guessed
   Others others_ = Others::kNothing;

@@ -159,23 +159,6 @@ std::vector<std::string> split(std::string_view text) {
   return parts;
 }
 
-migration::ConstraintKind kind_of(char type) {
-  switch (type) {
-    case 'c':
-      return migration::ConstraintKind::kCheck;
-    case 'f':
-      return migration::ConstraintKind::kForeignKey;
-    case 'u':
-      return migration::ConstraintKind::kUnique;
-    case 'p':
-      return migration::ConstraintKind::kPrimaryKey;
-    case 'x':
-      return migration::ConstraintKind::kExclude;
-    default:
-      return migration::ConstraintKind::kTrigger;
-  }
-}
-
 // Each function below takes a row of the query that it names.
 
 void add_column_row(const db::Row& row, migration::KnownTable& table) {  // kColumns
@@ -197,7 +180,7 @@ void add_column_row(const db::Row& row, migration::KnownTable& table) {  // kCol
 
 migration::KnownConstraint constraint_of_row(const db::Row& row) {  // kConstraints
   migration::KnownConstraint constraint{.name = row[1],
-                                        .kind = kind_of(row[2].front()),
+                                        .kind = migration::constraint_kind_of(row[2].front()),
                                         .columns = split(row[4]),
                                         .only_not_null = {},
                                         .other = {},

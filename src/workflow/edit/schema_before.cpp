@@ -82,7 +82,7 @@ Result<SchemaBefore> schema_before(const Context& context, const std::vector<mig
   }
   for (const migration::Migration* one = migrations.data(); one != &migration; ++one) {
     const std::vector<migration::Analysis> analyses =
-        migration::replay(dialect, migration::statements_of(dialect, one->up), before.directory, one->schema);
+        migration::replay_with_attachments(migration::statements_of(dialect, one->up), before.directory, one->schema);
     if (!before.database || is_applied(*one)) continue;
     before.is_settled = before.is_settled && leaves_obstacles(analyses);
     before.database->begin_migration();

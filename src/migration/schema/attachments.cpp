@@ -1,12 +1,11 @@
-#include "migration/rewrite/attachments.h"
+#include "migration/schema/attachments.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "base/text.h"
-#include "migration/schema/replay.h"
-#include "migration/source/formats.h"
+#include "migration/schema/schema.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
@@ -63,25 +62,6 @@ ColumnUser statistics_object(const JsonValue& node, const Analysis& analysis, co
 
 }  // namespace
 
-Attachments Attachments::after(std::span<const Migration> migrations) {
-  Attachments found;
-  Schema schema;
-  for (const Migration& migration : migrations) {
-    const auto statements = statements_of(Dialect::kPostgres, migration.up);
-    if (!statements) {
-      found = {};
-      continue;
-    }
-    schema.begin_migration();
-    const std::vector<Analysis> analyses = analyses_of(Dialect::kPostgres, *statements, schema, migration.schema);
-    for (std::size_t i = 0; i < analyses.size(); ++i) {
-      schema.apply(analyses[i]);
-      found.apply((*statements)[i].text, analyses[i], schema);
-    }
-  }
-  return found;
-}
-
 // What a DO block removes is forgotten, and what it creates is not recorded, since any of it may be skipped.
 void Attachments::apply(const std::string& statement, const Analysis& analysis, const Schema& schema) {
   if (may_drop_anything(statement, analysis)) {
@@ -112,7 +92,8 @@ void Attachments::forget(const Action& action) {
     });
   }
   if (!action.is<op::Drop, op::CreateRule>() && !replaces(action)) return;
-  std::erase_if(users_, [&](const ColumnUser& user) { return is_subject_of(action, user); });
+  if (user_names_.contains(action.object.name))
+    std::erase_if(users_, [&](const ColumnUser& user) { return is_subject_of(action, user); });
   if (action.object.kind == ObjectKind::kFunction) trigger_functions_.erase(key_of(action.object));
   std::erase_if(triggers_, [&](const Trigger& trigger) {
     return action.object.kind == ObjectKind::kTrigger && trigger.name == action.object.name &&
@@ -144,6 +125,7 @@ void Attachments::drop_users(const std::function<bool(const ColumnUser&)>& match
 
 void Attachments::rename_object(const Action& action) {
   const ObjectName after = name_after(action);
+  user_names_.insert(after.name);
   const auto follow = [&](ObjectName& name) {
     if (!belongs_to_table(name.kind) && !name.name.empty() && same_object(name, action.object))
       name = {name.kind, after.schema, after.name};
@@ -184,6 +166,7 @@ void Attachments::rename_column(const Action& action) {
 
 // A view without a column of a table is kept too, because a CASCADE passes through it.
 void Attachments::add(ColumnUser user) {
+  user_names_.insert(user.object.name);
   if (!user.columns.empty() || is_relation(user.object.kind)) users_.push_back(std::move(user));
 }
 

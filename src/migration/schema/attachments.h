@@ -1,19 +1,17 @@
-// attachments.h - what the migrations have built on tables and columns, as far as it can rule out a recipe.
+// attachments.h - the part of the Schema that knows what is built on tables and columns: views, policies and the other
+// users of a column, triggers, publications and sequences.
 //
-// Schema knows indexes and constraints. This adds views, policies and the other users of a column, triggers,
-// publications and sequences. It forgets what it cannot follow, so that it refuses no valid migration; the generated
-// guard finds the rest in the live database. Pure.
+// It forgets what it cannot follow, so that `split` refuses no valid migration; the generated guard finds the rest in
+// the live database. An update parses the statement again, and is linear in the number of attachments. Pure.
 #pragma once
 
 #include <functional>
 #include <map>
-#include <span>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "migration/rewrite/used_columns.h"
-#include "migration/schema/schema.h"
-#include "migration/source/source.h"
+#include "migration/schema/used_columns.h"
 
 namespace syzygy::migration {
 
@@ -30,8 +28,6 @@ struct ColumnUser {
 
 class Attachments {
  public:
-  static Attachments after(std::span<const Migration> migrations);
-
   // `schema` has the tables as the statement leaves them.
   void apply(const std::string& statement, const Analysis& analysis, const Schema& schema);
 
@@ -70,6 +66,7 @@ class Attachments {
   void add(ColumnUser user);
 
   std::vector<ColumnUser> users_;
+  std::set<std::string> user_names_;  // every name that one of users_ has had, so that a new name needs no search
   std::vector<Trigger> triggers_;
   std::map<std::string, std::string> trigger_functions_;  // their CREATE FUNCTION, by key_of()
   std::vector<Published> published_;

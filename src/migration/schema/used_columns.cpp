@@ -1,10 +1,11 @@
-#include "migration/rewrite/used_columns.h"
+#include "migration/schema/used_columns.h"
 
 #include <algorithm>
 #include <set>
 #include <span>
 #include <utility>
 
+#include "migration/schema/schema.h"
 #include "migration/sql/postgres/tree.h"
 
 namespace syzygy::migration {

@@ -6,11 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "migration/schema/schema.h"
+#include "migration/schema/names.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/json.h"
 
 namespace syzygy::migration {
+
+class Schema;
 
 struct UsedColumn {
   ObjectName table;
