@@ -47,7 +47,9 @@ void Changes::follow_write(Table* table, const migration::Action& action, bool a
   if (!only_assigns) table->changed_by = where;
   if (only_adds || action.is<op::Delete, op::Truncate>()) return;
   for (auto& [name, column] : table->columns) {
-    if (only_assigns && !column.generated && std::ranges::count(update->assigned, name) == 0) continue;
+    const migration::KnownColumn* known = tables_.schema().column(table->name, name);
+    const bool is_generated = known != nullptr && known->generated;
+    if (only_assigns && !is_generated && std::ranges::count(update->assigned, name) == 0) continue;
     column.changed_by = where;
     if (column.cascades) lose_track(where);
   }
@@ -55,28 +57,12 @@ void Changes::follow_write(Table* table, const migration::Action& action, bool a
 
 void Changes::follow_definition(const migration::Action& action, const std::string& where) {
   const migration::ObjectName& object = action.object;
-  if (object.kind == ObjectKind::kIndex && action.is<op::Drop, op::RenameObject>()) {
-    if (action.is<op::RenameObject>()) indexes_[migration::new_name_of(action)] = index_columns(object);
-    indexes_[object.name].reset();
-  }
   const bool is_code =
       object.kind == ObjectKind::kFunction || object.kind == ObjectKind::kType || object.kind == ObjectKind::kDomain;
   if (!is_code || action.is<op::Grant, op::Revoke>()) return;
-  enums_.erase(object.name);
   const std::string name_after = migration::name_after(action).name;
   redefined_[object.name] = redefined_[name_after] = where;
-  if (const auto* created = action.as<op::CreateEnum>()) enums_[object.name] = created->values;
   if (object.kind == ObjectKind::kDomain) domains_.insert(name_after);
-}
-
-std::vector<std::string> Changes::new_enum_values(const std::string& name) const {
-  const auto found = enums_.find(name);
-  return found != enums_.end() ? found->second : std::vector<std::string>{};
-}
-
-std::optional<std::vector<std::string>> Changes::index_columns(const migration::ObjectName& index) {
-  const auto pending = indexes_.find(index.name);
-  return pending != indexes_.end() ? pending->second : tables_.index_columns(index);
 }
 
 bool Changes::is_domain(const std::string& type) {

@@ -1,14 +1,12 @@
-// changes.h - what the pending statements so far have done to rows, types, functions and indexes.
+// changes.h - what the pending statements so far have done to rows, types and functions.
 //
 // It marks written tables and columns in `tables`. Other objects are known by their unqualified names. `where` is the
 // place of a statement, as "file:line". When unsure, it assumes that everything has changed.
 #pragma once
 
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "migration/sql/action.h"
 #include "rows/tables.h"
@@ -22,14 +20,9 @@ class Changes {
   // `any_column`: an op::Update may do more than assign its columns, as MERGE does.
   void follow(const migration::Action& action, bool any_column, const std::string& where);
   void lose_track(const std::string& where);
-  void add_index(const std::string& name, const std::vector<std::string>& columns) { indexes_[name] = columns; }
 
   // The first statement after which no row is known, or "".
   [[nodiscard]] const std::string& all_changed_by() const { return all_changed_by_; }
-  // Empty unless a pending statement has created that enum, and none has altered it.
-  [[nodiscard]] std::vector<std::string> new_enum_values(const std::string& name) const;
-  // As in Tables, but at this point.
-  std::optional<std::vector<std::string>> index_columns(const migration::ObjectName& index);
   bool is_domain(const std::string& type);
   // Why an expression of a migration cannot be evaluated today, or "". A migration that is only being checked must not
   // run code with side effects.
@@ -43,9 +36,7 @@ class Changes {
   Tables& tables_;
   std::string all_changed_by_;
   std::map<std::string, std::string> redefined_;  // types and functions, with the statement
-  std::map<std::string, std::vector<std::string>> enums_;
   std::set<std::string> domains_;
-  std::map<std::string, std::optional<std::vector<std::string>>> indexes_;  // their columns; nullopt: dropped
 };
 
 }  // namespace syzygy::rows

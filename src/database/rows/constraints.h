@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "migration/sql/action.h"
+#include "migration/schema/known_table.h"
 
 namespace syzygy::rows {
 
@@ -39,5 +39,7 @@ using Constraint = std::variant<NotNull, Check, Unique, ForeignKey>;
 // A primary key is only its Unique, whose keys are spelled as in `clause` if that is given. nullopt: another kind.
 // REQUIRES: the action is an op::Constraint.
 std::optional<Constraint> constraint_of(const migration::Action& action, std::string_view clause = {});
+// The same for a CHECK or foreign key of the schema; nullopt also if its definition is not known.
+std::optional<Constraint> constraint_of(const migration::KnownConstraint& known);
 
 }  // namespace syzygy::rows

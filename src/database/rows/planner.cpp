@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/join.h"
 #include "db/quote.h"
 #include "migration/rewrite/backfill.h"
 #include "migration/sql/clause_text.h"
@@ -31,6 +32,10 @@ constexpr auto kPostgres = migration::Dialect::kPostgres;
 bool holds_rows(const ObjectName& object) {
   return object.kind == ObjectKind::kTable || object.kind == ObjectKind::kMaterializedView ||
          object.kind == ObjectKind::kView;
+}
+
+bool changes_column(const Action& action) {
+  return action.is<op::AddColumn, op::DropColumn, op::RenameColumn, op::AlterColumnType, op::SetExpression>();
 }
 
 std::string constraint_label(const Constraint& constraint, const std::string& table) {
@@ -78,8 +83,6 @@ class RowPlanner {
 
   // ---- what `split` writes
 
-  void follow_plain(const std::string& text) { follow_actions(text, migration::analyze_statement(kPostgres, text)); }
-
   void follow_validation(const migration::Validation& validation) {
     const std::string plain =
         fmt::format("ALTER TABLE {} ADD CONSTRAINT {} CHECK {}", validation.table, validation.name, validation.check);
@@ -104,24 +107,35 @@ class RowPlanner {
       const std::string& value = assignment->at("value");
       const std::string column = db::quoted_identifier(bridge->column);
       const bool only_assigns = migration::match_sql(value + ";" + column, "{column};{column}").has_value();
-      follow_plain(fmt::format("ALTER TABLE {} ALTER COLUMN {} TYPE {}{}", backfill.table, column, bridge->type,
-                               only_assigns ? "" : " USING " + value));
+      const std::string change = fmt::format("ALTER TABLE {} ALTER COLUMN {} TYPE {}{}", backfill.table, column,
+                                             bridge->type, only_assigns ? "" : " USING " + value);
+      follow_actions(change, migration::analyze_statement(kPostgres, change), Effect::kOnlyOnRows);
     }
     table->columns[bridge->helper] = std::exchange(table->columns[bridge->column], original);
+    if (column_in(*table, bridge->column).not_null) {
+      Action required(op::SetNotNull{}, table->name);
+      required.part = bridge->helper;
+      tables_.apply(std::move(required));
+    }
     if (backfill.triggers == migration::Triggers::kSkipIfAllowed) changes_.lose_track(here());
   }
 
   // A swap adds only the constraints that the column has had.
   void follow_in_split_block(const std::string& text) {
     const migration::Analysis analysis = migration::analyze_statement(kPostgres, text);
-    const Action& action = analysis.actions.front();
-    if (!action.is<op::AddConstraint>()) return follow_actions(text, analysis);
-    if (Table* table = tables_.find(action.object)) table->valid.insert(action.part);
+    Action action = analysis.actions.front();
+    auto* const added = action.as<op::AddConstraint>();
+    if (added == nullptr) return follow_actions(text, analysis);
+    added->not_valid = false;
+    tables_.apply(std::move(action));
   }
 
   // ---- any statement
 
-  void follow_actions(std::string_view text, const migration::Analysis& analysis) {
+  enum class Effect : std::uint8_t { kOnSchemaAndRows, kOnlyOnRows };
+
+  void follow_actions(std::string_view text, const migration::Analysis& analysis,
+                      Effect effect = Effect::kOnSchemaAndRows) {
     migration::Clauses clauses(kPostgres, text);
     in_block_ = analysis.is_block;
     const bool is_merge = migration::references_in(text).names.contains("merge");
@@ -134,10 +148,23 @@ class RowPlanner {
       }
       if (holds_rows(action->table()) || action->is<op::CreateIndex>()) follow_table(*action);
       bridges_.follow(*action);
+      if (effect == Effect::kOnSchemaAndRows && !must_stay_unknown(*action)) tables_.apply(*action);
     }
   }
 
+  // Later checks must not rely on a column or definition that a block may have skipped, or that no query can check.
+  [[nodiscard]] bool must_stay_unknown(const Action& action) const {
+    if (const auto* added = action.as<op::AddConstraint>()) return added->not_valid && !constraint_in_clause(action);
+    return in_block_ && changes_column(action);
+  }
+
   [[nodiscard]] std::string here() const { return fmt::format("{}:{}", file_, line_); }
+
+  // Before the current action. It has no type if the column is not known.
+  [[nodiscard]] migration::KnownColumn column_in(const Table& table, const std::string& name) const {
+    const migration::KnownColumn* known = tables_.schema().column(table.name, name);
+    return known != nullptr ? *known : migration::KnownColumn{};
+  }
 
   // ---- tables and columns
 
@@ -158,10 +185,10 @@ class RowPlanner {
     if (holds_rows(action.object) && action.is<op::Drop, op::RenameObject, op::SetSchema>()) {
       if (in_block_) changes_.lose_track(here());
       if (action.is<op::Drop>()) return tables_.drop(action.object, here());
-      return tables_.rename(action.object, migration::name_after(action));
+      return tables_.rename(action);
     }
     if (action.is<op::CreateTrigger, op::CreateRule>()) table->has_side_effects = true;
-    if (action.is<op::AddColumn, op::DropColumn, op::RenameColumn, op::AlterColumnType, op::SetExpression>()) {
+    if (changes_column(action)) {
       follow_column(action, *table);
     } else {
       follow_constraint(action, *table);
@@ -199,9 +226,7 @@ class RowPlanner {
       auto node = table.columns.extract(column);
       if (!action.is<op::RenameColumn>()) return;
       node.key() = migration::new_name_of(action);
-      std::ranges::replace(table.primary_key, action.part, node.key());
       table.columns.insert(std::move(node));
-      table.not_valid.clear();  // they have the old name
     }
   }
 
@@ -234,13 +259,15 @@ class RowPlanner {
       return count_failures({subject.table, subject.name, !check->inherited}, check->condition);
     }
     if (const auto* unique = std::get_if<Unique>(&constraint)) return count_duplicates(subject, *unique);
-    const auto& key = std::get<ForeignKey>(constraint);
+    auto key = std::get<ForeignKey>(constraint);
     const Table* parent = tables_.find(key.parent);
     if (parent == nullptr) return std::unexpected("the database has no table " + key.parent.name);
+    const migration::KnownConstraint* primary = tables_.schema().primary_key_of(parent->name);
+    if (key.parent_columns.empty() && primary != nullptr) key.parent_columns = primary->columns;
     return count_orphans(subject.table, *parent, key);
   }
 
-  void require(const Action& action, Table& table, const std::optional<Constraint>& constraint) {
+  void require(const Action& action, const Table& table, const std::optional<Constraint>& constraint) {
     const std::string& name = action.table().name;
     if (!constraint) {
       const std::string subject =
@@ -248,40 +275,31 @@ class RowPlanner {
       return require(table, (subject.ends_with(' ') ? "a " + subject : subject + " ") + "on " + name, "",
                      std::unexpected("its definition is unknown, or of a kind that is not checked"));
     }
-    const std::string sql = expressions_of(*constraint);
-    require(table, constraint_label(*constraint, name), sql, counting_for(*constraint, {table, name, action.only}));
-    for (const std::string& column : migration::references_in(sql).names) {
-      if (table.columns.contains(column)) table.columns[column].constrained = true;
-    }
+    require(table, constraint_label(*constraint, name), expressions_of(*constraint),
+            counting_for(*constraint, {table, name, action.only}));
   }
 
   [[nodiscard]] std::optional<Constraint> constraint_in_clause(const Action& action) const {
     return in_block_ ? std::nullopt : constraint_of(action, clause_);
   }
 
-  void require_not_null(const Action& action, Table& table, const std::string& name) {
-    const auto column = table.columns.find(name);
-    if (column != table.columns.end() && std::exchange(column->second.not_null, true)) return;
-    require(action, table, NotNull{name});
+  void require_not_null(const Action& action, const Table& table, const std::string& name) {
+    if (!column_in(table, name).not_null) require(action, table, NotNull{name});
   }
 
-  void follow_constraint(const Action& action, Table& table) {
+  void follow_constraint(const Action& action, const Table& table) {
     if (action.is<op::SetNotNull>()) {
       require_not_null(action, table, action.part);
-    } else if (action.is<op::DropNotNull>()) {
-      if (table.columns.contains(action.part)) table.columns[action.part].not_null = false;
     } else if (const auto* added = action.as<op::AddConstraint>()) {
       add_constraint(action, *added, table);
-    } else if (action.is<op::DropConstraint, op::RenameConstraint>()) {
-      table.valid.erase(action.part);
-      table.not_valid.erase(action.part);
-    } else if (action.is<op::ValidateConstraint>() && table.valid.insert(action.part).second) {
-      const auto known = table.not_valid.find(action.part);
-      require(action, table, known != table.not_valid.end() ? std::optional(known->second) : std::nullopt);
+    } else if (action.is<op::ValidateConstraint>()) {
+      const migration::KnownConstraint* known = tables_.schema().constraint(table.name, action.part);
+      if (known == nullptr || !known->valid)
+        require(action, table, known != nullptr ? constraint_of(*known) : std::nullopt);
     } else if (const auto* index = action.as<op::CreateIndex>()) {
-      if (action.if_exists && changes_.index_columns({ObjectKind::kIndex, action.on.schema, action.object.name}))
+      if (action.if_exists &&
+          tables_.find_index({ObjectKind::kIndex, table.name.schema, action.object.name}) != nullptr)
         return;
-      changes_.add_index(action.object.name, index->columns);
       if (index->kind == ConstraintKind::kNone || (action.only && table.partitioned)) return;
       // The second index of a bridge repeats one that the column has.
       if (migration::is_split_helper(action.object.name) && bridges_.named_in(action.on, clause_) != nullptr) return;
@@ -289,29 +307,21 @@ class RowPlanner {
     }
   }
 
-  void add_constraint(const Action& action, const op::AddConstraint& added, Table& table) {
+  void add_constraint(const Action& action, const op::AddConstraint& added, const Table& table) {
     if (Table* parent = added.has_action ? tables_.find(action.other) : nullptr) parent->has_side_effects = true;
-    const std::optional<Constraint> constraint = constraint_in_clause(action);
-    if (added.not_valid) {
-      if (constraint) table.not_valid.insert_or_assign(action.part, *constraint);
-      return;
-    }
-    table.valid.insert(action.part);
-    if (added.using_index.empty()) require(action, table, constraint);
+    if (added.not_valid) return;
+    if (added.using_index.empty()) require(action, table, constraint_in_clause(action));
     if (added.kind != ConstraintKind::kPrimaryKey) return;
-    const auto columns = added.using_index.empty()
-                             ? added.columns
-                             : changes_.index_columns({ObjectKind::kIndex, action.object.schema, added.using_index});
-    if (!columns) return require(action, table, std::nullopt);
-    table.primary_key = *columns;
-    for (const std::string& column : *columns) require_not_null(action, table, column);
+    const migration::KnownIndex* index =
+        tables_.schema().index({ObjectKind::kIndex, table.name.schema, added.using_index});
+    if (!added.using_index.empty() && index == nullptr) return require(action, table, std::nullopt);
+    for (const std::string& column : index != nullptr ? index->columns : added.columns)
+      require_not_null(action, table, column);
   }
 
   void add_column(const Action& action, const op::AddColumn& added, Table& table) {
     const migration::NewColumn definition = migration::read_new_column(clause_);
     Column& column = table.columns[action.part];
-    column.type = added.type;
-    column.generated = added.generated;
     const bool is_null = !added.fills_itself && !changes_.is_domain(definition.type);
     const std::string value = fmt::format("({})::{}{}{}", is_null ? "NULL" : definition.default_value, definition.type,
                                           definition.collation.empty() ? "" : " COLLATE ", definition.collation);
@@ -323,12 +333,12 @@ class RowPlanner {
       column.changed_by = here();
     }
     // The server's own generators never return NULL.
-    column.not_null =
+    const bool never_null =
         added.serial || added.identity || added.default_kind == migration::DefaultKind::kStable ||
         added.default_kind == migration::DefaultKind::kVolatile ||
         (added.constant_default && !migration::references_in(definition.default_value).names.contains("null"));
-    if (added.not_null || added.constraint == ConstraintKind::kPrimaryKey) require_not_null(action, table, action.part);
-    column.not_null = added.not_null;
+    if (!never_null && (added.not_null || added.constraint == ConstraintKind::kPrimaryKey))
+      require(action, table, NotNull{action.part});
     for (const Action& part : added.parts) require(action, table, constraint_of(part));
   }
 
@@ -336,10 +346,11 @@ class RowPlanner {
   std::optional<std::string> misfit(const Action& action, const op::AlterColumnType& change,
                                     const migration::NewType& written, const std::string& from) {
     const std::string column = db::quoted_identifier(action.part);
-    std::vector<std::string> literals = changes_.new_enum_values(change.type.substr(change.type.rfind('.') + 1));
-    if (!literals.empty() && !change.converts) {
-      for (std::string& literal : literals) literal = db::quoted_literal(literal);
-      return fmt::format("{}::text NOT IN ({})", column, fmt::join(literals, ", "));
+    // The schema knows the values only of an enum that a pending statement has created.
+    const auto* values =
+        change.type.ends_with("[]") ? nullptr : tables_.schema().parts_of(migration::type_named(change.type));
+    if (values != nullptr && !change.converts) {
+      return fmt::format("{}::text NOT IN ({})", column, join_text(*values, ", ", db::quoted_literal));
     }
     if (changes_.is_domain(written.type)) return std::nullopt;
     return does_not_fit(column, from, change.type, written, !change.converts && change.casts.empty());
@@ -348,30 +359,30 @@ class RowPlanner {
   void change_type(const Action& action, const op::AlterColumnType& change, Table& table) {
     const migration::NewType written = migration::read_new_type(clause_);
     Column& column = table.columns[action.part];
+    const migration::KnownColumn before = column_in(table, action.part);
     const Subject subject{table, action.object.name};
     const std::string name = action.object.name + "." + action.part;
     const bool only_casts = !change.converts && change.casts.empty();
-    const bool widens = only_casts && is_widening(column.type, change.type);
+    const bool widens = only_casts && is_widening(before.type, change.type);
     if (!widens) {
-      const auto condition = misfit(action, change, written, column.type);
+      const auto condition = misfit(action, change, written, before.type);
       require(table, "type " + written.type + " for " + name, condition.value_or(""),
               condition ? count_where(subject, *condition) : std::unexpected("that type is not checked"));
     }
-    if (change.converts && column.not_null) {
+    if (change.converts && before.not_null) {
       require(table, "NOT NULL on " + name, written.conversion, count_nulls(subject, "(" + written.conversion + ")"));
     }
     // A cast to a shorter string truncates.
-    const bool keeps = only_casts && keeps_values(column.type, change.type) && change.collation.empty() &&
+    const bool keeps = only_casts && keeps_values(before.type, change.type) && change.collation.empty() &&
                        (widens || written.conversion.empty() || !change.type.starts_with("varchar"));
-    if (!keeps && column.constrained) {
+    if (!keeps && tables_.schema().is_constrained(table.name, action.part)) {
       require(table, "the existing constraints on " + name, "", std::unexpected("the new type may change its values"));
     }
     if (!keeps || column.value.empty()) {
       column.changed_by = here();
-    } else if (column.type != change.type) {
+    } else if (before.type != change.type) {
       column.value = "(" + column.value + ")::" + written.type;
     }
-    column.type = change.type;
   }
 
   Tables& tables_;

@@ -105,7 +105,7 @@ Counting count_orphans(const Table& child, const Table& parent, const ForeignKey
                                   key.match_full ? "> 0" : fmt::format("= {}", ours.size()));
   if (parent.stored.empty() && parent.changed_by.empty()) return query;  // it is new and empty
 
-  const std::vector<std::string>& referenced = key.parent_columns.empty() ? parent.primary_key : key.parent_columns;
+  const std::vector<std::string>& referenced = key.parent_columns;
   const Counting to = from_item({parent, "parent", true}, {referenced.begin(), referenced.end()});
   if (!to) return to;
   if (referenced.size() != ours.size()) return std::unexpected("the referenced columns are not known");

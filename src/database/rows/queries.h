@@ -27,9 +27,10 @@ Counting count_nulls(const Subject& subject, const std::string& value);
 Counting count_failures(const Subject& subject, const std::string& check);
 // Every row of a group of duplicates counts.
 Counting count_duplicates(const Subject& subject, const Unique& unique);
+// The key must list the referenced columns, if they are known.
 Counting count_orphans(const Table& child, const Table& parent, const ForeignKey& key);
 
-// Types are spelled as in Column.
+// Types are spelled as in KnownColumn.
 // Whether every value of the first type is one of the second too.
 bool is_widening(const std::string& from, const std::string& to);
 // Whether two values that convert are equal afterwards exactly if they were before.

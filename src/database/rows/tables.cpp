@@ -1,11 +1,14 @@
 #include "rows/tables.h"
 
 #include "db/quote.h"
-#include "migration/sql/analysis.h"
 #include "migration/sql/clause_text.h"
+#include "rows/constraints.h"
 
 namespace syzygy::rows {
 namespace {
+
+using migration::ObjectKind;
+using migration::ObjectName;
 
 constexpr const char* kSchemaOfName = R"sql(
 select nspname from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = relnamespace
@@ -25,40 +28,36 @@ from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = relnamespac
 constexpr const char* kColumnsOfTable = R"sql(
 select attname, typname || coalesce(substring(pg_catalog.format_type(atttypid, atttypmod) from '\([-0-9,]+\)'), ''),
   attnotnull, attgenerated <> '',
-  exists (select from pg_catalog.pg_depend left join pg_catalog.pg_index on indexrelid = objid
-          where refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass and refobjid = attrelid and refobjsubid = attnum
-            and (indisunique or (select contype <> 'n' from pg_catalog.pg_constraint k
-                                 where classid = k.tableoid and k.oid = objid))),
   exists (select from pg_catalog.pg_constraint
-          where confrelid = attrelid and attnum = any (confkey) and confupdtype in ('c', 'n', 'd')),
-  (select pg_catalog.array_position(conkey, attnum) from pg_catalog.pg_constraint
-   where conrelid = attrelid and contype = 'p') as key_position
+          where confrelid = attrelid and attnum = any (confkey) and confupdtype in ('c', 'n', 'd'))
 from pg_catalog.pg_attribute join pg_catalog.pg_type t on t.oid = atttypid
-where attrelid = $1 and attnum > 0 and not attisdropped order by key_position)sql";
+where attrelid = $1 and attnum > 0 and not attisdropped)sql";
 
+// A row for each column of each constraint.
 constexpr const char* kConstraintsOfTable = R"sql(
-select conname, case when not convalidated then pg_catalog.pg_get_constraintdef(oid) end
-from pg_catalog.pg_constraint where conrelid = $1)sql";
+select conname, contype, attname, case when not convalidated then pg_catalog.pg_get_constraintdef(k.oid) end
+from pg_catalog.pg_constraint k left join pg_catalog.pg_attribute on attrelid = conrelid and attnum = any (conkey)
+where conrelid = $1 order by pg_catalog.array_position(conkey, attnum))sql";
 
-constexpr const char* kColumnsOfIndex = R"sql(
-select attname from pg_catalog.pg_index join pg_catalog.pg_class c on c.oid = indexrelid
-  join pg_catalog.pg_namespace n on n.oid = relnamespace
-  cross join pg_catalog.unnest(indkey) with ordinality key (number, position)
+// A row for each key of each index, and then for each other column that it uses.
+constexpr const char* kIndexesOfTable = R"sql(
+select relname, indisunique, attname, position <= indnkeyatts
+from pg_catalog.pg_index join pg_catalog.pg_class c on c.oid = indexrelid
+  cross join pg_catalog.unnest(indkey::int2[] || array(
+    select refobjsubid::int2 from pg_catalog.pg_depend
+    where classid = c.tableoid and objid = indexrelid and refobjid = indrelid and refobjsubid <> all (indkey)))
+    with ordinality key (number, position)
   left join pg_catalog.pg_attribute on attrelid = indrelid and attnum = number
-where relname = $2 and (nspname = $1 or ($1 = '' and pg_catalog.pg_table_is_visible(c.oid)))
-  and indisvalid and position <= indnkeyatts order by position)sql";
+where indrelid = $1 and indisvalid order by position)sql";
+
+constexpr const char* kTableOfIndex = R"sql(
+select t.relname from pg_catalog.pg_index join pg_catalog.pg_class t on t.oid = indrelid
+  join pg_catalog.pg_class c on c.oid = indexrelid join pg_catalog.pg_namespace n on n.oid = c.relnamespace
+where nspname = $1 and c.relname = $2)sql";
 
 // By name alone, because parsing a type that does not exist yet can fail.
 constexpr const char* kDomainNamed = "select from pg_catalog.pg_type where typname = $1 and typtype = 'd'";
 constexpr const char* kVolatileNamed = "select from pg_catalog.pg_proc where proname = $1 and provolatile = 'v'";
-
-// From the output of pg_get_constraintdef(). CREATE TABLE also keeps a constraint that is NOT ENFORCED.
-std::optional<Constraint> printed_constraint(const std::string& definition) {
-  const migration::Analysis table =
-      migration::analyze_statement(migration::Dialect::kPostgres, "CREATE TABLE t (" + definition + ")");
-  const auto parts = migration::parts_of(table.actions.front());
-  return parts.empty() ? std::nullopt : constraint_of(parts.front());
-}
 
 }  // namespace
 
@@ -73,44 +72,120 @@ db::Rows Tables::query(const char* sql, const std::vector<std::string>& params) 
   return {};
 }
 
-Tables::Slot Tables::load(const db::Row& relation) {
+// `definition` is from pg_get_constraintdef(). CREATE TABLE also keeps a constraint that is NOT ENFORCED.
+void Tables::add_unvalidated(const ObjectName& table, const std::string& name, const std::string& definition) {
+  const migration::Analysis created =
+      migration::analyze_statement(migration::Dialect::kPostgres, "CREATE TABLE t (" + definition + ")");
+  for (migration::Action part : migration::parts_of(created.actions.front())) {
+    auto* const added = part.as<migration::op::AddConstraint>();
+    if (added == nullptr || !constraint_of(part)) continue;
+    added->not_valid = true;
+    part.object = table;
+    part.part = name;
+    part.other = qualified(part.other);
+    schema_.apply(part);
+  }
+}
+
+Tables::Slot Tables::load(const ObjectName& name, const db::Row& relation) {
   auto table = std::make_unique<Table>(
-      Table{relation[1], relation[2], relation[3] == "t", relation[4] == "t", relation[5] == "t", relation[6]});
+      Table{name, relation[1], relation[2], relation[3] == "t", relation[4] == "t", relation[5] == "t", relation[6]});
   if (const auto changed = changed_families_.find(table->family); changed != changed_families_.end()) {
     table->changed_by = changed->second;
   }
+  migration::KnownTable known{.name = name};
   for (const db::Row& row : query(kColumnsOfTable, {relation[0]})) {
-    table->columns[row[0]] = {
-        db::quoted_identifier(row[0]), row[1], row[2] == "t", row[3] == "t", row[4] == "t", row[5] == "t"};
-    if (!row[6].empty()) table->primary_key.push_back(row[0]);
+    table->columns[row[0]] = {db::quoted_identifier(row[0]), row[4] == "t"};
+    known.add(
+        migration::KnownColumn{.name = row[0], .type = row[1], .not_null = row[2] == "t", .generated = row[3] == "t"});
   }
+  std::map<std::string, migration::KnownConstraint> valid;
+  std::map<std::string, std::string> unvalidated;
   for (const db::Row& row : query(kConstraintsOfTable, {relation[0]})) {
-    if (row[1].empty()) {
-      table->valid.insert(row[0]);
-    } else if (auto constraint = printed_constraint(row[1])) {
-      table->not_valid.emplace(row[0], std::move(*constraint));
+    if (!row[3].empty()) {
+      unvalidated[row[0]] = row[3];
+      continue;
     }
+    valid[row[0]].name = row[0];
+    valid[row[0]].kind = migration::constraint_kind_of(row[1].front());
+    if (row[1] != "n") valid[row[0]].columns.push_back(row[2]);  // NOT NULL is a property of its column
   }
+  for (auto& [its_name, constraint] : valid) known.add(std::move(constraint));
+  schema_.add(std::move(known));
+  for (const auto& [its_name, definition] : unvalidated) add_unvalidated(name, its_name, definition);
+  std::map<std::string, migration::KnownIndex> indexes;
+  for (const db::Row& row : query(kIndexesOfTable, {relation[0]})) {
+    migration::KnownIndex& index = indexes[row[0]];
+    index.name = {ObjectKind::kIndex, name.schema, row[0]};
+    index.table = name;
+    index.unique = row[1] == "t";
+    (row[3] == "t" ? index.columns : index.computed_from).push_back(row[2]);
+  }
+  for (auto& [its_name, index] : indexes) schema_.add(std::move(index));
   return table;
 }
 
-Tables::Slot& Tables::slot(const migration::ObjectName& name) {
-  if (name.schema.empty() && !schemas_.contains(name.name)) {
+ObjectName Tables::qualified(ObjectName name) {
+  if (name.name.empty() || !name.schema.empty()) return name;
+  if (!schemas_.contains(name.name)) {
     const db::Rows found = query(kSchemaOfName, {name.name, working_schema_});
     schemas_[name.name] = found.empty() ? working_schema_ : found[0][0];
   }
-  const std::string& schema = name.schema.empty() ? schemas_[name.name] : name.schema;
-  const auto [entry, added] = tables_.try_emplace({schema, name.name});
+  name.schema = schemas_[name.name];
+  return name;
+}
+
+Tables::Slot& Tables::slot(const ObjectName& name) {
+  const ObjectName table = qualified({ObjectKind::kTable, name.schema, name.name});
+  const auto [entry, added] = tables_.try_emplace(migration::key_of(table));
   if (!added) return entry->second;
-  if (const db::Rows found = query(kRelationNamed, {schema, name.name}); !found.empty()) entry->second = load(found[0]);
+  if (const db::Rows found = query(kRelationNamed, {table.schema, table.name}); !found.empty())
+    entry->second = load(table, found[0]);
   return entry->second;
 }
 
-Table* Tables::find(const migration::ObjectName& name) { return slot(name).get(); }
+Table* Tables::find(const ObjectName& name) { return slot(name).get(); }
 
-Table& Tables::create(const migration::ObjectName& name) { return *(slot(name) = std::make_unique<Table>()); }
+const migration::KnownIndex* Tables::find_index(const ObjectName& name) {
+  const ObjectName index = qualified(name);
+  for (const db::Row& row : query(kTableOfIndex, {index.schema, index.name}))
+    slot({ObjectKind::kTable, index.schema, row[0]});
+  return schema_.index(index);
+}
 
-void Tables::drop(const migration::ObjectName& name, const std::string& where) {
+void Tables::apply(migration::Action action) {
+  if (action.is<migration::op::Session, migration::op::Query>() && !action.is<migration::op::Create>()) return;
+  const bool is_unqualified = action.table().schema.empty();
+  for (ObjectName* name : {&action.on, &action.other, &action.object}) {
+    if (name->name.empty() || !migration::is_relation(name->kind) || name->kind == ObjectKind::kSequence) continue;
+    if (name->kind != ObjectKind::kIndex) {
+      slot(*name);
+    } else if (action.is<migration::op::CreateIndex>()) {
+      continue;
+    } else {
+      find_index(*name);
+    }
+    *name = qualified(*name);
+  }
+  if (action.is<migration::op::CreateIndex>()) action.object.schema = action.on.schema;
+  // The new name is in the same schema, which need not be the working one.
+  if (is_unqualified && action.object.kind == ObjectKind::kIndex)
+    schemas_[migration::name_after(action).name] = action.object.schema;
+  if (auto* const whole = action.as<migration::op::Parts>();
+      whole != nullptr && action.object.kind == ObjectKind::kTable) {
+    for (migration::Action& part : whole->parts) {
+      part.object = action.object;
+      part.other = qualified(part.other);
+    }
+  }
+  schema_.apply(action);
+}
+
+Table& Tables::create(const ObjectName& name) {
+  return *(slot(name) = std::make_unique<Table>(Table{qualified(name)}));
+}
+
+void Tables::drop(const ObjectName& name, const std::string& where) {
   if (const Slot table = std::move(slot(name))) change_relatives(*table, where);
 }
 
@@ -122,16 +197,15 @@ void Tables::change_relatives(const Table& table, const std::string& where) {
   }
 }
 
-void Tables::rename(const migration::ObjectName& from, const migration::ObjectName& to) {
-  Slot table = std::move(slot(from));
-  if (table != nullptr) slot(to) = std::move(table);
-}
-
-std::optional<std::vector<std::string>> Tables::index_columns(const migration::ObjectName& index) {
-  std::vector<std::string> columns;
-  for (db::Row& row : query(kColumnsOfIndex, {index.schema, index.name})) columns.push_back(std::move(row[0]));
-  if (columns.empty()) return std::nullopt;
-  return columns;
+void Tables::rename(const migration::Action& action) {
+  Slot table = std::move(slot(action.object));
+  if (table == nullptr) return;
+  const ObjectName after = migration::name_after(action);
+  table->name.name = after.name;
+  if (!after.schema.empty()) table->name.schema = after.schema;
+  if (after.schema.empty()) schemas_[after.name] = table->name.schema;
+  Slot& renamed = slot(table->name);
+  renamed = std::move(table);
 }
 
 bool Tables::is_domain(const std::string& type) {

@@ -68,6 +68,35 @@ class RowsTest(SchemaCase):
         self.syzygy("split", "migrations/0002_m.sql")
         self.assertEqual(set(self.results()), {1})
 
+    def test_a_constraint_is_followed_through_renames(self):
+        renames = "ALTER TABLE users RENAME age TO years; ALTER TABLE users RENAME CONSTRAINT adult TO grown; ALTER TABLE users RENAME TO people;"
+        self.assertEqual(self.checks(renames, "ALTER TABLE people VALIDATE CONSTRAINT grown;"), [1])
+        unnamed = "ALTER TABLE users ADD CHECK (id > 2) NOT VALID;"
+        self.assertEqual(self.checks(unnamed, "ALTER TABLE users VALIDATE CONSTRAINT users_id_check;"), [2])
+
+    def test_the_stored_indexes_and_constraints_are_known(self):
+        applied = PRE + (
+            "CREATE UNIQUE INDEX by_id ON orders (id) INCLUDE (user_id); CREATE UNIQUE INDEX by_sum ON users ((id + 1)) WHERE email = 'none';"
+            "INSERT INTO orders VALUES (1, NULL), (NULL, NULL), (NULL, NULL); ALTER TABLE orders ADD CONSTRAINT own FOREIGN KEY (id) REFERENCES users MATCH FULL NOT VALID;"
+        )
+        self.migrations(TABLES, applied)
+        self.syzygy("migrate", "--local")
+        for pending, expected in (
+            ("ALTER INDEX by_id RENAME TO key; ALTER TABLE orders ADD PRIMARY KEY USING INDEX key;", [2]),
+            ("CREATE UNIQUE INDEX IF NOT EXISTS by_id ON users (age);", []),
+            ("DROP INDEX by_id; CREATE UNIQUE INDEX IF NOT EXISTS by_id ON users (age);", [2]),
+            ("ALTER TABLE orders VALIDATE CONSTRAINT own; ALTER TABLE orders VALIDATE CONSTRAINT orders_user_id_fkey;", [0]),
+            ("ALTER TABLE users ALTER email TYPE text USING lower(email);", [0, "the new type may change its values"]),
+        ):
+            with self.subTest(pending):
+                self.assertEqual(self.checks(applied, pending), expected)
+
+    def test_a_block_may_have_skipped_its_statements(self):
+        guarded = "DO $$ BEGIN IF false THEN ALTER TABLE users ADD email text NOT NULL; END IF; END $$;"
+        self.assertEqual(self.checks(guarded, NOT_NULL), [1])
+        block = "DO $$ BEGIN ALTER TABLE users ADD CONSTRAINT c CHECK (id > 2) NOT VALID; END $$;"
+        self.assertIn("its definition is unknown", self.checks(block, "ALTER TABLE users VALIDATE CONSTRAINT c;")[0])
+
     def test_the_time_limit(self):
         [why] = self.checks(POST + "ALTER TABLE users ADD CHECK (slow(id));", flags=("--rows-timeout", "200ms"))
         self.assertIn("time limit", why)
