@@ -7,8 +7,6 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdio>
-#include <map>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -445,9 +443,8 @@ Result<void> verify(store::Store& from, store::Store& to) {
     }
   });
   if (!mine) return std::unexpected(mine.error());
-  const auto theirs = for_each(to, [](const std::string&) -> Result<void> { return {}; });
-  if (!theirs) return std::unexpected(theirs.error());
-  if (*mine != *theirs) return not_verified(from, to, fmt::format("{} records against {}", *mine, *theirs));
+  const auto theirs = SYZYGY_TRY(for_each(to, [](const std::string&) -> Result<void> { return {}; }));
+  if (*mine != theirs) return not_verified(from, to, fmt::format("{} records against {}", *mine, theirs));
   return {};
 }
 
@@ -463,18 +460,17 @@ Result<bool> are_the_same(store::Store& from, store::Store& to) {
 Result<void> may_be_filled(store::Store& from, store::Store& to) {
   const auto origin = SYZYGY_TRY(mark_at(to, kOriginKey));
   if (origin && origin->state == "filling" && origin->epoch == from.epoch()) return {};
-  const auto records = for_each(to, [](const std::string&) -> Result<void> { return {}; });
-  if (!records) return std::unexpected(records.error());
-  if (*records > 0 && origin && origin->state == "complete" && origin->epoch == from.epoch()) {
+  const auto records = SYZYGY_TRY(for_each(to, [](const std::string&) -> Result<void> { return {}; }));
+  if (records > 0 && origin && origin->state == "complete" && origin->epoch == from.epoch()) {
     return failure(ErrorCode::kFailedPrecondition, "STORE_MOVED",
                    fmt::format("{} has already been moved to {}. Start every syzygyd with the new store.",
                                from.describe(), to.describe()));
   }
-  if (*records > 0) {
+  if (records > 0) {
     return failure(ErrorCode::kFailedPrecondition, "STORE_NOT_EMPTY",
                    fmt::format("{} is not empty: it has {} records. Specify an empty store with --to: another "
                                "directory, prefix= or schema=.",
-                               to.describe(), *records));
+                               to.describe(), records));
   }
   return {};
 }

@@ -1,7 +1,6 @@
 #include "api/validation.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/name.h"

@@ -9,7 +9,6 @@
 #include <atomic>
 #include <charconv>
 #include <condition_variable>
-#include <limits>
 #include <mutex>
 #include <random>
 #include <set>

@@ -347,9 +347,9 @@ Answer<void> Session::wait(int interrupt, std::chrono::milliseconds at_most) {
   if (::poll(both, 2, static_cast<int>(at_most.count())) < 0 && errno != EINTR)
     return std::unexpected(inside_->lose("poll failed"));
   if (both[1].revents != 0) return {};
-  const auto heard = inside_->guarded(inside_->address.timeout, [&] { return inside_->connection->get_notifs(); });
-  if (!heard) return std::unexpected(heard.error());
-  if (*heard > 0) return {};
+  const auto heard =
+      SYZYGY_TRY(inside_->guarded(inside_->address.timeout, [&] { return inside_->connection->get_notifs(); }));
+  if (heard > 0) return {};
   // libpqxx also reports no notifications on a dead connection.
   SYZYGY_TRY(run({"", "select 1"}, {}));
   return {};

@@ -158,9 +158,8 @@ Result<void> RedisConnection::Stream::connect(RedisDeadline deadline) {
   error_code no_address;
   const auto address = asio::ip::make_address(endpoint.host, no_address);
   if (!no_address) {
-    auto connected = perform(
-        [&](auto handler) { socket.async_connect(tcp::endpoint(address, endpoint.port), handler); }, kDoing, deadline);
-    if (!connected) return connected;
+    SYZYGY_TRY(perform([&](auto handler) { socket.async_connect(tcp::endpoint(address, endpoint.port), handler); },
+                       kDoing, deadline));
   } else {
     tcp::resolver::results_type addresses;
     auto resolved = perform(

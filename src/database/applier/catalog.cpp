@@ -21,11 +21,10 @@ Result<migration::DependencyGraph> CatalogReader::definitions() {
 
 Result<std::string> CatalogReader::default_schema() {
   const db::Query query = db_.default_schema();
-  const auto rows = session_.with_retries<db::Rows>("read the search path", [&] {
+  const auto rows = SYZYGY_TRY(session_.with_retries<db::Rows>("read the search path", [&] {
     return in_read_transaction(db_, [&] { return db_.query(query.sql, query.params); });
-  });
-  if (!rows) return std::unexpected(rows.error());
-  return rows->front().front();
+  }));
+  return rows.front().front();
 }
 
 }  // namespace syzygy::applier

@@ -33,9 +33,8 @@ Result<void> TargetSetup::prepare() {
   const db::Deadline deadline(options_.connect_timeout + std::chrono::seconds(20));
   for (;;) {
     auto here = SYZYGY_TRY(session_.read_identity());
-    auto ready = session_.with_retries<bool>("prepare the fence", [&] { return try_prepare(here); });
-    if (!ready) return std::unexpected(ready.error());
-    if (*ready) return {};
+    auto ready = SYZYGY_TRY(session_.with_retries<bool>("prepare the fence", [&] { return try_prepare(here); }));
+    if (ready) return {};
     if (deadline.over()) {
       return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
                      db_.describe() +

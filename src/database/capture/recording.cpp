@@ -6,7 +6,6 @@
 #include <array>
 #include <cctype>
 #include <map>
-#include <span>
 #include <utility>
 
 #include "base/escaping.h"

@@ -170,13 +170,12 @@ class AddressCheck {
     auto port = SYZYGY_TRY(LoopbackPort::open());
     Decoy decoy(std::move(port));
     const db::Deadline limit(options_.lock_patience);
-    const auto ended = call_tool(tool_, {tool_.status, decoy.environment(environment_)}, [&] {
+    const auto ended = SYZYGY_TRY(call_tool(tool_, {tool_.status, decoy.environment(environment_)}, [&] {
       return db::pause(kToolPollInterval, {}) && !decoy.was_reached() && !is_over(limit) && run_.may_continue();
-    });
-    if (!ended) return std::unexpected(ended.error());
+    }));
     if (!run_.may_continue()) return stopped_before_tool();
     if (decoy.was_reached()) return {};
-    return other_database("connecting to a test address that it was given", *ended, limit);
+    return other_database("connecting to a test address that it was given", ended, limit);
   }
 
   [[nodiscard]] bool is_over(const db::Deadline& limit) const {
@@ -212,10 +211,9 @@ Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::Ta
   address.password_command = options.password_command;
   const auto environment = SYZYGY_TRY(target_environment(url, address, run, options.quit));
   SYZYGY_TRY(AddressCheck(tool, address, environment, options, run).run());
-  const auto ended = call_tool(tool, {tool.run_to, environment, run.id, true},
-                               [&] { return db::pause(kToolPollInterval, {}) && run.may_continue(); });
-  if (!ended) return std::unexpected(ended.error());
-  return ended->code;
+  const auto ended = SYZYGY_TRY(call_tool(tool, {tool.run_to, environment, run.id, true},
+                                          [&] { return db::pause(kToolPollInterval, {}) && run.may_continue(); }));
+  return ended.code;
 }
 
 }  // namespace syzygy::capture

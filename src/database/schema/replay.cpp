@@ -26,8 +26,7 @@ std::unexpected<Error> skipped_statement(const migration::PlannedStep& step, std
 }
 
 const char* advice_on_replay(const Error& error) {
-  const auto state = error.metadata.find("sql_state");
-  if (state != error.metadata.end() && state->second == "42601") {  // syntax_error
+  if (metadata_of(error, "sql_state") == "42601") {  // syntax_error
     return ". Correct it. If the migrations are for SQLite, set dialect = \"sqlite\" in syzygy.toml";
   }
   return ". If the server lacks an extension, install it, or pass another server with --scratch. If the migration "

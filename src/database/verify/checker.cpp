@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstdlib>
 
 #include "base/utf8.h"
@@ -109,10 +108,9 @@ std::expected<Recorded, Refusal> Checker::record(const workload::WorkloadStateme
 }
 
 std::expected<Checker::Seen, Refusal> Checker::record_text(const std::string& text) {
-  auto form = repair(text, [this](const Preparable& trial) { return prepare(trial); });
-  if (!form) return std::unexpected(std::move(form.error()));
-  Observation before = observe(*form, describe());
-  return Seen{std::move(*form), std::move(before)};
+  auto form = SYZYGY_TRY(repair(text, [this](const Preparable& trial) { return prepare(trial); }));
+  Observation before = observe(form, describe());
+  return Seen{std::move(form), std::move(before)};
 }
 
 std::string Checker::restore_conflict_target(Seen& seen) {

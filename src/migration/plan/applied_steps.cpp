@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <utility>
 
 #include "migration/plan/planned_steps.h"
 #include "migration/source/amendment.h"

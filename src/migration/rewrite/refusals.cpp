@@ -10,11 +10,6 @@ namespace {
 
 constexpr int kLaterRefusalsMax = 16;  // any further ones are reported by a later run
 
-std::string detail_of(const Error& refusal, const std::string& key) {
-  const auto found = refusal.metadata.find(key);
-  return found == refusal.metadata.end() ? "" : found->second;
-}
-
 std::optional<Error> refusal_with(const SplitOptions& options, const SplitAttempt& attempt) {
   const Result<SplitVerdict> verdict = attempt(options);
   if (!verdict) return verdict.error();
@@ -58,7 +53,7 @@ std::string refusals_after(Error refusal, SplitOptions options, const SplitAttem
     if (!next) return text;
     // It may object to the value that was assumed.
     const bool about_value = refusal.reason == "SPLIT_DEFAULT_NEEDED" && next->reason == "SPLIT_REFUSED" &&
-                             detail_of(*next, "line") == detail_of(refusal, "line");
+                             metadata_of(*next, "line") == metadata_of(refusal, "line");
     if (about_value) return text;
     text += "\nAfter that: " + next->message;
     refusal = std::move(*next);
@@ -83,15 +78,15 @@ std::string refusals_after(Error refusal, SplitOptions options, const SplitAttem
 
 bool assume_flag(const Error& refusal, SplitOptions& options) {
   if (refusal.reason == "SPLIT_DEFAULT_NEEDED")
-    return options.defaults.emplace(detail_of(refusal, "table") + "." + detail_of(refusal, "column"), "''").second;
-  const std::string flag = detail_of(refusal, "flag");
+    return options.defaults.emplace(metadata_of(refusal, "table") + "." + metadata_of(refusal, "column"), "''").second;
+  const std::string flag = metadata_of(refusal, "flag");
   if (flag == "--bridge-renames") return !std::exchange(options.bridge_renames, true);
   if (flag == "--allow-published") return !std::exchange(options.allow_published, true);
   return flag == "--allow-triggers" && !std::exchange(options.allow_triggers, true);
 }
 
 std::size_t line_of(const Error& refusal) {
-  const std::string line = detail_of(refusal, "line");
+  const std::string line = metadata_of(refusal, "line");
   return line.empty() ? 0 : std::stoul(line);
 }
 

@@ -406,29 +406,20 @@ bool is_refused_for_its_down(const Error& refusal, Migration migration, const Sc
   return without || (without.error().reason == "SPLIT_STAGE_NEEDED" && without.error().reason != refusal.reason);
 }
 
+// nullptr if it can be split.
+const char* why_indivisible(const Migration& migration) {
+  if (migration.repeatable) return "a repeatable migration always runs as a whole";
+  if (migration.up.captured.tool_reason)
+    return "a tool step always runs as a whole; split the migration in the tool's own code";
+  if (has_copy_rows(migration.up.text) || (migration.down && has_copy_rows(migration.down->text)))
+    return "a dump with COPY ... FROM stdin always runs as a whole";
+  return migration.up.backfill ? "a backfill already runs in batches" : nullptr;
+}
+
 }  // namespace
 
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options) {
-  if (migration.repeatable) {
-    SplitResult result;
-    result.why_not = "a repeatable migration always runs as a whole";
-    return result;
-  }
-  if (migration.up.captured.tool_reason) {
-    SplitResult result;
-    result.why_not = "a tool step always runs as a whole; split the migration in the tool's own code";
-    return result;
-  }
-  if (has_copy_rows(migration.up.text) || (migration.down && has_copy_rows(migration.down->text))) {
-    SplitResult result;
-    result.why_not = "a dump with COPY ... FROM stdin always runs as a whole";
-    return result;
-  }
-  if (migration.up.backfill) {
-    SplitResult result;
-    result.why_not = "a backfill already runs in batches";
-    return result;
-  }
+  if (const char* why = why_indivisible(migration)) return SplitResult{.parts = {}, .why_not = why, .notes = {}};
   auto split = split_statements_of(migration, before, options);
   if (split) {
     split->answer = authors_stage(migration, options);

@@ -1,7 +1,6 @@
 #include "migration/rules/linter.h"
 
 #include <algorithm>
-#include <set>
 #include <tuple>
 #include <utility>
 
@@ -615,20 +614,16 @@ void replay(const Migration& migration, const LintOptions& options, Knowledge& k
 }  // namespace
 
 std::optional<Finding> refused_file(const Error& error, const LintOptions& options) {
-  const auto value_of = [&](const std::string& key) {
-    const auto found = error.metadata.find(key);
-    return found != error.metadata.end() ? found->second : std::string();
-  };
   Finding finding;
   finding.rule = &kUnreadable;
-  finding.file = value_of("path");
+  finding.file = metadata_of(error, "path");
   // Another program runs a non-SQL migration. It is not wrong, only unchecked.
   finding.severity = finding.file.ends_with(".sql") ? kUnreadable.severity : Severity::kNote;
   if (const auto given = options.severities.find(std::string(kUnreadable.id)); given != options.severities.end()) {
     finding.severity = std::min(finding.severity, given->second);
   }
   if (finding.severity == Severity::kOff) return std::nullopt;
-  const std::string line = value_of("line");
+  const std::string line = metadata_of(error, "line");
   finding.place = {line.empty() ? 1 : std::max(1UL, std::stoul(line)), 1};  // 0: the file as a whole
   finding.message = error.message;
   for (const std::string& prefix : {finding.file + ":" + line + ": ", finding.file + ": "}) {

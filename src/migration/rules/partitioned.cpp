@@ -1,6 +1,5 @@
 #include "migration/rules/partitioned.h"
 
-#include <algorithm>
 #include "migration/rules/messages.h"
 
 namespace syzygy::migration {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <functional>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -308,20 +307,17 @@ std::string marker_advice(const StepId& id, const ByStage& outcomes) {
 // REQUIRES: `unknown` is the question of the migration's stage decision, and `why` that decision's reason.
 Objection stage_objection(const Migration& migration, const Error& unknown, const std::string& why,
                           const ByStage& outcomes) {
-  const auto detail = [&](const std::string& key) {
-    const auto found = unknown.metadata.find(key);
-    return found == unknown.metadata.end() ? std::string() : found->second;
-  };
   Objection objection;
   objection.answer = ReleaseAnswer::kNeedsDecision;
   objection.rule = kStageAmbiguous.id;
   objection.id = migration.id;
   objection.file = migration.up.path;
-  objection.place = {detail("line").empty() ? migration.up.first_line : std::stoul(detail("line")), 1};
+  objection.place = {
+      metadata_of(unknown, "line").empty() ? migration.up.first_line : std::stoul(metadata_of(unknown, "line")), 1};
   objection.problem = unknown.message;
-  const bool pre = !detail("pre_deploy").empty();
-  const bool post = !detail("post_deploy").empty();
-  if (!pre && !post && detail("ambiguous").empty()) return objection;  // no statement causes it
+  const bool pre = !metadata_of(unknown, "pre_deploy").empty();
+  const bool post = !metadata_of(unknown, "post_deploy").empty();
+  if (!pre && !post && metadata_of(unknown, "ambiguous").empty()) return objection;  // no statement causes it
 
   objection.problem = (pre && post ? "migration " : "the stage of migration ") + migration.id.value + " " + why;
   const std::string markers = marker_advice(migration.id, outcomes);
@@ -331,8 +327,8 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
   objection.fix = markers.empty() ? "Neither stage suits the whole file, so run " + split
                   : pre || post   ? "Run " + split + ", or " + markers
                                   : objection.alternative;
-  if (!detail("setting").empty())
-    objection.fix += ". To decide for all such statements, set " + detail("setting") + " to a stage";
+  if (!metadata_of(unknown, "setting").empty())
+    objection.fix += ". To decide for all such statements, set " + metadata_of(unknown, "setting") + " to a stage";
   objection.consequences = consequences(outcomes, true);
   return objection;
 }

@@ -1,6 +1,5 @@
 // Atlas' directories: 20240131093000_name.sql, `-- atlas:txmode none`, and atlas.sum, which must agree with the files.
 #include <algorithm>
-#include <array>
 #include <map>
 
 #include "base/name.h"

@@ -157,6 +157,18 @@ Result<std::vector<Migration>> read_each(const Listing& listing, const SourceOpt
 
 std::string sqlx_sum(const SourceFile& file) { return std::string(kSqlxSum) + sha384_hex(file.raw()); }
 
+Migration sqlx_migration(const NumberedName& named, const SourceFile& file, Marked marked) {
+  Migration migration;
+  migration.id = StepId{named.number};
+  migration.name = named.name;
+  migration.script = file.name;
+  migration.checksum = sqlx_sum(file);
+  migration.up = std::move(marked.up);
+  migration.down = std::move(marked.down);
+  migration.depends = std::move(marked.depends);
+  return migration;
+}
+
 bool only_outside_transaction(Dialect dialect, const Script& script) {
   if (dialect != Dialect::kPostgres) return false;
   // Every such statement contains one of these words, so the others need no parsing.

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "migration/source/markers.h"
 #include "migration/source/source.h"
 
 namespace syzygy::migration {
@@ -160,6 +161,8 @@ inline constexpr std::string_view kPrismaSum = "sha256:";
 inline constexpr std::string_view kDrizzleSum = "drizzle:";  // followed by WHEN:SHA256
 // The checksum that sqlx would record. Also computed for plain directories.
 std::string sqlx_sum(const SourceFile& file);
+// The migration of a numbered file, with that checksum.
+Migration sqlx_migration(const NumberedName& named, const SourceFile& file, Marked marked);
 
 // The suffix of a Flyway checksum for a file that refinery may have applied: " refinery:123". refinery_sum() is empty
 // if refinery does not accept the version.

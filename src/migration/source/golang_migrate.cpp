@@ -62,14 +62,7 @@ Result<std::vector<Migration>> read_golang_migrate(const Listing& listing, const
         SYZYGY_TRY(numbered_name(std::string_view(file.name).substr(0, file.name.size() - ending.size()), file));
     Marked marked = or_cannot_run(read_one(file, options.dialect, up, named), file.path.string());
     if (up) {
-      Migration migration;
-      migration.id = StepId{named.number};
-      migration.name = named.name;
-      migration.script = file.name;
-      migration.checksum = sqlx_sum(file);
-      migration.up = std::move(marked.up);
-      migration.depends = std::move(marked.depends);
-      const auto [at, is_new] = found.try_emplace(named.number, std::move(migration));
+      const auto [at, is_new] = found.try_emplace(named.number, sqlx_migration(named, file, std::move(marked)));
       if (!is_new) return two_of_one_number(named.number, at->second.up.path, file.path.string());
     } else {
       const auto [at, is_new] = downs.try_emplace(named.number, std::move(marked.up));

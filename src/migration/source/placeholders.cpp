@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/name.h"
 #include "base/text.h"
 #include "migration/source/formats.h"
 

@@ -32,8 +32,7 @@ Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOp
   if (kDiesel.recognises(listing)) return kDiesel.read(listing, options);
   return read_plain_files(listing, options,
                           [](std::string_view stem, const SourceFile& file) -> Result<std::optional<NumberedName>> {
-                            auto named = SYZYGY_TRY(numbered_name(stem, file));
-                            return named;
+                            return SYZYGY_TRY(numbered_name(stem, file));
                           });
 }
 
@@ -63,15 +62,7 @@ Result<std::vector<Migration>> read_plain_files(const Listing& listing, const So
       downs.emplace(stem, Down{&file, std::move(marked.up), false});
       continue;
     }
-    Migration migration;
-    migration.id = StepId{named->number};
-    migration.name = named->name;
-    migration.script = file.name;
-    migration.checksum = sqlx_sum(file);
-    migration.up = std::move(marked.up);
-    migration.down = std::move(marked.down);
-    migration.depends = std::move(marked.depends);
-    migrations.push_back(std::move(migration));
+    migrations.push_back(sqlx_migration(*named, file, std::move(marked)));
   }
   for (auto& migration : migrations) {
     const auto name = std::filesystem::path(migration.up.path).stem().string();

@@ -125,9 +125,9 @@ class SectionReader {
 };
 
 Result<std::vector<Migration>> read_sql_migrate(const Listing& listing, const SourceOptions& options) {
-  auto migrations = read_each(listing, options, [](const SourceFile& file) { return SectionReader(file).read(); });
-  if (!migrations) return migrations;
-  std::ranges::sort(*migrations, [](const Migration& a, const Migration& b) {
+  auto migrations =
+      SYZYGY_TRY(read_each(listing, options, [](const SourceFile& file) { return SectionReader(file).read(); }));
+  std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
     const auto order = compare_ids(a.id.value, b.id.value);
     return order != 0 ? order < 0 : a.script < b.script;
   });

@@ -59,15 +59,7 @@ Result<std::vector<Migration>> read_sqlx(const Listing& listing, const SourceOpt
       if (!is_new) return two_of_one_number(named.number, at->second.first->path.string(), file.path.string());
       continue;
     }
-    Migration migration;
-    migration.id = StepId{named.number};
-    migration.name = named.name;
-    migration.script = file.name;
-    migration.checksum = sqlx_sum(file);
-    migration.up = std::move(marked.up);
-    migration.down = std::move(marked.down);
-    migration.depends = std::move(marked.depends);
-    migrations.push_back(std::move(migration));
+    migrations.push_back(sqlx_migration(named, file, std::move(marked)));
   }
   for (Migration& migration : migrations) {
     const auto down = downs.find(migration.id.value);

@@ -1,6 +1,5 @@
 #include "migration/sql/clauses.h"
 
-#include <optional>
 #include <utility>
 
 namespace syzygy::migration {

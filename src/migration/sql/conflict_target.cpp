@@ -1,7 +1,6 @@
 #include "migration/sql/conflict_target.h"
 
 #include <cstddef>
-#include <utility>
 #include <vector>
 
 #include "migration/sql/tokens.h"

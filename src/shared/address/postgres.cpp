@@ -12,7 +12,6 @@
 #include <memory>
 
 #include "address/libpq_version.h"
-#include "base/name.h"
 #include "base/text.h"
 
 namespace syzygy::address {

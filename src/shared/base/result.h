@@ -50,6 +50,12 @@ inline std::unexpected<Error> failure(ErrorCode code, std::string reason, std::s
   return std::unexpected(Error{code, std::move(reason), std::move(message), std::move(metadata), std::nullopt});
 }
 
+// Empty if the error has no such key.
+inline std::string metadata_of(const Error& error, const std::string& key) {
+  const auto found = error.metadata.find(key);
+  return found == error.metadata.end() ? std::string() : found->second;
+}
+
 }  // namespace syzygy
 
 // The value of a std::expected. If that holds an error, the enclosing function returns the error instead. Use it as a

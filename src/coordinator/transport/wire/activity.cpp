@@ -1,6 +1,5 @@
 #include "transport/wire/activity.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "api/activity_cause.h"

@@ -96,8 +96,7 @@ Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& di
     }
     return adopt_first(snap, directory, at, who);
   });
-  if (!outcome) return std::unexpected(outcome.error());
-  return std::move(*outcome);
+  return SYZYGY_TRY(std::move(outcome));
 }
 
 // Fills an empty history. REQUIRES: the transaction that holds the fence row; ends it.

@@ -56,8 +56,7 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
         SYZYGY_KILL_POINT("target_accept_after_commit");
         return Result<std::string>{std::move(was)};
       });
-  if (!outcome) return std::unexpected(outcome.error());
-  return std::move(*outcome);
+  return SYZYGY_TRY(std::move(outcome));
 }
 
 Result<std::vector<history::BegunStep>> HistoryEditor::settle_begun(const history::RunInfo& run,
@@ -88,8 +87,7 @@ Result<std::vector<history::BegunStep>> HistoryEditor::settle_begun(const histor
     SYZYGY_KILL_POINT("target_settle_after_commit");
     return Outcome{std::move(marks)};
   });
-  if (!outcome) return std::unexpected(outcome.error());
-  return std::move(*outcome);
+  return SYZYGY_TRY(std::move(outcome));
 }
 
 Result<history::BegunStep> HistoryEditor::repair(const StepId& step, std::string_view who, std::string_view reason) {
@@ -117,8 +115,7 @@ Result<history::BegunStep> HistoryEditor::repair(const StepId& step, std::string
     SYZYGY_TRY(db_.commit());
     return Outcome{std::move(*mark)};
   });
-  if (!outcome) return std::unexpected(outcome.error());
-  return std::move(*outcome);
+  return SYZYGY_TRY(std::move(outcome));
 }
 
 Result<void> HistoryEditor::forget_begun(const StepId& step, std::string_view who, std::string_view reason) {
@@ -143,8 +140,7 @@ Result<void> HistoryEditor::forget_begun(const StepId& step, std::string_view wh
     if (!written) return std::unexpected(written.error());
     return Result<void>{};
   });
-  if (!outcome) return std::unexpected(outcome.error());
-  return std::move(*outcome);
+  return SYZYGY_TRY(std::move(outcome));
 }
 
 Result<void> HistoryEditor::mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) {
@@ -162,8 +158,7 @@ Result<void> HistoryEditor::mark_applied(const history::RunInfo& run, const Step
                           {"mark-applied", step.id, "recorded without running it", run.who, std::string(reason),
                            Instant{}, fence->claim.token});
   });
-  if (!outcome) return std::unexpected(outcome.error());
-  return std::move(*outcome);
+  return SYZYGY_TRY(std::move(outcome));
 }
 
 Result<void> HistoryEditor::record_begun(const history::RunInfo& run, const Step& step, bool last,
@@ -193,8 +188,7 @@ Result<void> HistoryEditor::record_begun(const history::RunInfo& run, const Step
                           {"adopt", step.id, "interrupted outside a transaction; verified as complete", run.who,
                            std::string(reason), Instant{}, fence->claim.token});
   });
-  if (!outcome) return std::unexpected(outcome.error());
-  return std::move(*outcome);
+  return SYZYGY_TRY(std::move(outcome));
 }
 
 Result<history::ListingChange> HistoryEditor::record_ahead(const std::vector<history::KnownStep>& directory,

@@ -4,7 +4,6 @@
 #include <array>
 #include <cstdlib>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 

@@ -1,5 +1,4 @@
 // The tools that store only the version or name of each applied migration: Diesel, sql-migrate and node-pg-migrate.
-#include <algorithm>
 #include <set>
 
 #include "history/foreign/tool.h"
