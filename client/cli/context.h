@@ -11,6 +11,13 @@
 namespace syzygy::cli {
 
 using enum workflow::ExitCode;
+using workflow::Attempt;
+using workflow::exit_with;
+using workflow::or_exit;
+using workflow::without_reason;
+
+// The exit code of a command that has printed its result, or a failure that is not printed yet.
+using Exit = Attempt<int>;
 
 struct Context : workflow::Context {
   const Settings& settings;  // the same object as `config`
@@ -18,12 +25,13 @@ struct Context : workflow::Context {
   [[nodiscard]] Context with(const Settings& other) const { return {workflow::Context::with(other), other}; }
 };
 
-struct OpenedClient {
-  std::shared_ptr<Client> client;  // null after a failure, which has been printed
-  int code = kExitOk;
-};
-OpenedClient open_client(const Context& context);
-workflow::Connect connector(const Context& context);  // prints nothing
+// Prints a failure, with --output json also on standard output (output/result.h). Returns the exit code.
+int conclude(const Context& context, const Exit& exit);
+
+Attempt<std::shared_ptr<Client>> open_client(const Context& context);
+inline workflow::Connect connector(const Context& context) {
+  return [&context] { return open_client(context); };
+}
 
 // Every target that the daemon lists, in order.
 Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Client& client, bool with_archived);
@@ -32,25 +40,12 @@ Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Cli
 // with advice to upgrade for `feature`, and returns any other unchanged.
 Error explain_old_daemon(Error error, const std::string& feature);
 
-// Each prints an error and returns the exit code. The first is for a failed call to the daemon, and completes the
-// commands in the daemon's text. The others print the message unchanged. With --output json they also print the error
-// on standard output (output/result.h), so a command calls at most one of them.
-int fail(const Context& context, const Error& error);
-int fail(const Context& context, const workflow::Failure& failure);
-int fail_locally(const Context& context, const Error& error);
-int fail_to_plan(const Context& context, const Error& error);  // see plan_exit_code()
-int fail_replay(const Context& context, Error error);          // in a temporary database
-int fail(const Context& context, int code, const Error& error);
-int fail(const Context& context, int code, const std::string& message);
-
-// Lists the ways to give a required setting.
-std::unexpected<workflow::Failure> missing_setting(const std::string& flag, const std::string& example);
-// Returns 0 if `value` is set. Otherwise prints that failure and returns kExitUsage.
-int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example);
+// Fails, with the ways to set it, if `value` is empty.
+Attempt<void> require(const std::string& value, const std::string& flag, const std::string& example);
 // The same for --party. Where `regions` is set, the name must also be one of them or of --expect.
-int require_party(const Context& context);
+Attempt<void> require_party(const Context& context);
 // The same for --dir and --database, in a command that reads DATABASE_URL.
-int require_project(const Context& context);
-int require_directory(const Context& context);
+Attempt<void> require_project(const Context& context);
+Attempt<void> require_directory(const Context& context);
 
 }  // namespace syzygy::cli

@@ -124,7 +124,8 @@ int run(int argc, char** argv) {
     ProgressReporter reporter(::isatty(STDERR_FILENO) == 1, columns());
     const SignalToken quit(stop);
     const Context context{{invocation.settings, reporter, stop, quit.token()}, invocation.settings};
-    const int code = std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments);
+    const int code = conclude(
+        context, std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments));
     return shown() ? code : not_shown(code, changes_nothing);
   } catch (const std::bad_alloc&) {
     if (json) print_error_json(unexpected_exit_code(), syzygy::workflow::plain_error("out of memory"));

@@ -129,7 +129,7 @@ struct WaitOptions {
   bool fail_on_incompatible = false;
 };
 
-struct BackfillOptions {
+struct WorkerOptions {
   std::string step;      // empty: all
   Duration time_max{0};  // of run; 0: no limit
 };
@@ -148,7 +148,7 @@ struct AbandonOptions {
   bool by_hand = false;
 };
 
-struct LintOptions {
+struct LintRequest {
   std::vector<std::string> paths;  // a directory, or files of one
   std::string since;
   std::vector<std::string> include;
@@ -166,7 +166,7 @@ struct VerifyOptions {
   bool down = false;
 };
 
-struct SplitOptions {
+struct SplitRequest {
   std::string file;
   std::string since;  // a git revision; used if there is no file
   bool check = false;
@@ -191,8 +191,7 @@ struct WithdrawOptions {
   bool corrected = false;
 };
 
-struct CaptureOptions {
-  bool check = false;
+struct CaptureRequest {
   std::string base;                 // of --check; empty: the default branch
   std::string baseline;             // the path of a dump
   std::vector<std::string> accept;  // numbers of captured files, or "all"

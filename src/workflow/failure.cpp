@@ -15,9 +15,11 @@ std::unexpected<Failure> exit_with(int exit_code, std::string message) {
   return exit_with(exit_code, plain_error(std::move(message)));
 }
 
+std::unexpected<Failure> exit_with(const Error& error) { return exit_with(exit_code(error), error); }
+
 std::unexpected<Failure> daemon_failure(const Config& config, Error error) {
   error.message = error_text(config, error);
-  return exit_with(exit_code(error), error);
+  return exit_with(error);
 }
 
 std::unexpected<Failure> replay_failure(const Context& context, Error error) {

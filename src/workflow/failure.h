@@ -28,26 +28,45 @@ Error plain_error(std::string message);
 
 std::unexpected<Failure> exit_with(int exit_code, Error error);
 std::unexpected<Failure> exit_with(int exit_code, std::string message);
+// With the exit_code() of the error.
+std::unexpected<Failure> exit_with(const Error& error);
 // For a failed call to the daemon. It completes the commands in the daemon's text.
 std::unexpected<Failure> daemon_failure(const Config& config, Error error);
 // For an error in a temporary database.
 std::unexpected<Failure> replay_failure(const Context& context, Error error);
 
-template <class T>
-Attempt<T> or_exit(int exit_code, Result<T> result) {
-  if (!result) return exit_with(exit_code, std::move(result).error());
+// These give the error of a Result its exit code, for SYZYGY_TRY.
+template <class T, class Fail>
+Attempt<T> to_attempt(Result<T> result, Fail fail) {
+  if (!result) return fail(std::move(result).error());
   if constexpr (std::is_void_v<T>) {
     return {};
   } else {
     return *std::move(result);
   }
 }
-
-// The same with the plan_exit_code() of the error.
+template <class T>
+Attempt<T> or_exit(int exit_code, Result<T> result) {
+  return to_attempt(std::move(result), [&](const Error& error) { return exit_with(exit_code, error); });
+}
 template <class T>
 Attempt<T> or_exit(Result<T> result) {
-  const int exit_code = result ? kExitOk : plan_exit_code(result.error());
-  return or_exit(exit_code, std::move(result));
+  return to_attempt(std::move(result), [](const Error& error) { return exit_with(plan_exit_code(error), error); });
+}
+template <class T>
+Attempt<T> from_daemon(const Context& context, Result<T> result) {
+  return to_attempt(std::move(result), [&](const Error& error) { return daemon_failure(context.config, error); });
+}
+template <class T>
+Attempt<T> from_replay(const Context& context, Result<T> result) {
+  return to_attempt(std::move(result), [&](const Error& error) { return replay_failure(context, error); });
+}
+
+// For the commands whose released JSON output has only the message of this error.
+template <class T>
+Result<T> without_reason(Result<T> result) {
+  if (!result) result.error() = plain_error(std::move(result.error().message));
+  return result;
 }
 
 }  // namespace syzygy::workflow

@@ -6,22 +6,20 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& given, const AbandonArgs& args) {
-  if (const int code = require_project(given)) return code;
-  const auto coordinated = is_coordinated(given);
-  if (!coordinated) return fail_to_plan(given, coordinated.error());
+Exit run_command(const Context& given, const AbandonArgs& args) {
+  SYZYGY_TRY(require_project(given));
+  const auto coordinated = SYZYGY_TRY(or_exit(is_coordinated(given)));
   Settings settings = given.settings;
-  settings.local = !*coordinated;
+  settings.local = !coordinated;
   if (settings.local) {
     settings.target.clear();
-  } else if (const int code = require(given, settings.reason, "--reason", "the conversion fails on old rows")) {
-    return code;
+  } else {
+    SYZYGY_TRY(require(settings.reason, "--reason", "the conversion fails on old rows"));
   }
   const Context context = given.with(settings);
-  auto opened = workflow::Migrations::open(context);
-  if (!opened) return fail_to_plan(context, opened.error());
+  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
   end_on_signal(false);
-  return finish_direct(context, run_abandon(context, *opened, args));
+  return finish_direct(context, run_abandon(context, opened, args));
 }
 
 }  // namespace syzygy::cli

@@ -91,25 +91,23 @@ void print_audit_entries(const Settings& s, const AuditArgs& args, const std::ve
 
 }  // namespace
 
-int run_command(const Context& context, const AuditArgs& args) {
+Exit run_command(const Context& context, const AuditArgs& args) {
   const Settings& s = context.settings;
-  const auto [client, code] = open_client(context);
-  if (client == nullptr) return code;
+  const auto client = SYZYGY_TRY(open_client(context));
   access::ChainCheck chain;
   std::string wrong;
   std::vector<v1::Deed> entries;
   v1::ListDeedsRequest request;
   request.set_page_size(kAuditPageSize);
   for (;;) {
-    const auto page = client->list_deeds(request, context.call_bound());
-    if (!page) return fail(context, page.error());
-    for (const v1::Deed& entry : page->entries()) {
+    const auto page = SYZYGY_TRY(from_daemon(context, client->list_deeds(request, context.call_bound())));
+    for (const v1::Deed& entry : page.entries()) {
       if (std::string found = chain.next(audit_entry_from(entry)); wrong.empty()) wrong = std::move(found);
       request.set_after(entry.sequence());
       if (!args.verify) entries.push_back(entry);
     }
-    if (page->entries_size() > 0 && request.after() < page->last()) continue;
-    if (wrong.empty()) wrong = chain.end(page->last(), page->hash());
+    if (page.entries_size() > 0 && request.after() < page.last()) continue;
+    if (wrong.empty()) wrong = chain.end(page.last(), page.hash());
     break;
   }
   if (args.verify) return show_verification(s, chain, wrong);

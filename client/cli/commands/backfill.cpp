@@ -37,64 +37,59 @@ void print_backfills(const Settings& settings, const applier::Target& target, co
   print_result(settings, {{"backfills", rows}}, text.empty() ? target.describe() + " has no backfills" : text);
 }
 
-int show_backfills(const Context& context, const BackfillArgs& args, applier::Target& target) {
+Exit show_backfills(const Context& context, const BackfillArgs& args, applier::Target& target) {
   workflow::ActivityReporter activity(context.settings);
   // On a terminal the bar shows the progress, so only a change of state is printed.
   const bool bar = context.settings.output != "json" && ::isatty(STDERR_FILENO) == 1;
   for (std::string last;;) {
-    const auto backfills = read_backfills(context.settings, target, activity, args.step);
-    if (!backfills) return fail_to_plan(context, backfills.error());
-    const auto next = std::ranges::find_if(*backfills, workflow::is_left_to_do);
-    const bool ends = !args.watch || next == backfills->end();
+    const auto backfills = SYZYGY_TRY(or_exit(read_backfills(context.settings, target, activity, args.step)));
+    const auto next = std::ranges::find_if(backfills, workflow::is_left_to_do);
+    const bool ends = !args.watch || next == backfills.end();
     std::string now;
-    for (const auto& one : *backfills) now += bar ? std::string(to_string(one.state())) : workflow::backfill_line(one);
+    for (const auto& one : backfills) now += bar ? std::string(to_string(one.state())) : workflow::backfill_line(one);
     context.reporter.show("");
-    if (ends || now != last) print_backfills(context.settings, target, *backfills);
+    if (ends || now != last) print_backfills(context.settings, target, backfills);
     if (ends || std::fflush(stdout) != 0) return kExitOk;  // main() reports a failed write
     last = std::move(now);
     context.reporter.show(workflow::progress_bar(*next));
     if (!db::pause(workflow::kBackfillRefresh, context.quit)) break;
   }
   context.reporter.show("");
-  return fail(context, kExitSignalBase + context.stop.signal(), "interrupted by a signal");
+  return exit_with(kExitSignalBase + context.stop.signal(), "interrupted by a signal");
 }
 
-int run_backfills(const Context& context, const BackfillArgs& args) {
-  const auto work = [&](applier::Target& target, std::vector<history::KnownStep> directory) -> int {
-    const auto backfills = work_on_backfills(context, args, target, std::move(directory));
-    if (!backfills) return fail(context, backfills.error());
-    print_backfills(context.settings, target, *backfills);
+Exit run_backfills(const Context& context, const BackfillArgs& args) {
+  const auto work = [&](applier::Target& target, std::vector<history::KnownStep> directory) -> Exit {
+    const auto backfills = SYZYGY_TRY(work_on_backfills(context, args, target, std::move(directory)));
+    print_backfills(context.settings, target, backfills);
     return kExitOk;
   };
   if (context.settings.dir.empty()) {
-    auto target =
-        applier::open_target(context.settings.database, target_options(context, workflow::Reach::kWithRetries));
-    return target ? work(**target, {}) : fail(context, kExitDatabase, target.error());
+    auto target = SYZYGY_TRY(or_exit(
+        kExitDatabase,
+        applier::open_target(context.settings.database, target_options(context, workflow::Reach::kWithRetries))));
+    return work(*target, {});
   }
-  auto opened = workflow::Migrations::open(context, workflow::Reach::kWithRetries);
-  return opened ? work(opened->target(), opened->known()) : fail_to_plan(context, opened.error());
+  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context, workflow::Reach::kWithRetries)));
+  return work(opened.target(), opened.known());
 }
 
 }  // namespace
 
-int run_command(const Context& context, const BackfillArgs& args) {
+Exit run_command(const Context& context, const BackfillArgs& args) {
   using Control = history::BackfillControl;
   const Settings& s = context.settings;
-  if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
+  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
   if (s.subcommand == "run") return run_backfills(context, args);
-  if (s.subcommand == "cancel") {
-    if (const int code = require(context, s.reason, "--reason", "the formula is wrong")) return code;
-  }
-  auto target = applier::open_target(s.database, target_options(context));
-  if (!target) return fail(context, kExitDatabase, target.error());
+  if (s.subcommand == "cancel") SYZYGY_TRY(require(s.reason, "--reason", "the formula is wrong"));
+  auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context))));
   if (s.subcommand != "status") {
     const Control control = s.subcommand == "pause"    ? Control::kPause
                             : s.subcommand == "cancel" ? Control::kCancel
                                                        : Control::kRun;
-    const auto done = (*target)->control_backfill(StepId{args.step}, {control, args.edited, actor_of(s), s.reason});
-    if (!done) return fail_to_plan(context, done.error());
+    SYZYGY_TRY(or_exit(target->control_backfill(StepId{args.step}, {control, args.edited, actor_of(s), s.reason})));
   }
-  return show_backfills(context, args, **target);
+  return show_backfills(context, args, *target);
 }
 
 }  // namespace syzygy::cli

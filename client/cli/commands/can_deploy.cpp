@@ -8,34 +8,36 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const CanDeployArgs& args) {
+Exit run_command(const Context& context, const CanDeployArgs& args) {
   const Settings& s = context.settings;
   if (args.release_given && args.directory_given) {
-    return fail(context, kExitUsage,
-                "--release cannot be combined with --dir or --database: pass --release to check a release that the "
-                "daemon knows, or --dir to check a directory");
+    return exit_with(
+        kExitUsage,
+        "--release cannot be combined with --dir or --database: pass --release to check a release that the "
+        "daemon knows, or --dir to check a directory");
   }
   const bool by_name = !s.release.empty() && !args.directory_given;
   if (!by_name && s.dir.empty()) {
-    return fail(context, kExitUsage, "nothing to check: pass --release NAME, or --dir with the release's migrations");
+    return exit_with(kExitUsage, "nothing to check: pass --release NAME, or --dir with the release's migrations");
   }
-  const auto connect = [&] {
-    return s.target.empty() ? missing_setting("--target", "orders-prod") : connector(context)();
+  const auto connect = [&]() -> Attempt<std::shared_ptr<Client>> {
+    SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
+    return open_client(context);
   };
-  const auto answer = by_name ? can_deploy_release(context, connect) : can_deploy_directory(context, connect);
-  if (!answer) return fail(context, answer.error());
-  const int code = workflow::exit_code(answer->compatibility);
+  const auto answer =
+      SYZYGY_TRY(by_name ? can_deploy_release(context, connect) : can_deploy_directory(context, connect));
+  const int code = workflow::exit_code(answer.compatibility);
   print_result(s,
                {{"target", s.target},
                 {"release", by_name ? s.release : ""},
                 {"safe", code == kExitOk},
-                {"kind", v1::Compatibility::Kind_Name(answer->compatibility.kind())},
-                {"step", answer->compatibility.step()},
-                {"message", answer->message}},
+                {"kind", v1::Compatibility::Kind_Name(answer.compatibility.kind())},
+                {"step", answer.compatibility.step()},
+                {"message", answer.message}},
                (code == kExitOk     ? "safe: "
                 : code == kExitPlan ? "not safe: "
                                     : "unknown: ") +
-                   legible(answer->message));
+                   legible(answer.message));
   return code;
 }
 

@@ -31,18 +31,17 @@ void show_captured(const Settings& settings, const std::vector<capture::Captured
   print_result(settings, {{"files", rows}}, text);
 }
 
-int show_accepted(const Context& context, const CaptureArgs& args) {
-  const auto changes = accept_changed(context, args);
-  if (!changes) return fail(context, changes.error());
+Exit show_accepted(const Context& context, const CaptureArgs& args) {
+  const auto changes = SYZYGY_TRY(accept_changed(context, args));
   boost::json::array rows;
   std::string text;
-  for (const capture::ChangedSource& change : *changes) {
+  for (const capture::ChangedSource& change : changes) {
     rows.push_back(
         boost::json::object{{"file", shown(change.file)}, {"id", change.tool_id}, {"source", change.source}});
     text += fmt::format("accepted the {} {}; {} stays as it is\n", change.removed ? "removal of" : "change to",
                         shown(change.source), shown(change.file));
   }
-  text += changes->empty()
+  text += changes.empty()
               ? "nothing to accept: no source has changed"
               : "next: commit " +
                     shown((std::filesystem::path(context.settings.dir) / capture::kAcceptedSourcesFile).string());
@@ -50,39 +49,38 @@ int show_accepted(const Context& context, const CaptureArgs& args) {
   return kExitOk;
 }
 
-int show_mismatches(const Context& context, const CaptureArgs& args) {
-  const auto mismatches = check_captured(context, args);
-  if (!mismatches) return fail(context, mismatches.error());
+Exit show_mismatches(const Context& context, const CaptureArgs& args) {
+  const auto mismatches = SYZYGY_TRY(check_captured(context, args));
   boost::json::array rows;
   std::string text;
-  for (const capture::Mismatch& one : *mismatches) {
+  for (const capture::Mismatch& one : mismatches) {
     rows.push_back(
         boost::json::object{{"reason", one.reason}, {"file", shown(one.file)}, {"message", shown_lines(one.message)}});
     append_item(text, "\n", shown_lines(one.message));
   }
   print_result(context.settings, {{"problems", rows}}, text.empty() ? "the files match the tool's migrations" : text);
-  return mismatches->empty() ? kExitOk : kExitFindings;
+  return mismatches.empty() ? kExitOk : kExitFindings;
 }
 
 }  // namespace
 
-int run_command(const Context& context, const CaptureArgs& args) {
+Exit run_command(const Context& context, const CaptureArgs& args) {
   const Settings& s = context.settings;
   if (s.tool.status.empty() || s.tool.run.empty() || s.tool.history.name.empty()) {
-    return fail(context, kExitUsage,
-                "capture needs status, run and history under [capture] in syzygy.toml. For Alembic, Rails, Knex and "
-                "TypeORM, syzygy init writes them in a project that has no syzygy.toml yet");
+    return exit_with(
+        kExitUsage,
+        "capture needs status, run and history under [capture] in syzygy.toml. For Alembic, Rails, Knex and "
+        "TypeORM, syzygy init writes them in a project that has no syzygy.toml yet");
   }
-  if (const int code = require_directory(context)) return code;
+  SYZYGY_TRY(require_directory(context));
   if (s.dialect == migration::Dialect::kSqlite) {
-    return fail(context, kExitUsage, "capture supports only PostgreSQL; run this tool with syzygy exec");
+    return exit_with(kExitUsage, "capture supports only PostgreSQL; run this tool with syzygy exec");
   }
   if (!args.accept.empty()) return show_accepted(context, args);
   end_on_signal(false);  // the temporary database must be removed first
   if (args.check) return show_mismatches(context, args);
-  const auto files = capture_migrations(context, args);
-  if (!files) return fail(context, files.error());
-  show_captured(s, *files, !args.baseline.empty());
+  const auto files = SYZYGY_TRY(capture_migrations(context, args));
+  show_captured(s, files, !args.baseline.empty());
   return kExitOk;
 }
 

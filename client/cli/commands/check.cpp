@@ -8,27 +8,25 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& given, const CheckArgs& args) {
+Exit run_command(const Context& given, const CheckArgs& args) {
   Settings settings = given.settings;
   if (!args.directory.empty()) settings.dir = args.directory;
-  const auto directory = settings.dir.empty() ? find_directory(settings) : settings.dir;
-  if (!directory) return fail(given, kExitUsage, directory.error().message);
-  settings.dir = *directory;
+  if (settings.dir.empty()) settings.dir = SYZYGY_TRY(or_exit(kExitUsage, without_reason(find_directory(settings))));
   const Context context = given.with(settings);
   auto report = check_branch(settings, args);
-  if (!report) return fail(context, report.error().exit_code, report.error().error.message);
+  if (!report) return exit_with(report.error().exit_code, report.error().error.message);
   end_on_signal(false);  // a temporary database must be removed first
-  auto checked = check_schema(context, *report);
+  const auto checked = check_schema(context, *report);
   end_on_signal(true);
-  if (checked && args.rows) {
-    if (const int code = require_project(context)) return code;
-    checked = check_existing_rows(context, args.rows_timeout, *report);
+  SYZYGY_TRY(checked);
+  if (args.rows) {
+    SYZYGY_TRY(require_project(context));
+    SYZYGY_TRY(check_existing_rows(context, args.rows_timeout, *report));
   }
-  if (!checked) return fail(context, checked.error());
   const int code = exit_code(*report);
   const std::string text = render_check(std::move(*report), settings.output);
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
-    return fail(context, kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
+    return exit_with(kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
   }
   return code;
 }

@@ -19,7 +19,7 @@ std::string indented(std::string lines) {
 
 }  // namespace
 
-int run_command(const Context& context, const DoctorArgs&) {
+Exit run_command(const Context& context, const DoctorArgs&) {
   const workflow::Diagnosis diagnosis = diagnose(context);
   boost::json::array all;
   std::string text;

@@ -4,12 +4,11 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const DriftArgs& args) {
-  if (const int code = require_project(context)) return code;
-  const auto report = drift_report(context, args.ignore);
-  if (!report) return fail_replay(context, report.error());
-  print_drift(context.settings, *report);
-  return report->drift.differences.empty() ? kExitOk : kExitFindings;
+Exit run_command(const Context& context, const DriftArgs& args) {
+  SYZYGY_TRY(require_project(context));
+  const auto report = SYZYGY_TRY(from_replay(context, drift_report(context, args.ignore)));
+  print_drift(context.settings, report);
+  return report.drift.differences.empty() ? kExitOk : kExitFindings;
 }
 
 }  // namespace syzygy::cli

@@ -11,26 +11,25 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const ExecArgs& args) {
+Exit run_command(const Context& context, const ExecArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
-  if (const int code = require_party(context)) return code;
-  if (const int code = require(context, args.plan_hash, "--plan-hash", "build-1234")) return code;
+  SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
+  SYZYGY_TRY(require_party(context));
+  SYZYGY_TRY(require(args.plan_hash, "--plan-hash", "build-1234"));
   if (!check_name("plan hash", args.plan_hash)) {
-    return fail(context, kExitUsage,
-                fmt::format("--plan-hash is \"{}\", {} bytes; it must be 1 to {} bytes of printable UTF-8, such as a "
-                            "build ID or a hash of the migrations",
-                            printable(args.plan_hash), args.plan_hash.size(), kNameBytesMax));
+    return exit_with(
+        kExitUsage,
+        fmt::format("--plan-hash is \"{}\", {} bytes; it must be 1 to {} bytes of printable UTF-8, such as a "
+                    "build ID or a hash of the migrations",
+                    printable(args.plan_hash), args.plan_hash.size(), kNameBytesMax));
   }
   if (s.pre_deploy && s.post_deploy)
-    return fail(context, kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive; pass only one");
+    return exit_with(kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive; pass only one");
   if (args.lock_timeout.count() > std::numeric_limits<std::int32_t>::max())
-    return fail(context, kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
-  auto target = open_exec_target(context, args);
-  if (!target) return fail(context, target.error());
-  const auto [client, code] = open_client(context);
-  if (client == nullptr) return code;
-  return finish(context, run_exec(context, args, client, std::move(*target)));
+    return exit_with(kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
+  auto target = SYZYGY_TRY(open_exec_target(context, args));
+  const auto client = SYZYGY_TRY(open_client(context));
+  return finish(context, run_exec(context, args, client, std::move(target)));
 }
 
 }  // namespace syzygy::cli

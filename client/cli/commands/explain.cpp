@@ -11,7 +11,7 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const ExplainArgs& args) {
+Exit run_command(const Context&, const ExplainArgs& args) {
   const std::string& wanted = args.rule;
   if (wanted.empty()) {
     std::fputs(migration::list_of_rules().c_str(), stdout);
@@ -27,8 +27,8 @@ int run_command(const Context& context, const ExplainArgs& args) {
   const migration::Rule* rule =
       wanted == workflow::kExposedDown.id ? &workflow::kExposedDown : migration::find_rule(wanted);
   if (rule == nullptr) {
-    return fail(context, kExitUsage,
-                "unknown rule \"" + printable(wanted) + "\"; run syzygy explain without arguments to list the rules");
+    return exit_with(kExitUsage, "unknown rule \"" + printable(wanted) +
+                                     "\"; run syzygy explain without arguments to list the rules");
   }
   std::fputs(migration::explain(*rule).c_str(), stdout);
   return kExitOk;

@@ -72,35 +72,30 @@ void print_history_text(const std::vector<history::HistoryEntry>& entries,
   if (!stays.empty()) fmt::print("{}\n", stays);
 }
 
-int of_database(const Context& context) {
-  auto target = applier::open_target(context.settings.database, target_options(context));
-  if (!target) return fail(context, kExitDatabase, target.error());
-  auto history = (*target)->history();
-  if (!history) return fail(context, kExitDatabase, history.error());
-  auto audit = (*target)->audit();
-  if (!audit) return fail(context, kExitDatabase, audit.error());
-  std::erase_if(*audit, history::is_undo_entry);
-  const auto snapshot = (*target)->snapshot();
-  if (!snapshot) return fail(context, kExitDatabase, snapshot.error());
+Exit of_database(const Context& context) {
+  auto target =
+      SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(context.settings.database, target_options(context))));
+  const auto entries = SYZYGY_TRY(or_exit(kExitDatabase, target->history()));
+  auto audit = SYZYGY_TRY(or_exit(kExitDatabase, target->audit()));
+  std::erase_if(audit, history::is_undo_entry);
+  const auto snapshot = SYZYGY_TRY(or_exit(kExitDatabase, target->snapshot()));
   if (context.settings.output == "json") {
-    print_history_json(*history, *audit, *snapshot);
+    print_history_json(entries, audit, snapshot);
     return kExitOk;
   }
-  if (history->empty()) fmt::print("{}: Syzygy has not applied any migrations\n", (*target)->describe());
-  print_history_text(*history, *audit, *snapshot);
+  if (entries.empty()) fmt::print("{}: Syzygy has not applied any migrations\n", target->describe());
+  print_history_text(entries, audit, snapshot);
   return kExitOk;
 }
 
-int of_daemon(const Context& context) {
-  const auto [client, code] = open_client(context);
-  if (client == nullptr) return code;
+Exit of_daemon(const Context& context) {
+  const auto client = SYZYGY_TRY(open_client(context));
   v1::ListEventsRequest request;
   request.set_target(context.settings.target);
   request.set_page_size(1'000);
   for (;;) {
-    const auto page = client->list_events(request, context.call_bound());
-    if (!page) return fail(context, page.error());
-    for (const auto& event : page->events()) {
+    const auto page = SYZYGY_TRY(from_daemon(context, client->list_events(request, context.call_bound())));
+    for (const auto& event : page.events()) {
       request.set_after_revision(event.revision());
       if (context.settings.output == "json") {
         fmt::print("{}\n", to_json(event));
@@ -109,7 +104,7 @@ int of_daemon(const Context& context) {
         if (!line.empty()) fmt::print("{:>6}  {}  {}\n", event.revision(), workflow::time_text(event.at()), line);
       }
     }
-    if (!page->more()) return kExitOk;
+    if (!page.more()) return kExitOk;
   }
 }
 
@@ -133,28 +128,24 @@ void show_adoption(const Settings& settings, const applier::Adoption& adoption) 
                            adoption.kept ? "; Syzygy will keep that table up to date" : ""));
 }
 
-int adopt(const Context& context, const HistoryArgs& args) {
+Exit adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
-  if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
-  auto opened = workflow::Migrations::open(context);
-  if (!opened) return fail_to_plan(context, opened.error());
-  const auto adopted = adopt_history(context, *opened, args.at);
-  if (!adopted) return fail(context, adopted.error());
-  show_adoption(s, *adopted);
+  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
+  SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
+  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  const auto adopted = SYZYGY_TRY(adopt_history(context, opened, args.at));
+  show_adoption(s, adopted);
   return kExitOk;
 }
 
-int accept(const Context& context, const HistoryArgs& args) {
+Exit accept(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
-  if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
-  if (const int code = require(context, s.reason, "--reason", "only a comment changed")) return code;
-  auto opened = workflow::Migrations::open(context);
-  if (!opened) return fail_to_plan(context, opened.error());
-  const auto accepted = accept_file(s, *opened, args.step);
-  if (!accepted) return fail(context, accepted.error());
-  const auto& [id, content, previous] = *accepted;
+  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
+  SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
+  SYZYGY_TRY(require(s.reason, "--reason", "only a comment changed"));
+  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  const auto accepted = SYZYGY_TRY(accept_file(s, opened, args.step));
+  const auto& [id, content, previous] = accepted;
   print_result(s, {{"id", id.value}, {"content", content}, {"previous_content", previous.value_or("")}},
                "accepted " + id.value + ": " +
                    (previous ? content.substr(0, 12) + " instead of " + previous->substr(0, 12)
@@ -162,44 +153,40 @@ int accept(const Context& context, const HistoryArgs& args) {
   return kExitOk;
 }
 
-int mark(const Context& context, const HistoryArgs& args) {
+Exit mark(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require_project(context)) return code;
-  if (const int code = require(context, s.reason, "--reason", "created by hand during INC-1234")) return code;
-  auto opened = workflow::Migrations::open(context);
-  if (!opened) return fail_to_plan(context, opened.error());
-  const auto step = mark_applied(s, *opened, args.step, args.required);
-  if (!step) return fail(context, step.error());
-  print_result(s, {{"id", step->id.value}, {"stage", to_string(step->stage)}, {"content", step->content}},
-               "marked " + shown(step->id.value) + " as applied in " + opened->describe() + ", without running it");
+  SYZYGY_TRY(require_project(context));
+  SYZYGY_TRY(require(s.reason, "--reason", "created by hand during INC-1234"));
+  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  const auto step = SYZYGY_TRY(mark_applied(s, opened, args.step, args.required));
+  print_result(s, {{"id", step.id.value}, {"stage", to_string(step.stage)}, {"content", step.content}},
+               "marked " + shown(step.id.value) + " as applied in " + opened.describe() + ", without running it");
   return kExitOk;
 }
 
-int repair(const Context& context, const HistoryArgs& args) {
+Exit repair(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
-  if (const int code = require(context, s.reason, "--reason", "dropped the INVALID index")) return code;
-  auto target = applier::open_target(s.database, target_options(context));
-  if (!target) return fail(context, kExitDatabase, target.error());
-  const auto mark = (*target)->repair(StepId{args.step}, actor_of(s), s.reason);
-  if (!mark) return fail_to_plan(context, mark.error());
-  print_result(s, {{"id", mark->id.value}, {"round", mark->round.value}},
-               fmt::format("repaired {}, which was interrupted in round {}; it can now run again", mark->id.value,
-                           mark->round.value));
+  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
+  SYZYGY_TRY(require(s.reason, "--reason", "dropped the INVALID index"));
+  auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context))));
+  const auto mark = SYZYGY_TRY(or_exit(target->repair(StepId{args.step}, actor_of(s), s.reason)));
+  print_result(s, {{"id", mark.id.value}, {"round", mark.round.value}},
+               fmt::format("repaired {}, which was interrupted in round {}; it can now run again", mark.id.value,
+                           mark.round.value));
   return kExitOk;
 }
 
 }  // namespace
 
-int run_command(const Context& context, const HistoryArgs& args) {
+Exit run_command(const Context& context, const HistoryArgs& args) {
   if (context.settings.subcommand == "adopt") return adopt(context, args);
   if (context.settings.subcommand == "accept") return accept(context, args);
   if (context.settings.subcommand == "mark-applied") return mark(context, args);
   if (context.settings.subcommand == "repair") return repair(context, args);
   if (!context.settings.database.empty()) return of_database(context);
   if (context.settings.target.empty()) {
-    return fail(context, kExitUsage,
-                "pass --database URL for the applied migrations, or --target NAME for the daemon's events");
+    return exit_with(kExitUsage,
+                     "pass --database URL for the applied migrations, or --target NAME for the daemon's events");
   }
   return of_daemon(context);
 }

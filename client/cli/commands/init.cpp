@@ -80,37 +80,35 @@ int create_configuration(const std::string& text) {
 
 }  // namespace
 
-int run_command(const Context& context, const InitArgs&) {
+Exit run_command(const Context& context, const InitArgs&) {
   const Settings& s = context.settings;
   std::error_code error;
   if (std::filesystem::exists(kConfigurationFile, error)) {
-    return fail(context, kExitUsage, "syzygy.toml already exists and was not changed; edit it, or remove it first");
+    return exit_with(kExitUsage, "syzygy.toml already exists and was not changed; edit it, or remove it first");
   }
   auto project = migration::detect_project(".", s.dir, source_options(s));
   const std::optional<capture::Preset> preset = preset_for(s, project);
   if (preset)
     project = migration::DetectedProject{s.dir.empty() ? kCapturedDirectory : s.dir, "plain", preset->evidence};
   if (!project && project.error().reason == "MIGRATIONS_WHICH") {
-    return fail(context, kExitUsage,
-                project.error().message + "\nName the directory, for example: syzygy init --dir " +
-                    for_shell(shown(project.error().metadata.at("path"))));
+    return exit_with(kExitUsage, project.error().message + "\nName the directory, for example: syzygy init --dir " +
+                                     for_shell(shown(project.error().metadata.at("path"))));
   }
-  if (!project) return fail(context, kExitPlan, project.error());
+  if (!project) return exit_with(kExitPlan, project.error());
   const std::string directory = project->directory.string();
   if (shown(directory) != directory) {
-    return fail(context, kExitUsage,
-                "the path " + directory + " has control characters or is not UTF-8; pass another with --dir");
+    return exit_with(kExitUsage,
+                     "the path " + directory + " has control characters or is not UTF-8; pass another with --dir");
   }
   std::filesystem::create_directories(project->directory, error);
   if (error) {
-    return fail(context, kExitUsage,
-                "cannot create " + directory + ": " + error.message() + "; check --dir and its permissions");
+    return exit_with(kExitUsage,
+                     "cannot create " + directory + ": " + error.message() + "; check --dir and its permissions");
   }
   if (const int failed =
           create_configuration(configuration_text(*project, s) + (preset ? capture_section(*preset) : ""))) {
-    return fail(context, kExitUsage,
-                std::string("cannot write syzygy.toml: ") + std::strerror(failed) +
-                    "; run this command in a directory that this user can write to");
+    return exit_with(kExitUsage, std::string("cannot write syzygy.toml: ") + std::strerror(failed) +
+                                     "; run this command in a directory that this user can write to");
   }
   const char* attributes = mark_steps_as_generated() ? "; .gitattributes marks *.steps as generated" : "";
   const std::string evidence = shown(project->evidence);

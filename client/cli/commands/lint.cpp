@@ -23,13 +23,13 @@ void keep_freed_memory() {
 
 }  // namespace
 
-int run_command(const Context& context, const LintArgs& args) {
+Exit run_command(const Context& context, const LintArgs& args) {
   keep_freed_memory();
   const bool fingerprints = context.settings.output != "text" || !args.baseline.empty() || !args.write_baseline.empty();
   const auto result = std::make_shared<Result<workflow::Linted>>(lint_directory(context, args, fingerprints));
   keep(result);  // freeing it would take 5% of the run time
   Result<workflow::Linted>& linted = *result;
-  if (!linted) return fail(context, kExitUsage, linted.error().message);
+  if (!linted) return exit_with(kExitUsage, linted.error().message);
   Presentation presentation;
   presentation.format = linted->advice_format;
   return report_findings(context, linted->report, presentation,

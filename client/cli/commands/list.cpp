@@ -50,11 +50,10 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
 
 }  // namespace
 
-int run_command(const Context& context, const ListArgs&) {
-  if (const int code = require_project(context)) return code;
-  const auto listed = list_migrations(context);
-  if (!listed) return fail_to_plan(context, listed.error());
-  show_migrations(context.settings, *listed);
+Exit run_command(const Context& context, const ListArgs&) {
+  SYZYGY_TRY(require_project(context));
+  const auto listed = SYZYGY_TRY(or_exit(list_migrations(context)));
+  show_migrations(context.settings, listed);
   return kExitOk;
 }
 

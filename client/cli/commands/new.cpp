@@ -14,34 +14,33 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const NewArgs& args) {
+Exit run_command(const Context& context, const NewArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require_directory(context)) return code;
+  SYZYGY_TRY(require_directory(context));
   const Instant now{std::chrono::duration_cast<Duration>(std::chrono::system_clock::now().time_since_epoch()).count()};
   const std::filesystem::path directory = s.dir;
-  const auto created = migration::new_migration(directory, source_options(s), args.name, now);
-  if (!created) return fail(context, kExitPlan, created.error());
+  const auto created =
+      SYZYGY_TRY(or_exit(kExitPlan, migration::new_migration(directory, source_options(s), args.name, now)));
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   if (error) {
-    return fail(context, kExitUsage,
-                "cannot create " + s.dir + ": " + error.message() + "; check --dir and its permissions");
+    return exit_with(kExitUsage,
+                     "cannot create " + s.dir + ": " + error.message() + "; check --dir and its permissions");
   }
   std::vector<migration::StagedFile> files;
   boost::json::array added;
   boost::json::array updated;
   std::string text;
-  for (const migration::LaidFile& file : created->files) {
+  for (const migration::LaidFile& file : created.files) {
     files.push_back({file.name, file.bytes, file.replaces});
     const std::string path = shown((directory / file.name).string());
     (file.replaces ? updated : added).emplace_back(path);
     append_item(text, "\n", (file.replaces ? "updated " : "created ") + path);
   }
-  if (auto written = migration::write_staged(directory, files); !written)
-    return fail(context, kExitUsage, written.error());
-  if (created->format == migration::kAtlas.name)
+  SYZYGY_TRY(or_exit(kExitUsage, migration::write_staged(directory, files)));
+  if (created.format == migration::kAtlas.name)
     context.reporter.info("after you edit the file, run: atlas migrate hash");
-  print_result(s, {{"id", created->id.value}, {"format", created->format}, {"created", added}, {"updated", updated}},
+  print_result(s, {{"id", created.id.value}, {"format", created.format}, {"created", added}, {"updated", updated}},
                text);
   return kExitOk;
 }

@@ -101,31 +101,28 @@ void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
 }
 
 // In these two, `settings` has the directory of the command line.
-int plan_from_database(const Context& context, const Settings& settings) {
-  auto opened = workflow::Migrations::open(context.with(settings));
-  if (!opened) return fail_to_plan(context, opened.error());
-  auto current = opened->read_plan();
-  if (!current) return fail_to_plan(context, current.error());
-  preview_release(context, opened->directory(), current->plan);
-  const int code = show_plan(context, opened->describe(), current->plan);
-  if (settings.target.empty() && settings.output == "text" && !current->plan.steps.empty()) {
+Exit plan_from_database(const Context& context, const Settings& settings) {
+  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context.with(settings))));
+  auto current = SYZYGY_TRY(or_exit(opened.read_plan()));
+  preview_release(context, opened.directory(), current.plan);
+  const int code = show_plan(context, opened.describe(), current.plan);
+  if (settings.target.empty() && settings.output == "text" && !current.plan.steps.empty()) {
     context.reporter.info("the plan hash needs --target, the name that the clusters share");
   }
   return code;
 }
 
-int plan_from_files(const Context& context, const Settings& settings, const PlanArgs& args) {
-  const auto files = read_project(context.with(settings));
-  if (!files) return fail_to_plan(context, files.error());
-  for (const std::string& why : migration::unmatched(settings.stages, files->directory)) context.reporter.warn(why);
-  const auto applied = assumed_applied(settings, args, files->directory);
-  if (!applied) return fail(context, kExitUsage, applied.error().message);
-  auto plan = migration::make_plan(files->directory, *applied, plan_request(settings));
+Exit plan_from_files(const Context& context, const Settings& settings, const PlanArgs& args) {
+  const auto files = SYZYGY_TRY(or_exit(read_project(context.with(settings))));
+  for (const std::string& why : migration::unmatched(settings.stages, files.directory)) context.reporter.warn(why);
+  const auto applied =
+      SYZYGY_TRY(or_exit(kExitUsage, without_reason(assumed_applied(settings, args, files.directory))));
+  auto plan = migration::make_plan(files.directory, applied, plan_request(settings));
   if (!plan) {
-    plan.error().message = migration::in_words_of(files->project.format, plan.error().message);
-    return fail_to_plan(context, plan.error());
+    plan.error().message = migration::in_words_of(files.project.format, plan.error().message);
+    return exit_with(workflow::plan_exit_code(plan.error()), plan.error());
   }
-  if (!args.since.empty()) preview_release(context, files->directory, *plan);
+  if (!args.since.empty()) preview_release(context, files.directory, *plan);
   const std::string where = !args.since.empty()           ? "migrations added since " + args.since
                             : !settings.revert_to.empty() ? "as if all were applied (no --database)"
                                                           : "as on an empty database (no --database)";
@@ -162,22 +159,23 @@ int show_plan(const Context& context, const std::string& where, const migration:
   return kExitOk;
 }
 
-int run_command(const Context& context, const PlanArgs& args) {
+Exit run_command(const Context& context, const PlanArgs& args) {
   Settings settings = context.settings;
   if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) {
-    return fail(
-        context, kExitUsage,
+    return exit_with(
+        kExitUsage,
         "no migrations directory was given: run syzygy plan migrations/, or set dir = \"migrations\" in syzygy.toml");
   }
   if (settings.pre_deploy && settings.post_deploy) {
-    return fail(context, kExitUsage,
-                "--pre-deploy and --post-deploy are mutually exclusive; omit both to show all pending migrations");
+    return exit_with(kExitUsage,
+                     "--pre-deploy and --post-deploy are mutually exclusive; omit both to show all pending migrations");
   }
   if (!settings.database.empty() && !args.since.empty()) {
-    return fail(context, kExitUsage,
-                "--since and --database are mutually exclusive: both determine which migrations count as applied; pass "
-                "only one");
+    return exit_with(
+        kExitUsage,
+        "--since and --database are mutually exclusive: both determine which migrations count as applied; pass "
+        "only one");
   }
   return settings.database.empty() ? plan_from_files(context, settings, args) : plan_from_database(context, settings);
 }

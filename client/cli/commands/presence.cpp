@@ -29,18 +29,17 @@ Result<void> each_instance(const Context& context, Client& client, const std::fu
   }
 }
 
-int list(const Context& context) {
-  const auto [client, code] = open_client(context);
-  if (client == nullptr) return code;
-  const auto answer = workflow::get_target(*client, context.settings.target, context.call_bound());
-  if (!answer) return fail(context, answer.error());
-  const v1::Target& target = answer->target();
+Exit list(const Context& context) {
+  const auto client = SYZYGY_TRY(open_client(context));
+  const auto answer =
+      SYZYGY_TRY(from_daemon(context, workflow::get_target(*client, context.settings.target, context.call_bound())));
+  const v1::Target& target = answer.target();
   if (context.settings.output == "json") {
     boost::json::array instances;
     const auto read = each_instance(context, *client, [&](const v1::Instance& instance) {
       instances.push_back(boost::json::parse(to_json(instance)));
     });
-    if (!read) return fail(context, read.error());
+    if (!read) return daemon_failure(context.settings, read.error());
     boost::json::value whole = boost::json::parse(to_json(target));
     boost::json::object out{{"target", target.name()}, {"instances", std::move(instances)}};
     for (const char* key : {"gateMode", "gateReason", "running", "exempt", "regions", "gateOverride", "paused",
@@ -63,7 +62,7 @@ int list(const Context& context) {
                instance.silent() ? "silent since " + workflow::time_text(instance.seen())
                                  : std::string("started while an incompatible migration was being applied"));
   });
-  if (!read) return fail(context, read.error());
+  if (!read) return daemon_failure(context.settings, read.error());
   for (const std::string& note : gate_notes(target)) fmt::print("{}\n", note);
   for (const v1::Round& round : target.rounds()) {
     const v1::Gate& gate = round.gate();
@@ -75,17 +74,18 @@ int list(const Context& context) {
 }
 
 // `feature` names the request if older daemons do not support it.
-int set_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
+Exit set_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.reason, "--reason", "the node was deleted")) return code;
-  const auto [client, code] = open_client(context);
-  if (client == nullptr) return code;
+  SYZYGY_TRY(require(s.reason, "--reason", "the node was deleted"));
+  const auto client = SYZYGY_TRY(open_client(context));
   *request.mutable_request() = fresh_request();
   request.set_target(s.target);
   request.set_actor(actor_of(s));
   request.set_reason(s.reason);
   const auto answer = client->set_gate(request, context.call_bound());
-  if (!answer) return fail(context, feature.empty() ? answer.error() : explain_old_daemon(answer.error(), feature));
+  if (!answer)
+    return daemon_failure(context.settings,
+                          feature.empty() ? answer.error() : explain_old_daemon(answer.error(), feature));
   if (!answer->notice().empty()) context.reporter.info(answer->notice());
   if (s.output == "json") {
     fmt::print("{}\n", to_json(answer->target()));
@@ -94,7 +94,7 @@ int set_gate(const Context& context, v1::SetGateRequest request, const std::stri
   return list(context);
 }
 
-int change_gate(const Context& context, const PresenceArgs& args) {
+Exit change_gate(const Context& context, const PresenceArgs& args) {
   // One action per request, because an older daemon would silently skip one that it does not know.
   const std::array<bool, 7> actions{args.open_gate,
                                     args.close_gate,
@@ -104,9 +104,10 @@ int change_gate(const Context& context, const PresenceArgs& args) {
                                     !args.gate_mode.empty(),
                                     !args.confirm_backfill.empty()};
   if (std::ranges::count(actions, true) != 1) {
-    return fail(context, kExitUsage,
-                "pass exactly one of --open, --close, --pause, --resume, --expire-after DURATION, --confirm-backfill "
-                "ID and --mode MODE");
+    return exit_with(
+        kExitUsage,
+        "pass exactly one of --open, --close, --pause, --resume, --expire-after DURATION, --confirm-backfill "
+        "ID and --mode MODE");
   }
   v1::SetGateRequest request;
   request.set_open(args.open_gate);
@@ -121,12 +122,11 @@ int change_gate(const Context& context, const PresenceArgs& args) {
   return set_gate(context, std::move(request), "this action of presence gate");
 }
 
-int declare_compatible(const Context& context, const PresenceArgs& args) {
-  if (args.always && args.end)
-    return fail(context, kExitUsage, "--always and --end are mutually exclusive; pass only one");
+Exit declare_compatible(const Context& context, const PresenceArgs& args) {
+  if (args.always && args.end) return exit_with(kExitUsage, "--always and --end are mutually exclusive; pass only one");
   if (args.applied && (args.always || args.end))
-    return fail(context, kExitUsage, "--applied cannot be combined with --always or --end; pass only one");
-  if (const auto valid = check_name("release", args.who); !valid) return fail_locally(context, valid.error());
+    return exit_with(kExitUsage, "--applied cannot be combined with --always or --end; pass only one");
+  if (const auto valid = check_name("release", args.who); !valid) return exit_with(valid.error());
   v1::SetGateRequest request;
   if (args.applied) {
     request.set_compatible_with_applied(args.who);
@@ -140,15 +140,15 @@ int declare_compatible(const Context& context, const PresenceArgs& args) {
 
 }  // namespace
 
-int run_command(const Context& context, const PresenceArgs& args) {
+Exit run_command(const Context& context, const PresenceArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
   if (s.subcommand == "gate") return change_gate(context, args);
   if (s.subcommand == "compatible") return declare_compatible(context, args);
   v1::SetGateRequest request;
   if (s.subcommand == "confirm-gone") {
     if (args.who.empty() != args.unreported) {
-      return fail(context, kExitUsage, "confirm-gone needs either the name of an instance or party, or --unreported");
+      return exit_with(kExitUsage, "confirm-gone needs either the name of an instance or party, or --unreported");
     }
     request.set_confirm_gone(args.who);
     request.set_confirm_unreported(args.unreported);
@@ -157,7 +157,7 @@ int run_command(const Context& context, const PresenceArgs& args) {
     request.set_forget(args.who);
   } else if (s.subcommand == "exempt") {
     if (args.end == (args.exempt_for.count() > 0))
-      return fail(context, kExitUsage, "pass either a duration, such as --for 24h, or --end to end the exemption now");
+      return exit_with(kExitUsage, "pass either a duration, such as --for 24h, or --end to end the exemption now");
     request.set_exempt(args.who);
     request.set_new_name(args.new_name);
     *request.mutable_exempt_for() = workflow::duration_to_proto(args.exempt_for);

@@ -6,12 +6,11 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const RedoArgs&) {
-  if (const int code = require_project(context)) return code;
-  auto opened = workflow::Migrations::open(context);
-  if (!opened) return fail_to_plan(context, opened.error());
+Exit run_command(const Context& context, const RedoArgs&) {
+  SYZYGY_TRY(require_project(context));
+  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
   end_on_signal(false);
-  return finish_direct(context, run_redo(context, *opened));
+  return finish_direct(context, run_redo(context, opened));
 }
 
 }  // namespace syzygy::cli

@@ -23,35 +23,34 @@ Result<std::optional<std::vector<migration::Migration>>> read_release(const Cont
   return std::unexpected(directory.error());
 }
 
-// Returns 0 once the application may start. Sets how long the report of its end may delay this process's exit.
-int admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance, Duration& end_within) {
-  auto directory = read_release(context);
-  if (!directory) return fail_to_plan(context, directory.error());
-  workflow::StartCheck check(context, args, instance.client(), std::move(*directory));
+// Returns once the application may start. Sets how long the report of its end may delay this process's exit.
+Attempt<void> admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance,
+                             Duration& end_within) {
+  auto directory = SYZYGY_TRY(or_exit(read_release(context)));
+  workflow::StartCheck check(context, args, instance.client(), std::move(directory));
   // This comes first, because even a brief report of an old release restarts the hold.
-  if (const auto admitted = check.await_migrations(); !admitted) return fail(context, admitted.error());
+  SYZYGY_TRY(check.await_migrations());
   instance.begin(check.unanswered_since());
   instance.hurry(check.patience());
   if (check.is_confirmed()) end_within = kBriefFinalReportMax;
   Waker waker;
   for (instance.step(); instance.permission().empty(); instance.step()) {
     waker.wait(instance.due(), context.stop.fd());
-    if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
+    if (const int signal = context.stop.signal()) return exit_with(kExitSignalBase + signal, "");
   }
-  const auto confirmed = check.confirm(instance.was_reported());
-  return confirmed ? kExitOk : fail(context, confirmed.error());
+  return check.confirm(instance.was_reported());
 }
 
-int run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {
+Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {
   Waker changed;
   Supervisor application(changed);
   // From here on, signals go to the application. One that came earlier is seen only by this check.
   if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
   context.reporter.info(instance.permission());
   if (const int code = application.start(args.command)) {
-    return fail(context, code,
-                "cannot run " + legible(args.command.front()) +
-                    (code == 127 ? ": not found; check the name and PATH" : "; check that it is an executable file"));
+    return exit_with(
+        code, "cannot run " + legible(args.command.front()) +
+                  (code == 127 ? ": not found; check the name and PATH" : "; check that it is an executable file"));
   }
   for (bool reported = false; application.state() != Supervisor::State::kEnded; changed.wait(instance.due())) {
     if (application.state() == Supervisor::State::kOnlyDescendants && !std::exchange(reported, true)) {
@@ -67,13 +66,15 @@ int run_instance(const Context& context, const RunArgs& args, InstanceReporter& 
 
 }  // namespace
 
-int run_command(const Context& context, const RunArgs& args) {
-  if (const int code = require_instance(context)) return code;
+Exit run_command(const Context& context, const RunArgs& args) {
+  SYZYGY_TRY(require_instance(context));
   InstanceReporter instance(context, args.instance_file, args.start_within);
-  if (const auto kept = instance.prepare(); !kept) return fail_locally(context, kept.error());
+  if (const auto kept = instance.prepare(); !kept) return exit_with(kept.error());
   Duration end_within = InstanceReporter::kFinalReportMax;
-  int code = admit_instance(context, args, instance, end_within);
-  if (code == kExitOk) code = run_instance(context, args, instance);
+  const auto admitted = admit_instance(context, args, instance, end_within);
+  // A failure is printed before the final report, which may take a while.
+  const int code =
+      conclude(context, admitted ? run_instance(context, args, instance) : std::unexpected(admitted.error()));
   instance.end(end_within);
   return code;
 }

@@ -25,8 +25,8 @@ class Sidecar {
         instance_(context, args.instance_file, args.start_within),
         pid_file_(args.pid_file, context.settings.target) {}
 
-  int run() {
-    if (const int code = prepare()) return code;
+  Exit run() {
+    SYZYGY_TRY(prepare());
     instance_.begin();
     while (!over()) {
       if (watches() && BootClock::now() >= check_at_ && !check_process()) break;
@@ -41,22 +41,21 @@ class Sidecar {
  private:
   [[nodiscard]] bool watches() const { return !args_.process.empty() || !args_.pid_file.empty(); }
 
-  int prepare() {
-    if (const auto kept = instance_.prepare(); !kept) return fail_locally(context_, kept.error());
+  Attempt<void> prepare() {
+    if (const auto kept = instance_.prepare(); !kept) return exit_with(kept.error());
     if (!args_.probe_file.empty()) {
       // Remove a stale file from an earlier start.
       const auto folder = std::filesystem::path(args_.probe_file).parent_path();
       if (::access(folder.empty() ? "." : folder.c_str(), W_OK) != 0 ||
           (::unlink(args_.probe_file.c_str()) != 0 && errno != ENOENT)) {
-        return fail(context_, kExitUsage,
-                    "--probe-file " + legible(args_.probe_file) +
-                        " cannot be written; check that its directory exists and is writable");
+        return exit_with(kExitUsage, "--probe-file " + legible(args_.probe_file) +
+                                         " cannot be written; check that its directory exists and is writable");
       }
     }
     if (args_.probe_port != 0) {
-      if (const auto taken = port_.take(args_.probe_port); !taken) return fail_locally(context_, taken.error());
+      if (const auto taken = port_.take(args_.probe_port); !taken) return exit_with(taken.error());
     }
-    return kExitOk;
+    return {};
   }
 
   // After a stop signal, keeps running until the application exits, so that the exit can be reported.
@@ -120,10 +119,10 @@ class Sidecar {
 
 }  // namespace
 
-int run_command(const Context& context, const SidecarArgs& args) {
-  if (const int code = require_instance(context)) return code;
+Exit run_command(const Context& context, const SidecarArgs& args) {
+  SYZYGY_TRY(require_instance(context));
   if (!args.process.empty() && !args.pid_file.empty())
-    return fail(context, kExitUsage, "--process and --pid-file are mutually exclusive; pass only one");
+    return exit_with(kExitUsage, "--process and --pid-file are mutually exclusive; pass only one");
   return Sidecar(context, args).run();
 }
 

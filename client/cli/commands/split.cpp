@@ -18,17 +18,16 @@ namespace {
 
 namespace fs = std::filesystem;
 
-int finish_interrupted(const Context& context, const SplitArgs& args) {
+Exit finish_interrupted(const Context& context, const SplitArgs& args) {
   end_on_signal(false);
   std::error_code error;
   if (!fs::is_directory(args.finish, error)) {
-    return fail(context, kExitUsage,
-                args.finish + " is not a directory; pass the migrations directory of the interrupted split");
+    return exit_with(kExitUsage,
+                     args.finish + " is not a directory; pass the migrations directory of the interrupted split");
   }
-  const auto moved = migration::finish_staged_write(args.finish);
-  if (!moved) return fail(context, kExitPlan, moved.error().message);
-  if (moved->empty()) context.reporter.info("no split was interrupted in " + args.finish);
-  for (const std::string& name : *moved) context.reporter.info("moved " + name + " into place");
+  const auto moved = SYZYGY_TRY(or_exit(kExitPlan, without_reason(migration::finish_staged_write(args.finish))));
+  if (moved.empty()) context.reporter.info("no split was interrupted in " + args.finish);
+  for (const std::string& name : moved) context.reporter.info("moved " + name + " into place");
   return kExitOk;
 }
 
@@ -51,32 +50,31 @@ std::optional<std::string> prompt_for_default(const std::string& column) {
   return answer;
 }
 
-int show_diff(const Context& context, const fs::path& directory, const std::vector<migration::LaidFile>& files) {
+Exit show_diff(const fs::path& directory, const std::vector<migration::LaidFile>& files) {
   const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // only terminal output is escaped
   for (const migration::LaidFile& laid : files) {
     std::string text = unified_diff((directory / laid.name).string(), laid.was, laid.bytes, laid.replaces);
     if (terminal) text = shown_lines(text);
     if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
-      return fail(context, kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
+      return exit_with(kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
     }
   }
   return kExitOk;
 }
 
-int write_split_files(const Context& context, const fs::path& directory,
-                      const std::vector<migration::LaidFile>& files) {
+Exit write_split_files(const Context& context, const fs::path& directory,
+                       const std::vector<migration::LaidFile>& files) {
   end_on_signal(false);
   std::vector<migration::StagedFile> staged;
   for (const migration::LaidFile& laid : files) staged.push_back({laid.name, laid.bytes, laid.replaces});
-  if (auto written = migration::write_staged(directory, staged); !written)
-    return fail(context, kExitPlan, written.error().message);
+  SYZYGY_TRY(or_exit(kExitPlan, without_reason(migration::write_staged(directory, staged))));
   for (const migration::LaidFile& laid : files) {
     context.reporter.info((laid.replaces ? "rewrote " : "wrote ") + (directory / laid.name).string());
   }
   return kExitOk;
 }
 
-int remove_steps_files(const Context& context, const SplitArgs& args, const std::vector<std::string>& paths) {
+Exit remove_steps_files(const Context& context, const SplitArgs& args, const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
     std::error_code error;
     if (args.check || args.diff) {
@@ -84,56 +82,56 @@ int remove_steps_files(const Context& context, const SplitArgs& args, const std:
     } else if (fs::remove(path, error)) {
       context.reporter.info("removed " + path + ", which is no longer needed");
     } else {
-      return fail(context, kExitPlan, "cannot remove " + path + ": " + error.message() + "; remove it by hand");
+      return exit_with(kExitPlan, "cannot remove " + path + ": " + error.message() + "; remove it by hand");
     }
   }
   return args.check && !paths.empty() ? kExitFindings : kExitOk;
 }
 
-// Sets the directory from the file, unless --dir contains it. Returns an exit code.
-int choose_directory(const Context& context, const SplitArgs& args, Settings& settings) {
+// Sets the directory from the file, unless --dir contains it.
+Attempt<void> choose_directory(const SplitArgs& args, Settings& settings) {
   if (args.file.empty() && args.since.empty()) {
-    return fail(context, kExitUsage,
-                "no migration file given; for example: syzygy split migrations/0007_drop_email.sql, or for a whole "
-                "branch: syzygy split --dir migrations --since origin/main");
+    return exit_with(
+        kExitUsage,
+        "no migration file given; for example: syzygy split migrations/0007_drop_email.sql, or for a whole "
+        "branch: syzygy split --dir migrations --since origin/main");
   }
   const fs::path file(args.file);
   std::error_code error;
   if (!args.since.empty() && fs::is_directory(file, error)) {
     settings.dir = args.file;
-    return kExitOk;
+    return {};
   }
-  if (args.file.empty()) return require(context, settings.dir, "--dir", "migrations");
+  if (args.file.empty()) return require(settings.dir, "--dir", "migrations");
   if (!fs::is_regular_file(file, error)) {
-    return fail(context, kExitUsage,
-                printable(args.file, 4096) +
-                    (fs::is_directory(file, error)
-                         ? " is a directory; pass one of its migration files, or add --since origin/main"
-                         : " does not exist or is not a regular file; pass a migration file"));
+    return exit_with(kExitUsage,
+                     printable(args.file, 4096) +
+                         (fs::is_directory(file, error)
+                              ? " is a directory; pass one of its migration files, or add --since origin/main"
+                              : " does not exist or is not a regular file; pass a migration file"));
   }
   const fs::path within = settings.dir.empty() ? fs::path("..") : file.lexically_proximate(settings.dir);
   if (within.empty() || *within.begin() == "..") settings.dir = directory_of(file).string();
-  return kExitOk;
+  return {};
 }
 
 }  // namespace
 
-int run_command(const Context& context, const SplitArgs& args) {
+Exit run_command(const Context& context, const SplitArgs& args) {
   Settings settings = context.settings;
   if (!args.finish.empty()) return finish_interrupted(context, args);
   if (args.check && args.diff) {
-    return fail(context, kExitUsage, "--check and --diff cannot be used together; pass only one");
+    return exit_with(kExitUsage, "--check and --diff cannot be used together; pass only one");
   }
-  if (const int code = choose_directory(context, args, settings)) return code;
-  const auto split = split_files(context.with(settings), args, prompt_for_default);
-  if (!split) return fail(context, split.error());
-  const int refused =
-      std::max<int>(split->any_refused ? kExitPlan : kExitOk, remove_steps_files(context, args, split->obsolete));
-  if (split->files.empty()) return refused;
-  const int code = args.check  ? kExitFindings
-                   : args.diff ? show_diff(context, split->directory, split->files)
-                               : write_split_files(context, split->directory, split->files);
-  return std::max(refused, code);
+  SYZYGY_TRY(choose_directory(args, settings));
+  const auto split = SYZYGY_TRY(split_files(context.with(settings), args, prompt_for_default));
+  const int refused = std::max<int>(split.any_refused ? kExitPlan : kExitOk,
+                                    conclude(context, remove_steps_files(context, args, split.obsolete)));
+  if (split.files.empty()) return refused;
+  const Exit written = args.check  ? kExitFindings
+                       : args.diff ? show_diff(split.directory, split.files)
+                                   : write_split_files(context, split.directory, split.files);
+  return std::max(refused, conclude(context, written));
 }
 
 }  // namespace syzygy::cli

@@ -61,16 +61,15 @@ v1::TargetActivity to_show(v1::TargetActivity activity, Detail detail) {
   return activity;
 }
 
-int one(const Context& context, Client& client, Detail detail) {
+Exit one(const Context& context, Client& client, Detail detail) {
   const auto answer = workflow::get_target(client, context.settings.target, context.call_bound());
-  if (!answer && answer.error().reason != "TARGET_UNKNOWN") return fail(context, answer.error());
-  const auto listed = reported_activity(context, client);
-  if (!listed) return fail(context, listed.error());
-  if (!answer && listed->empty()) return fail(context, answer.error());
+  if (!answer && answer.error().reason != "TARGET_UNKNOWN") return daemon_failure(context.settings, answer.error());
+  const auto listed = SYZYGY_TRY(from_daemon(context, reported_activity(context, client)));
+  if (!answer && listed.empty()) return daemon_failure(context.settings, answer.error());
   warn_of_the_store(context, client);
   v1::Target target = answer ? answer->target() : v1::Target();  // a hold can precede the first round
   target.set_name(context.settings.target);
-  const v1::TargetActivity reported = listed->empty() ? v1::TargetActivity() : listed->front();
+  const v1::TargetActivity reported = listed.empty() ? v1::TargetActivity() : listed.front();
   if (context.settings.output != "json") {
     if (target.cause().state() == v1::ROUND_STATE_GATHERING) {  // other causes may quote SQL
       target.mutable_cause()->set_text(in_region_terms(context.settings, target.cause().text()));
@@ -106,40 +105,37 @@ std::string barrier_state(v1::BarrierState state) {
   return v1::BarrierState_Name(state).substr(std::string_view("BARRIER_STATE_").size());
 }
 
-int all(const Context& context, Client& client, Detail detail) {
-  const auto targets = known_targets(context, client, false);
-  if (!targets) return fail(context, targets.error());
+Exit all(const Context& context, Client& client, Detail detail) {
+  const auto targets = SYZYGY_TRY(from_daemon(context, known_targets(context, client, false)));
   v1::ListTargetsResponse everything;
-  for (const v1::TargetSummary& target : *targets) {
+  for (const v1::TargetSummary& target : targets) {
     if (context.settings.output == "json") {
       *everything.add_targets() = target;
     } else {
       fmt::print("{}\n", target_line(target));
     }
   }
-  const auto waiting = barriers(context, client);
-  if (!waiting) return fail(context, waiting.error());
-  const auto reported = reported_activity(context, client);
-  if (!reported) return fail(context, reported.error());
+  const auto waiting = SYZYGY_TRY(from_daemon(context, barriers(context, client)));
+  const auto reported = SYZYGY_TRY(from_daemon(context, reported_activity(context, client)));
   if (context.settings.output == "json") {
     boost::json::value out = boost::json::parse(to_json(everything));
-    out.as_object()["barriers"] = json_list(waiting->barriers());
-    out.as_object()["activity"] = json_list(*reported);
+    out.as_object()["barriers"] = json_list(waiting.barriers());
+    out.as_object()["activity"] = json_list(reported);
     fmt::print("{}\n", boost::json::serialize(out));
     return kExitOk;
   }
-  for (const v1::TargetActivity& target : *reported) fmt::print("{}", activity_lines(to_show(target, detail)));
-  for (const auto& barrier : waiting->barriers()) {
+  for (const v1::TargetActivity& target : reported) fmt::print("{}", activity_lines(to_show(target, detail)));
+  for (const auto& barrier : waiting.barriers()) {
     fmt::print("barrier {:<16} {:<14} {}\n", syzygy::shown(barrier.namespace_()), barrier_state(barrier.state()),
                syzygy::shown(barrier.text()));
   }
-  if (targets->empty() && waiting->barriers().empty() && reported->empty()) {
+  if (targets.empty() && waiting.barriers().empty() && reported.empty()) {
     fmt::print("no target is known to the daemon at {} yet\n", client.answered_by());
   }
   return kExitOk;
 }
 
-int watch_one(const Context& context, Client& client, Detail detail) {
+Exit watch_one(const Context& context, Client& client, Detail detail) {
   v1::WatchTargetRequest request;
   request.set_target(context.settings.target);
   bool first = true;
@@ -165,10 +161,11 @@ int watch_one(const Context& context, Client& client, Detail detail) {
                                               : "lost the connection to the daemon: " + lost->message);
       });
   if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
-  return ended ? kExitOk : fail(context, ended.error());
+  SYZYGY_TRY(from_daemon(context, ended));
+  return kExitOk;
 }
 
-int watch_all(const Context& context, Client& client) {
+Exit watch_all(const Context& context, Client& client) {
   std::map<std::string, std::uint64_t> shown;  // the last revision printed
   const auto show = [&](const v1::TargetSummary& target) {
     const auto known = shown.find(target.name());
@@ -202,14 +199,14 @@ int watch_all(const Context& context, Client& client) {
         context.reporter.info("lost the connection to the daemon: " + lost->message);
       });
   if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
-  return ended ? kExitOk : fail(context, ended.error());
+  SYZYGY_TRY(from_daemon(context, ended));
+  return kExitOk;
 }
 
 }  // namespace
 
-int run_command(const Context& context, const StatusArgs& args) {
-  const auto [client, code] = open_client(context);
-  if (client == nullptr) return code;
+Exit run_command(const Context& context, const StatusArgs& args) {
+  const auto client = SYZYGY_TRY(open_client(context));
   const Detail detail = args.verbose ? Detail::kVerbose : Detail::kBrief;
   if (context.settings.target.empty()) return args.watch ? watch_all(context, *client) : all(context, *client, detail);
   return args.watch ? watch_one(context, *client, detail) : one(context, *client, detail);

@@ -52,7 +52,7 @@ Presentation presentation_of(const workflow::Verified& result) {
   return presentation;
 }
 
-int report_verification(const Context& context, const VerifyArgs& args, workflow::Verified& result) {
+Exit report_verification(const Context& context, const VerifyArgs& args, workflow::Verified& result) {
   const Settings& settings = context.settings;
   std::vector<const migration::Rule*> rules;
   if (!args.workload.empty()) std::ranges::copy(verify::verification_rules(), std::back_inserter(rules));
@@ -64,8 +64,9 @@ int report_verification(const Context& context, const VerifyArgs& args, workflow
     for (const std::string& assumption : result.report.assumptions) context.reporter.info("assumed: " + assumption);
     context.reporter.info(result.coverage);
   }
-  const int code = report_findings(context, result.report, presentation,
-                                   {settings.dir, args.baseline, args.write_baseline, args.warnings_as_errors});
+  const int code =
+      SYZYGY_TRY(report_findings(context, result.report, presentation,
+                                 {settings.dir, args.baseline, args.write_baseline, args.warnings_as_errors}));
   const std::uint64_t coverage = result.workload ? result.workload->call_coverage : 100;
   if (code != kExitOk || coverage >= args.min_coverage || !args.write_baseline.empty()) return code;
   // The report is the only output, so that JSON stays one document.
@@ -79,25 +80,24 @@ int report_verification(const Context& context, const VerifyArgs& args, workflow
 
 }  // namespace
 
-int run_command(const Context& context, const VerifyArgs& args) {
-  if (const int code = require(context, context.settings.dir, "--dir", "migrations")) return code;
-  if (const int code = args.down ? 0 : require(context, args.workload, "--workload", "workload.json")) return code;
+Exit run_command(const Context& context, const VerifyArgs& args) {
+  SYZYGY_TRY(require(context.settings.dir, "--dir", "migrations"));
+  if (!args.down) SYZYGY_TRY(require(args.workload, "--workload", "workload.json"));
   if (dialect_of(context.settings) == migration::Dialect::kSqlite && !(args.workload.empty() && args.schema.empty())) {
-    return fail(context, kExitUsage, "--workload and --schema need PostgreSQL. For SQLite, pass only --down");
+    return exit_with(kExitUsage, "--workload and --schema need PostgreSQL. For SQLite, pass only --down");
   }
   end_on_signal(true);
-  auto input = read_verification_input(context, args);
-  if (!input) return fail(context, kExitUsage, input.error());
+  auto input = SYZYGY_TRY(or_exit(kExitUsage, read_verification_input(context, args)));
 
   end_on_signal(false);  // the temporary database must be removed first
-  auto done = verify_pending(context, args, std::move(*input));
+  auto done = verify_pending(context, args, std::move(input));
   end_on_signal(true);
   if (context.stop.signal() != 0) {
-    return fail(context, kExitSignalBase + context.stop.signal(), "interrupted by a signal; nothing was verified");
+    return exit_with(kExitSignalBase + context.stop.signal(), "interrupted by a signal; nothing was verified");
   }
   if (done) return report_verification(context, args, *done);
   done.error().message = shown(done.error().message);  // it quotes the server
-  return fail(context, kExitUsage, done.error());
+  return exit_with(kExitUsage, done.error());
 }
 
 }  // namespace syzygy::cli

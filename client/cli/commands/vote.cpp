@@ -10,16 +10,16 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const VoteArgs& args) {
+Exit run_command(const Context& context, const VoteArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
-  if (const int code = require(context, s.party, "--party", "dba")) return code;
+  SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
+  SYZYGY_TRY(require(s.party, "--party", "dba"));
   if (args.withdraw != args.plan_hash.empty()) {
-    return fail(context, kExitUsage,
-                "pass either --plan-hash HASH, using the hash from syzygy status, or --withdraw to withdraw the vote");
+    return exit_with(
+        kExitUsage,
+        "pass either --plan-hash HASH, using the hash from syzygy status, or --withdraw to withdraw the vote");
   }
-  const auto [client, code] = open_client(context);
-  if (client == nullptr) return code;
+  const auto client = SYZYGY_TRY(open_client(context));
   v1::VoteRequest request;
   *request.mutable_request() = fresh_request();
   request.set_target(s.target);
@@ -29,15 +29,14 @@ int run_command(const Context& context, const VoteArgs& args) {
   request.set_reason(s.reason);
   request.set_host(actor_of(s));
   request.set_withdraw(args.withdraw);
-  const auto answer = client->vote(request, context.call_bound());
-  if (!answer) return fail(context, answer.error());
+  const auto answer = SYZYGY_TRY(from_daemon(context, client->vote(request, context.call_bound())));
   if (s.output == "json") {
-    fmt::print("{}\n", to_json(answer->target()));
+    fmt::print("{}\n", to_json(answer.target()));
     return kExitOk;
   }
-  const v1::Round* round = find_round(answer->target(), RoundId{answer->round_id()});
+  const v1::Round* round = find_round(answer.target(), RoundId{answer.round_id()});
   // Older daemons send a count of the votes, which is printed below from the round itself.
-  if (const std::string notice = without_vote_count(answer->notice()); !notice.empty()) context.reporter.info(notice);
+  if (const std::string notice = without_vote_count(answer.notice()); !notice.empty()) context.reporter.info(notice);
   fmt::print("{}{}\n", args.withdraw ? "withdrew the vote of " + legible(s.party) : "voted",
              round == nullptr ? "" : ", " + workflow::votes_text(*round));
   return kExitOk;

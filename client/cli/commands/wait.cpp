@@ -38,27 +38,28 @@ Result<std::vector<std::string>> read_steps(const std::string& file) {
   return workflow::steps_in(text);
 }
 
-workflow::Attempt<void> wait_without_directory(const Context& context, const WaitArgs& args) {
-  SYZYGY_TRY(skip_image_check(args, "only --dir lists its migrations"));
-  if (!args.plan_hash.empty()) return wait_for_run(context, args, connector(context));
-  auto steps = SYZYGY_TRY(workflow::or_exit(kExitUsage, read_steps(args.steps_file)));
-  return wait_for_steps(context, args, connector(context), std::move(steps));
-}
-
 }  // namespace
 
-int run_command(const Context& context, const WaitArgs& args) {
+Exit run_command(const Context& context, const WaitArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
   if (s.pre_deploy && s.post_deploy) {
-    return fail(context, kExitUsage,
-                "--pre-deploy and --post-deploy are mutually exclusive; omit both to wait for all migrations");
+    return exit_with(kExitUsage,
+                     "--pre-deploy and --post-deploy are mutually exclusive; omit both to wait for all migrations");
   }
-  const bool by_directory = args.plan_hash.empty() && args.steps_file.empty();
-  if (const int code = by_directory ? require(context, s.dir, "--dir", "migrations") : 0) return code;
-  const auto waited =
-      by_directory ? wait_for_directory(context, args, connector(context)) : wait_without_directory(context, args);
-  return waited ? kExitOk : fail(context, waited.error());
+  if (args.plan_hash.empty() && args.steps_file.empty()) {
+    SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
+    SYZYGY_TRY(wait_for_directory(context, args, connector(context)));
+    return kExitOk;
+  }
+  SYZYGY_TRY(skip_image_check(args, "only --dir lists its migrations"));
+  if (args.plan_hash.empty()) {
+    auto steps = SYZYGY_TRY(or_exit(kExitUsage, read_steps(args.steps_file)));
+    SYZYGY_TRY(wait_for_steps(context, args, connector(context), std::move(steps)));
+  } else {
+    SYZYGY_TRY(wait_for_run(context, args, connector(context)));
+  }
+  return kExitOk;
 }
 
 }  // namespace syzygy::cli

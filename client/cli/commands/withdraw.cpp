@@ -9,27 +9,26 @@
 
 namespace syzygy::cli {
 
-int run_command(const Context& context, const WithdrawArgs& args) {
+Exit run_command(const Context& context, const WithdrawArgs& args) {
   const Settings& s = context.settings;
-  if (const int code = require_directory(context)) return code;
+  SYZYGY_TRY(require_directory(context));
   if (trim(s.reason).empty() || shown(s.reason) != s.reason) {
-    return fail(context, kExitUsage, R"(--reason is required, as one line: --reason "the mobile app still reads fax")");
+    return exit_with(kExitUsage, R"(--reason is required, as one line: --reason "the mobile app still reads fax")");
   }
-  const auto done = withdraw_migrations(context, args);
-  if (!done) return fail(context, done.error());
+  const auto done = SYZYGY_TRY(withdraw_migrations(context, args));
   const char* verb = args.corrected ? "corrected" : "withdrawn";
   std::string text;
-  for (const std::string& id : done->ids) text += shown(id) + " is " + verb + "\n";
+  for (const std::string& id : done.ids) text += shown(id) + " is " + verb + "\n";
   boost::json::array paths;
-  for (const std::string& path : done->written) {
+  for (const std::string& path : done.written) {
     paths.emplace_back(shown(path));
     text += "  wrote " + shown(path) + "\n";
   }
-  for (const std::string& command : done->split_commands) text += "  to write its steps again, run: " + command + "\n";
-  for (const std::string& path : done->removed_steps) {
+  for (const std::string& command : done.split_commands) text += "  to write its steps again, run: " + command + "\n";
+  for (const std::string& path : done.removed_steps) {
     text += "  removed " + shown(path) + "; where its steps have begun, migrate will ask for syzygy abandon first\n";
   }
-  print_result(s, {{verb, boost::json::value_from(done->ids)}, {"written", paths}},
+  print_result(s, {{verb, boost::json::value_from(done.ids)}, {"written", paths}},
                text + "next: commit and deploy this. Until then, the earlier text can still run");
   return kExitOk;
 }

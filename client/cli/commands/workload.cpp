@@ -15,14 +15,14 @@ std::string counted_statements(std::size_t count, std::string_view kind) {
 
 }  // namespace
 
-int run_command(const Context& context, const WorkloadArgs&) {
+Exit run_command(const Context& context, const WorkloadArgs&) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.database, "--database", "postgresql://monitor@db/orders")) return code;
+  SYZYGY_TRY(require(s.database, "--database", "postgresql://monitor@db/orders"));
   if (workflow::dialect_of(s.database) == migration::Dialect::kSqlite) {
-    return fail(context, kExitUsage, "SQLite keeps no statistics of statements; set --database to a PostgreSQL URL");
+    return exit_with(kExitUsage, "SQLite keeps no statistics of statements; set --database to a PostgreSQL URL");
   }
   const auto failed = [&](const Error& error) {
-    return fail(context, context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : kExitDatabase, error);
+    return exit_with(context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : kExitDatabase, error);
   };
   const db::TargetOptions options = target_options(context);
   const auto target = applier::open_target(s.database, options);  // also checks that the replicas follow it

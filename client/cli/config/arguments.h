@@ -92,7 +92,7 @@ struct HistoryArgs {
   std::string required;  // of mark-applied
 };
 
-struct BackfillArgs : workflow::BackfillOptions {
+struct BackfillArgs : workflow::WorkerOptions {
   bool watch = false;
   bool edited = false;  // of resume
 };
@@ -134,7 +134,7 @@ struct RedoArgs {};
 
 using AbandonArgs = workflow::AbandonOptions;
 
-struct LintArgs : workflow::LintOptions {
+struct LintArgs : workflow::LintRequest {
   std::string baseline;
   std::string write_baseline;
   bool warnings_as_errors = false;
@@ -164,7 +164,7 @@ struct PlanArgs {
   std::string since;
 };
 
-struct SplitArgs : workflow::SplitOptions {
+struct SplitArgs : workflow::SplitRequest {
   bool diff = false;
   std::string finish;  // the directory of an interrupted split
 };
@@ -177,7 +177,9 @@ struct CheckArgs : workflow::CheckOptions {
 
 using WithdrawArgs = workflow::WithdrawOptions;
 
-using CaptureArgs = workflow::CaptureOptions;
+struct CaptureArgs : workflow::CaptureRequest {
+  bool check = false;
+};
 
 // The alternative identifies the command.
 using Arguments =

@@ -1,5 +1,7 @@
 #include "client/cli/lint/output.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <functional>
@@ -247,33 +249,6 @@ std::string sarif(const LintView& view) {
   return json::serialize(root) + "\n";
 }
 
-// A workflow command's data and properties, as the runner decodes them.
-std::string escaped(std::string_view text, bool property) {
-  std::string out;
-  for (const char c : text) {
-    switch (c) {
-      case '%':
-        out += "%25";
-        break;
-      case '\r':
-        out += "%0D";
-        break;
-      case '\n':
-        out += "%0A";
-        break;
-      case ':':
-        out += property ? "%3A" : ":";
-        break;
-      case ',':
-        out += property ? "%2C" : ",";
-        break;
-      default:
-        out.push_back(c);
-    }
-  }
-  return out;
-}
-
 // GitHub shows only the first ten annotations of each level. The tenth therefore counts the rest, which go to the log.
 std::string github(const LintView& view, const Sink& sink) {
   constexpr std::size_t kShownMax = 10;
@@ -300,10 +275,11 @@ std::string github(const LintView& view, const Sink& sink) {
       out.append(finding.message).append(" [").append(finding.rule->id).append("]\n");
       return flush_to(out, sink);
     }
-    out += "::" + std::string(level) + " file=" + escaped(finding.file, true) +
+    out += "::" + std::string(level) + " file=" + for_workflow_command(finding.file, true) +
            ",line=" + std::to_string(finding.place.line) + ",col=" + std::to_string(finding.place.column) +
-           ",endColumn=" + std::to_string(end_column(finding)) + ",title=" + escaped(finding.rule->id, true) +
-           "::" + escaped(finding.message + "\nInstead: " + finding.safe, false) + "\n";
+           ",endColumn=" + std::to_string(end_column(finding)) +
+           ",title=" + for_workflow_command(finding.rule->id, true) +
+           "::" + for_workflow_command(finding.message + "\nInstead: " + finding.safe, false) + "\n";
     flush_to(out, sink);
   });
   return out + summary(view) + "\n";
@@ -379,6 +355,19 @@ void render(const LintView& view, std::string_view format, const Sink& sink) {
   if (format == "gitlab") return sink(gitlab(view));
   if (format == "junit") return sink(junit(view));
   sink(text(view, sink));
+}
+
+std::string for_workflow_command(std::string_view text, bool property) {
+  std::string escaped;
+  for (const char c : text) {
+    const bool also = property && (c == ':' || c == ',');
+    if (c == '%' || c == '\n' || c == '\r' || also) {
+      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    } else {
+      escaped.push_back(c);
+    }
+  }
+  return escaped;
 }
 
 }  // namespace syzygy::cli

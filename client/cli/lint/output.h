@@ -46,4 +46,7 @@ using Sink = std::function<void(std::string_view)>;
 // findings takes 50 MB, so text and github are streamed.
 void render(const LintView& view, std::string_view format, const Sink& sink);
 
+// The data or a property of a GitHub workflow command, as the runner decodes them.
+std::string for_workflow_command(std::string_view text, bool property);
+
 }  // namespace syzygy::cli

@@ -36,13 +36,12 @@ void count_findings(const migration::LintReport& report, const Fingerprints& kno
   }
 }
 
-int save_baseline(const Context& context, const migration::LintReport& report, const LintCounts& counts,
-                  const std::string& path) {
+Exit save_baseline(const Context& context, const migration::LintReport& report, const LintCounts& counts,
+                   const std::string& path) {
   end_on_signal(false);
   std::ofstream file(path, std::ios::trunc);
   if (!(file << baseline_of(report)).flush()) {
-    return fail(context, kExitUsage,
-                "cannot write baseline " + path + "; check that its directory exists and is writable");
+    return exit_with(kExitUsage, "cannot write baseline " + path + "; check that its directory exists and is writable");
   }
   const auto recorded = counts.errors + counts.warnings + counts.known;
   if (context.settings.output == "json") print_result(context.settings, {{"baseline_findings", recorded}}, "");
@@ -53,15 +52,13 @@ int save_baseline(const Context& context, const migration::LintReport& report, c
 
 }  // namespace
 
-int report_findings(const Context& context, migration::LintReport& report, const Presentation& presentation,
-                    const ReportOptions& options) {
+Exit report_findings(const Context& context, migration::LintReport& report, const Presentation& presentation,
+                     const ReportOptions& options) {
   const Settings& settings = context.settings;
   LintView view{report, std::vector<bool>(report.findings.size(), true), {}, presentation};
   Fingerprints known;
   if (!options.baseline.empty()) {
-    auto read = read_baseline(options.baseline);
-    if (!read) return fail(context, kExitUsage, read.error().message);
-    known = std::move(*read);
+    known = SYZYGY_TRY(or_exit(kExitUsage, without_reason(read_baseline(options.baseline))));
   }
   count_findings(report, known, view);
   if (!options.write_baseline.empty()) return save_baseline(context, report, view.counts, options.write_baseline);
@@ -76,8 +73,7 @@ int report_findings(const Context& context, migration::LintReport& report, const
     written = written && std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size();
   });
   if (!written || std::fflush(stdout) != 0) {
-    return fail(context, kExitUsage,
-                "cannot write the findings to standard output; check the pipe or the free disk space");
+    return exit_with(kExitUsage, "cannot write the findings to standard output; check the pipe or the free disk space");
   }
   const bool bad = view.counts.errors > 0 || (options.warnings_as_errors && view.counts.warnings > 0);
   return bad ? kExitFindings : kExitOk;

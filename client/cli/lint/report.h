@@ -15,8 +15,8 @@ struct ReportOptions {
   bool warnings_as_errors = false;
 };
 
-// Returns kExitOk, kExitFindings, or kExitUsage after printing an error. May change the findings' file names.
-int report_findings(const Context& context, migration::LintReport& report, const Presentation& presentation,
-                    const ReportOptions& options);
+// Returns kExitOk or kExitFindings. May change the findings' file names.
+Exit report_findings(const Context& context, migration::LintReport& report, const Presentation& presentation,
+                     const ReportOptions& options);
 
 }  // namespace syzygy::cli

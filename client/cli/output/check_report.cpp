@@ -115,19 +115,6 @@ std::string verdict_lines(const CheckReport& report) {
          rollback_window(report, base_name(report.first_irreversible)) + "\n" + strict_verdict(report);
 }
 
-std::string for_workflow_command(std::string_view text, bool property) {
-  std::string escaped;
-  for (const char c : text) {
-    const bool also = property && (c == ':' || c == ',');
-    if (c == '%' || c == '\n' || c == '\r' || also) {
-      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    } else {
-      escaped.push_back(c);
-    }
-  }
-  return escaped;
-}
-
 std::string annotation_of(const CheckProblem& problem, const std::string& directory) {
   const std::string file =
       problem.file.empty()

@@ -144,9 +144,9 @@ int finish(const Context& context, const workflow::Ended& ended) {
   return ended.exit_code;
 }
 
-int finish_direct(const Context& context, const Result<workflow::Ended>& ended) {
-  if (!ended) return fail_to_plan(context, ended.error());
-  const int code = finish(context, *ended);
+Exit finish_direct(const Context& context, Result<workflow::Ended> result) {
+  const auto ended = SYZYGY_TRY(or_exit(std::move(result)));
+  const int code = finish(context, ended);
   if (code == kExitOk && context.settings.local) refresh_schema_file(context);
   return code;
 }

@@ -23,6 +23,6 @@ void print_error_json(int exit_code, const Error& error);
 // write the file is only a warning.
 int finish(const Context& context, const workflow::Ended& ended);
 // The same for the result of run_direct(). After a local run, it then updates the schema file.
-int finish_direct(const Context& context, const Result<workflow::Ended>& ended);
+Exit finish_direct(const Context& context, Result<workflow::Ended> result);
 
 }  // namespace syzygy::cli

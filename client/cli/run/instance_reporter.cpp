@@ -22,19 +22,19 @@ constexpr Duration kRefusedAgain{60'000};  // retry interval while the connectio
 
 }  // namespace
 
-int require_instance(const Context& context) {
+Attempt<void> require_instance(const Context& context) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
-  if (s.party.empty()) return fail(context, kExitUsage, missing_party_text(s));
-  if (const int code = require(context, s.release, "--release", "v42")) return code;
+  SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
+  if (s.party.empty()) return exit_with(kExitUsage, missing_party_text(s));
+  SYZYGY_TRY(require(s.release, "--release", "v42"));
   for (const auto& [what, name] :
        {std::pair(std::string("target"), s.target), {party_term(s), s.party}, {"release", s.release}}) {
-    if (const auto good = check_name(what, name); !good) return fail_locally(context, good.error());
+    if (const auto good = check_name(what, name); !good) return exit_with(good.error());
   }
-  if (const auto endpoints = parse_endpoints(s.daemon); !endpoints) return fail_locally(context, endpoints.error());
+  if (const auto endpoints = parse_endpoints(s.daemon); !endpoints) return exit_with(endpoints.error());
   // The release gate must see the instance whatever its region is called, and an old release may have an old list.
   if (!is_listed(s)) context.reporter.warn(unlisted_text(s) + ". The instance is reported anyway");
-  return kExitOk;
+  return {};
 }
 
 InstanceReporter::InstanceReporter(const Context& context, std::string instance_file, Duration start_within)
@@ -47,7 +47,11 @@ Result<void> InstanceReporter::prepare() {
 }
 
 Client* InstanceReporter::client() {
-  if (client_ == nullptr) client_ = open_client(context_).client;
+  if (client_ == nullptr) {
+    const auto opened = open_client(context_);
+    if (!opened) context_.reporter.info(opened.error().error.message);
+    client_ = opened.value_or(nullptr);
+  }
   return client_.get();
 }
 

@@ -28,12 +28,11 @@ namespace {
 namespace fs = std::filesystem;
 
 CheckProblem problem_of(const Error& error) {
-  const auto of = [&](const std::string& key) {
-    const auto found = error.metadata.find(key);
-    return found == error.metadata.end() ? std::string() : found->second;
-  };
-  CheckProblem problem{error.reason, of("file").empty() ? of("path") : of("file"), "1", shown_lines(error.message)};
-  if (!of("line").empty() && of("line") != "0") problem.line = of("line");
+  CheckProblem problem{error.reason,
+                       metadata_of(error, "file").empty() ? metadata_of(error, "path") : metadata_of(error, "file"),
+                       "1", shown_lines(error.message)};
+  if (!metadata_of(error, "line").empty() && metadata_of(error, "line") != "0")
+    problem.line = metadata_of(error, "line");
   return problem;
 }
 

@@ -6,17 +6,13 @@ namespace syzygy::workflow {
 namespace {
 
 CodedMessage coded_error(const Error& error) {
-  const auto about = [&](const char* key) {
-    const auto found = error.metadata.find(key);
-    return found == error.metadata.end() ? std::string() : found->second;
-  };
-  const std::string database = about("database");
+  const std::string database = metadata_of(error, "database");
   if (error.metadata.contains("error")) {
     return CodedMessage{"DATABASE_ERROR",
                         {{"database", database},
-                         {"operation", about("operation")},
-                         {"error", about("error")},
-                         {"sql_state", about("sql_state")}}};
+                         {"operation", metadata_of(error, "operation")},
+                         {"error", metadata_of(error, "error")},
+                         {"sql_state", metadata_of(error, "sql_state")}}};
   }
   if (database.empty()) return CodedMessage{"APPLIER_FAILED", {{"reason", error.reason}}};
   if (error.code == ErrorCode::kUnavailable) return CodedMessage{"DATABASE_UNREACHABLE", {{"database", database}}};

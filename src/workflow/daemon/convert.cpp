@@ -5,17 +5,6 @@
 #include "base/version.h"
 
 namespace syzygy::workflow {
-namespace {
-
-v1::TargetOutcome outcome_to_proto(const history::OutcomeRow& row) {
-  v1::TargetOutcome out;
-  out.set_round_id(row.round.value);
-  out.set_token(row.token.value);
-  out.set_state(row.outcome == history::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED : v1::ROUND_STATE_FAILED);
-  return out;
-}
-
-}  // namespace
 
 Stage stage_from_proto(v1::Stage stage) {
   if (stage == v1::STAGE_PRE_DEPLOY) return Stage::kPreDeploy;
@@ -38,6 +27,14 @@ google::protobuf::Duration duration_to_proto(Duration duration) {
   google::protobuf::Duration out;
   out.set_seconds(duration.count() / 1'000);
   out.set_nanos(static_cast<std::int32_t>(duration.count() % 1'000 * 1'000'000));
+  return out;
+}
+
+v1::TargetOutcome to_proto(const history::OutcomeRow& row) {
+  v1::TargetOutcome out;
+  out.set_round_id(row.round.value);
+  out.set_token(row.token.value);
+  out.set_state(row.outcome == history::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED : v1::ROUND_STATE_FAILED);
   return out;
 }
 
@@ -129,7 +126,7 @@ v1::Snapshot snapshot_of(const history::Snapshot& snapshot, const std::vector<St
                          const std::optional<StepId>& last_known) {
   v1::Snapshot out;
   out.set_token(snapshot.claim.token.value);
-  if (snapshot.last_outcome) *out.mutable_last_outcome() = outcome_to_proto(*snapshot.last_outcome);
+  if (snapshot.last_outcome) *out.mutable_last_outcome() = to_proto(*snapshot.last_outcome);
   for (const Step& was : recent) {
     auto& step = *out.add_recent();
     step.set_id(was.id.value);
@@ -158,7 +155,7 @@ v1::Finding finding_of(const applier::Comparison& comparison, const RoundId& rou
     const history::Snapshot& snapshot;
     void operator()(const applier::OutcomeInTarget&) const {
       finding.set_kind(v1::Finding::KIND_OUTCOME);
-      if (snapshot.outcome) *finding.mutable_outcome() = outcome_to_proto(*snapshot.outcome);
+      if (snapshot.outcome) *finding.mutable_outcome() = to_proto(*snapshot.outcome);
     }
     void operator()(const applier::NothingPending&) const { finding.set_kind(v1::Finding::KIND_NOTHING); }
     void operator()(const applier::SuffixPending& left) const {

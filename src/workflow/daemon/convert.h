@@ -15,6 +15,7 @@ v1::Stage stage_to_proto(Stage stage);
 Stage stage_from_proto(v1::Stage stage);
 google::protobuf::Duration duration_to_proto(Duration duration);
 
+v1::TargetOutcome to_proto(const history::OutcomeRow& row);
 v1::Plan to_proto(const Plan& plan);
 Plan from_proto(const TargetName& target, const v1::Plan& plan);
 

@@ -16,7 +16,7 @@
 namespace syzygy::workflow {
 namespace {
 
-Result<capture::CaptureOptions> capture_options(const Context& context, const CaptureOptions& args) {
+Result<capture::CaptureOptions> capture_options(const Context& context, const CaptureRequest& args) {
   const Config& config = context.config;
   migration::SourceOptions source = source_options(config);
   auto listing = SYZYGY_TRY(migration::list_or_empty(config.dir, source));
@@ -55,7 +55,7 @@ void warn_of_unbound(const Context& context, const std::vector<capture::Captured
       shown(first->tool_id), others == 0 ? "" : fmt::format(" (and {} more)", others)));
 }
 
-Result<BranchFiles> captured_branch(const Config& config, const CaptureOptions& args) {
+Result<BranchFiles> captured_branch(const Config& config, const CaptureRequest& args) {
   const auto base = args.base.empty() ? default_base(config.dir) : args.base;
   return base ? branch_files(config.dir, *base) : std::unexpected(base.error());
 }
@@ -75,32 +75,30 @@ std::vector<capture::Mismatch> source_mismatches(const std::vector<capture::Chan
 
 }  // namespace
 
-Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& context, const CaptureOptions& args) {
+Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& context, const CaptureRequest& args) {
   const auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
   if (const auto changes = capture::changed_sources(options.listing, options.tool); !changes.empty()) {
     const auto mismatches = source_mismatches(changes, captured_branch(context.config, args));
     const std::string text = join_text(mismatches, "\n", &capture::Mismatch::message);
     return exit_with(kExitPlan, failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED", text).error());
   }
-  auto files = args.baseline.empty() ? capture::capture_new(options) : baseline_from(options, args.baseline);
-  if (!files) return replay_failure(context, files.error());
-  SYZYGY_TRY(or_exit(kExitUsage, capture::write_new_files(context.config.dir, *files)));
-  warn_of_unbound(context, *files);
-  return std::move(*files);
+  auto files = SYZYGY_TRY(from_replay(
+      context, args.baseline.empty() ? capture::capture_new(options) : baseline_from(options, args.baseline)));
+  SYZYGY_TRY(or_exit(kExitUsage, capture::write_new_files(context.config.dir, files)));
+  warn_of_unbound(context, files);
+  return files;
 }
 
-Attempt<std::vector<capture::Mismatch>> check_captured(const Context& context, const CaptureOptions& args) {
+Attempt<std::vector<capture::Mismatch>> check_captured(const Context& context, const CaptureRequest& args) {
   const auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
   const auto changes = capture::changed_sources(options.listing, options.tool);
   const auto branch = captured_branch(context.config, args);
   if (!branch) return exit_with(kExitUsage, branch.error().message);
   if (!changes.empty()) return source_mismatches(changes, branch);
-  auto mismatches = capture::check_capture(options, branch->added);
-  if (!mismatches) return replay_failure(context, mismatches.error());
-  return std::move(*mismatches);
+  return SYZYGY_TRY(from_replay(context, capture::check_capture(options, branch->added)));
 }
 
-Attempt<std::vector<capture::ChangedSource>> accept_changed(const Context& context, const CaptureOptions& args) {
+Attempt<std::vector<capture::ChangedSource>> accept_changed(const Context& context, const CaptureRequest& args) {
   const auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
   auto changes = capture::changed_sources(options.listing, options.tool);
   const auto names = [](const std::string& id, const capture::ChangedSource& change) {

@@ -37,7 +37,7 @@ migration::Migration* migration_in(std::vector<migration::Migration>& migrations
   return found == migrations.end() ? nullptr : &*found;
 }
 
-Result<migration::SplitOptions> split_options_of(const Config& config, const SplitOptions& args) {
+Result<migration::SplitOptions> split_options_of(const Config& config, const SplitRequest& args) {
   migration::SplitOptions options;
   options.dialect = dialect_of(config);
   options.organize = args.organize;
@@ -130,7 +130,7 @@ struct Draft {
 // Splits migrations one after another in memory, so that each sees the files of the previous ones.
 class Splits {
  public:
-  Splits(const Context& context, const SplitOptions& args, const AskDefault& ask, migration::SplitOptions options,
+  Splits(const Context& context, const SplitRequest& args, const AskDefault& ask, migration::SplitOptions options,
          migration::Listing listing)
       : context_(context), args_(args), ask_(ask), options_(std::move(options)), listing_(std::move(listing)) {}
 
@@ -294,7 +294,7 @@ class Splits {
 
   const Context& context_;
   const Config& config_ = context_.config;
-  const SplitOptions& args_;
+  const SplitRequest& args_;
   const AskDefault& ask_;
   migration::SplitOptions options_;
   migration::Listing listing_;  // as it will be
@@ -316,7 +316,7 @@ Result<std::vector<fs::path>> unmarked_files(const Config& config, const migrati
   return files;
 }
 
-Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const SplitOptions& args,
+Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const SplitRequest& args,
                                                const migration::Listing& listing) {
   const auto branch = SYZYGY_TRY(or_exit(kExitUsage, branch_files(context.config.dir, args.since)));
   auto files = SYZYGY_TRY(or_exit(unmarked_files(context.config, listing, branch)));
@@ -332,7 +332,7 @@ Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const Spl
 
 }  // namespace
 
-Attempt<SplitFiles> split_files(const Context& context, const SplitOptions& args, const AskDefault& ask) {
+Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args, const AskDefault& ask) {
   const Config& config = context.config;
   auto options = SYZYGY_TRY(or_exit(kExitUsage, split_options_of(config, args)));
   auto listing = SYZYGY_TRY(or_exit(migration::list_directory(config.dir, source_options(config))));

@@ -24,6 +24,6 @@ using AskDefault = std::function<std::optional<std::string>(const std::string& c
 
 // Splits `args.file`, or the migrations that were added since `args.since`. A migration that is refused is reported and
 // stays as it is; it does not hold back the others.
-Attempt<SplitFiles> split_files(const Context& context, const SplitOptions& args, const AskDefault& ask);
+Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args, const AskDefault& ask);
 
 }  // namespace syzygy::workflow

@@ -13,18 +13,13 @@ namespace {
 
 constexpr std::string_view kTwins = "MIGRATIONS_TWO_OF_ONE_NUMBER";
 
-std::string value_of(const Error& error, const std::string& key) {
-  const auto found = error.metadata.find(key);
-  return found != error.metadata.end() ? found->second : std::string();
-}
-
 // The file to skip so that the rest of the directory can be read; empty if there is none.
 std::string culprit(const Error& error) {
-  if (error.reason == kTwins) return value_of(error, "other");
+  if (error.reason == kTwins) return metadata_of(error, "other");
   const bool of_a_file = error.reason == "MIGRATIONS_BAD_NAME" || error.reason == "MIGRATIONS_BAD_MARKER" ||
                          error.reason == "MIGRATIONS_BAD_TEXT" || error.reason == "MIGRATIONS_FORMAT" ||
                          error.reason == "MIGRATIONS_TOO_LARGE";
-  return of_a_file ? value_of(error, "path") : std::string();
+  return of_a_file ? metadata_of(error, "path") : std::string();
 }
 
 }  // namespace
@@ -48,9 +43,9 @@ Result<LintedDirectory> read_leniently(const std::string& directory, migration::
       return std::unexpected(read.refused.empty() ? error : read.refused.front());
     }
     if (error.reason == kTwins) {
-      firsts.insert(value_of(error, "path"));
+      firsts.insert(metadata_of(error, "path"));
       seconds.insert(path);
-      if (!numbers.insert(value_of(error, "id")).second) continue;  // golang-migrate's down files are duplicates too
+      if (!numbers.insert(metadata_of(error, "id")).second) continue;  // golang-migrate's down files are duplicates too
     }
     read.refused.push_back(error);
   }
@@ -63,7 +58,7 @@ Result<LintedDirectory> read_leniently(const std::string& directory, migration::
     for (; !others && others.error().reason == kTwins; others = migration::read_directory(directory, options)) {
       const std::string path = culprit(others.error());
       if (!options.leave_out.insert(path).second) break;
-      firsts.insert(value_of(others.error(), "path"));
+      firsts.insert(metadata_of(others.error(), "path"));
       seconds.insert(path);
     }
     if (!others) break;

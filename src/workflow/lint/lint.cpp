@@ -35,7 +35,7 @@ struct Scope {
   std::set<std::string> files;
 };
 
-Result<Scope> scope_of(const Config& config, const LintOptions& args) {
+Result<Scope> scope_of(const Config& config, const LintRequest& args) {
   const auto refuse = [](std::string why) {
     return failure(ErrorCode::kInvalidArgument, "LINT_PATHS", std::move(why));
   };
@@ -88,7 +88,7 @@ Result<std::vector<migration::AppliedStep>> applied_in_database(const Context& c
   return history::applied_steps(snapshot);
 }
 
-Result<migration::LintOptions> lint_options_of(const Config& config, const LintOptions& args) {
+Result<migration::LintOptions> lint_options_of(const Config& config, const LintRequest& args) {
   migration::LintOptions options;
   options.dialect = dialect_of(config);
   options.stages = config.stages;
@@ -106,7 +106,7 @@ Result<migration::LintOptions> lint_options_of(const Config& config, const LintO
 // The files that the arguments select.
 struct FileSelection {
   const Scope& scope;
-  const LintOptions& args;
+  const LintRequest& args;
   std::optional<std::set<std::string>> changed = {};  // by --since, relative to the directory
 
   [[nodiscard]] bool contains(const std::string& path) const {
@@ -155,7 +155,7 @@ std::string adapt_to_format(const std::string& format, const std::vector<migrati
   return adapted;
 }
 
-Result<Linted> lint_directory(const Context& context, const LintOptions& args, bool fingerprints) {
+Result<Linted> lint_directory(const Context& context, const LintRequest& args, bool fingerprints) {
   const Config& config = context.config;
   const Scope scope = SYZYGY_TRY(scope_of(config, args));
   auto options = SYZYGY_TRY(lint_options_of(config, args));

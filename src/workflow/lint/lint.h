@@ -19,7 +19,7 @@ struct Linted {
 };
 
 // Without `fingerprints`, the findings have none. Every error is one of usage.
-Result<Linted> lint_directory(const Context& context, const LintOptions& args, bool fingerprints);
+Result<Linted> lint_directory(const Context& context, const LintRequest& args, bool fingerprints);
 
 // Lets the rules see the catalog of a PostgreSQL database. It is kept in `live`, which must outlive the options.
 Result<void> consult_catalog(const Config& config, const std::string& database, LiveSchema& live,

@@ -65,11 +65,8 @@ Result<void> claim_and_read(const Context& context, applier::Target& target, con
     return failure(ErrorCode::kCancelled, reasons::kStopped, "stopped while claiming the fence; rerun this command");
   finish.set_claimed(true);
   if (claimed->snapshot.outcome) {
-    auto& found = *finish.mutable_found();
-    found.set_round_id(round);
-    found.set_token(claimed->snapshot.outcome->token.value);
-    found.set_state(claimed->snapshot.outcome->outcome == history::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED
-                                                                                       : v1::ROUND_STATE_FAILED);
+    *finish.mutable_found() = to_proto(*claimed->snapshot.outcome);
+    finish.mutable_found()->set_round_id(round);
   }
   return {};
 }
@@ -130,21 +127,19 @@ Result<void> record_interrupted(const Context& context, applier::Target& target,
                                 v1::ResolveRequest& finish) {
   if (plan.opaque) return {};
   history::RunInfo run = run_of(finish);
-  auto snapshot = target.snapshot();
+  auto snapshot = SYZYGY_TRY(target.snapshot());
   for (const Step& step : plan.steps) {
-    if (!snapshot) break;
-    const history::BegunStep* mark = applier::unfinished(*snapshot, step.id);
+    const history::BegunStep* mark = applier::unfinished(snapshot, step.id);
     if (mark == nullptr || mark->direction != step.direction) continue;
-    SYZYGY_TRY(check_not_of_django(*snapshot, step));
-    run.directory = SYZYGY_TRY(directory_for(context.config, *snapshot, step));
+    SYZYGY_TRY(check_not_of_django(snapshot, step));
+    run.directory = SYZYGY_TRY(directory_for(context.config, snapshot, step));
     const bool last = &step == &plan.steps.back();
     SYZYGY_TRY(target.record_begun(run, step, last, finish.reason()));
     context.reporter.info("recorded step " + step.id.value +
                           (step.direction == Direction::kUp ? " as applied" : " as reverted"));
-    snapshot = target.snapshot();
+    snapshot = SYZYGY_TRY(target.snapshot());
   }
-  if (!snapshot) return std::unexpected(snapshot.error());
-  if (const auto missing = applier::first_missing(plan, *snapshot)) {
+  if (const auto missing = applier::first_missing(plan, snapshot)) {
     context.reporter.info("step " + missing->value + " of this round is still pending, so the round ends as failed");
     finish.set_verdict(v1::ROUND_STATE_FAILED);
   }
@@ -220,9 +215,8 @@ Attempt<v1::Target> resolve_round(const Context& context, const ResolveOptions& 
                          resolve_as_failed(config) + " (or --as succeeded)");
   }
   const auto client = SYZYGY_TRY(connect());
-  const auto seen = get_target(*client, config.target, context.call_bound());
-  if (!seen) return daemon_failure(config, seen.error());
-  const v1::Round* round = indeterminate(seen->target(), args.round);
+  const auto seen = SYZYGY_TRY(from_daemon(context, get_target(*client, config.target, context.call_bound())));
+  const v1::Round* round = indeterminate(seen.target(), args.round);
   if (round == nullptr)
     return exit_with(kExitUsage, "no round of " + config.target + " is INDETERMINATE; see " +
                                      migration::suggest(migration::suggested::kStatus, command_flags(config)));
@@ -232,22 +226,20 @@ Attempt<v1::Target> resolve_round(const Context& context, const ResolveOptions& 
     auto opened = applier::open_target(config.database, target_options(context));
     if (!opened) return database_failure(opened.error());
     target = std::move(*opened);
-    if (auto own = check_binding(context, *target, seen->target()); !own) return database_failure(own.error());
+    if (auto own = check_binding(context, *target, seen.target()); !own) return database_failure(own.error());
   }
 
   const v1::ResolveRequest begin =
-      begin_request(config, *round, args.revision != 0 ? args.revision : seen->target().revision());
-  const auto begun = client->resolve(begin, context.call_bound());
-  if (!begun) return daemon_failure(config, begun.error());
-  v1::ResolveRequest finish = finish_request(begin, begun->token(), args);
+      begin_request(config, *round, args.revision != 0 ? args.revision : seen.target().revision());
+  const auto begun = SYZYGY_TRY(from_daemon(context, client->resolve(begin, context.call_bound())));
+  v1::ResolveRequest finish = finish_request(begin, begun.token(), args);
   SYZYGY_TRY(determine_outcome(context, args, target.get(), *round, finish));
-  const auto answer = client->resolve(finish, context.call_bound());
-  if (!answer) return daemon_failure(config, answer.error());
+  const auto answer = SYZYGY_TRY(from_daemon(context, client->resolve(finish, context.call_bound())));
   if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {
     context.reporter.info(
         "each party of the round receives this failure once; its next run after that applies the pending migrations");
   }
-  return answer->target();
+  return answer.target();
 }
 
 }  // namespace syzygy::workflow

@@ -16,7 +16,7 @@ namespace {
 
 class BackfillWorker {
  public:
-  BackfillWorker(const Context& context, const BackfillOptions& args, applier::Target& target)
+  BackfillWorker(const Context& context, const WorkerOptions& args, applier::Target& target)
       : context_(context), config_(context.config), args_(args), target_(target), activity_(context.config) {}
 
   Attempt<Backfills> run(std::vector<history::KnownStep> directory) {
@@ -140,7 +140,7 @@ class BackfillWorker {
 
   const Context& context_;
   const Config& config_;
-  const BackfillOptions& args_;
+  const WorkerOptions& args_;
   applier::Target& target_;
   ActivityReporter activity_;
   applier::BackfillWork work_;
@@ -166,7 +166,7 @@ Result<Backfills> read_backfills(const Config& config, applier::Target& target, 
                      migration::suggest(migration::suggested::kBackfillStatus, command_flags(config)));
 }
 
-Attempt<Backfills> work_on_backfills(const Context& context, const BackfillOptions& args, applier::Target& target,
+Attempt<Backfills> work_on_backfills(const Context& context, const WorkerOptions& args, applier::Target& target,
                                      std::vector<history::KnownStep> directory) {
   return BackfillWorker(context, args, target).run(std::move(directory));
 }

@@ -1,0 +1,84 @@
+// The commands that read or edit the migrations of a branch.
+#include "base/process.h"
+#include "tests/workflow/project.h"
+#include "workflow/check/branch_check.h"
+#include "workflow/edit/split.h"
+#include "workflow/edit/withdraw.h"
+#include "workflow/lint/lint.h"
+
+namespace syzygy::workflow {
+namespace {
+
+class FileCommands : public WithoutDaemon {
+ protected:
+  FileCommands() {
+    config.database.clear();
+    git({"init"});
+    commit();
+  }
+
+  void git(std::vector<std::string> words) const {
+    words.insert(words.begin(), {"git", "-C", config.dir, "-c", "user.name=test", "-c", "user.email=test@example.com"});
+    ASSERT_EQ(capture_output(words, {.null_input = true, .null_errors = true}).value().code, 0) << words.back();
+  }
+
+  void commit() const {
+    git({"add", "."});
+    git({"commit", "--no-gpg-sign", "--message", "merged"});
+  }
+
+  [[nodiscard]] CheckReport check() const { return check_branch(config, {.base = "HEAD", .database = ""}).value(); }
+
+  SplitFiles split(const AskDefault& ask) {
+    SplitRequest options;
+    options.since = "HEAD";
+    return split_files(context, options, ask).value();
+  }
+};
+
+TEST_F(FileCommands, CheckPutsEachMigrationIntoItsStage) {
+  write("0002_phone", "ALTER TABLE users ADD COLUMN phone text;");
+  write("0003_fax", "ALTER TABLE users DROP COLUMN fax;");
+  const CheckReport report = check();
+  EXPECT_EQ(exit_code(report), kExitOk);
+  EXPECT_THAT(report.before,
+              testing::ElementsAre(testing::Field(&CheckedFile::path, testing::EndsWith("phone.up.sql"))));
+  EXPECT_THAT(report.first_irreversible, testing::EndsWith("0003_fax.up.sql"));
+}
+
+TEST_F(FileCommands, AMergedMigrationMustBeWithdrawnInsteadOfRemoved) {
+  write("0002_fax", "ALTER TABLE users DROP COLUMN fax;");
+  commit();
+  std::filesystem::remove(config.dir + "/0002_fax.up.sql");
+  EXPECT_EQ(check().problems.at(0).reason, "MERGED_REMOVED");
+  config.reason = "the mobile app still reads fax";
+  const auto done = withdraw_migrations(context, {.migrations = {"0002"}, .base = "HEAD"});
+  ASSERT_TRUE(done) << done.error().error.message;
+  EXPECT_THAT(done->written, testing::ElementsAre(testing::EndsWith("0002_fax.up.sql")));
+  EXPECT_EQ(exit_code(check()), kExitOk);
+}
+
+TEST_F(FileCommands, LintReadsOnlyTheBranchIfAsked) {
+  write("0002_index", "CREATE INDEX ON users (fax);");
+  LintRequest options;
+  options.since = "HEAD";
+  EXPECT_THAT(lint_directory(context, options, false).value().report.findings, testing::Not(testing::IsEmpty()));
+  commit();
+  EXPECT_THAT(lint_directory(context, options, false).value().report.findings, testing::IsEmpty());
+}
+
+TEST_F(FileCommands, SplitAsksForAMissingDefaultAndWritesNothing) {
+  write("0002_age", "ALTER TABLE users ADD COLUMN age int NOT NULL;");
+  const SplitFiles unanswered = split([](const std::string&) { return std::nullopt; });
+  EXPECT_TRUE(unanswered.any_refused);
+  EXPECT_THAT(unanswered.files, testing::IsEmpty());
+
+  const SplitFiles answered = split([](const std::string& column) { return column == "users.age" ? "42" : "0"; });
+  EXPECT_FALSE(answered.any_refused);
+  EXPECT_THAT(answered.files,
+              testing::Contains(testing::Field(&migration::LaidFile::bytes, testing::HasSubstr("DEFAULT 42"))));
+  EXPECT_EQ(read_migrations(context).value().size(), 2U);
+}
+
+}  // namespace
+}  // namespace syzygy::workflow
