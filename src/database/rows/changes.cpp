@@ -60,9 +60,15 @@ void Changes::follow_definition(const migration::Action& action, const std::stri
   const bool is_code =
       object.kind == ObjectKind::kFunction || object.kind == ObjectKind::kType || object.kind == ObjectKind::kDomain;
   if (!is_code || action.is<op::Grant, op::Revoke>()) return;
+  enums_.erase(object.name);
   const std::string name_after = migration::name_after(action).name;
   redefined_[object.name] = redefined_[name_after] = where;
+  if (const auto* created = action.as<op::CreateEnum>()) enums_[object.name] = created->values;
   if (object.kind == ObjectKind::kDomain) domains_.insert(name_after);
+}
+
+std::vector<std::string> Changes::new_enum_values(const std::string& name) const {
+  return enums_.contains(name) ? enums_.at(name) : std::vector<std::string>{};
 }
 
 bool Changes::is_domain(const std::string& type) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "migration/sql/action.h"
 #include "rows/tables.h"
@@ -23,6 +24,8 @@ class Changes {
 
   // The first statement after which no row is known, or "".
   [[nodiscard]] const std::string& all_changed_by() const { return all_changed_by_; }
+  // Empty unless a pending statement has created that enum, and none has altered it.
+  [[nodiscard]] std::vector<std::string> new_enum_values(const std::string& name) const;
   bool is_domain(const std::string& type);
   // Why an expression of a migration cannot be evaluated today, or "". A migration that is only being checked must not
   // run code with side effects.
@@ -36,6 +39,7 @@ class Changes {
   Tables& tables_;
   std::string all_changed_by_;
   std::map<std::string, std::string> redefined_;  // types and functions, with the statement
+  std::map<std::string, std::vector<std::string>> enums_;
   std::set<std::string> domains_;
 };
 

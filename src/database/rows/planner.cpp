@@ -146,16 +146,26 @@ class RowPlanner {
           action->is<op::AddConstraint, op::SetNotNull, op::ValidateConstraint>()) {
         report("a constraint on domain " + action->object.name, std::unexpected("domains are not checked"));
       }
+      const bool applies = effect == Effect::kOnSchemaAndRows && !must_stay_unknown(*action);
+      if (in_block_) note_doubtful_drop(*action);
       if (holds_rows(action->table()) || action->is<op::CreateIndex>()) follow_table(*action);
       bridges_.follow(*action);
-      if (effect == Effect::kOnSchemaAndRows && !must_stay_unknown(*action)) tables_.apply(*action);
+      if (applies) tables_.apply(*action);
     }
   }
 
   // Later checks must not rely on a column or definition that a block may have skipped, or that no query can check.
-  [[nodiscard]] bool must_stay_unknown(const Action& action) const {
+  bool must_stay_unknown(const Action& action) {
     if (const auto* added = action.as<op::AddConstraint>()) return added->not_valid && !constraint_in_clause(action);
-    return in_block_ && changes_column(action);
+    const Table* table = action.is<op::AddColumn>() ? tables_.find(action.object) : nullptr;
+    return (in_block_ && changes_column(action)) || (table != nullptr && table->columns.contains(action.part));
+  }
+
+  void note_doubtful_drop(const Action& action) {
+    const bool of_index = action.is<op::Drop>() && action.object.kind == ObjectKind::kIndex;
+    const migration::KnownIndex* index = of_index ? tables_.find_index(action.object) : nullptr;
+    if (index == nullptr && !action.is<op::DropConstraint>()) return;
+    if (Table* table = tables_.find(index != nullptr ? index->table : action.object)) table->has_doubtful_drop = true;
   }
 
   [[nodiscard]] std::string here() const { return fmt::format("{}:{}", file_, line_); }
@@ -346,11 +356,9 @@ class RowPlanner {
   std::optional<std::string> misfit(const Action& action, const op::AlterColumnType& change,
                                     const migration::NewType& written, const std::string& from) {
     const std::string column = db::quoted_identifier(action.part);
-    // The schema knows the values only of an enum that a pending statement has created.
-    const auto* values =
-        change.type.ends_with("[]") ? nullptr : tables_.schema().parts_of(migration::type_named(change.type));
-    if (values != nullptr && !change.converts) {
-      return fmt::format("{}::text NOT IN ({})", column, join_text(*values, ", ", db::quoted_literal));
+    const auto values = changes_.new_enum_values(change.type.substr(change.type.rfind('.') + 1));
+    if (!values.empty() && !change.converts) {
+      return fmt::format("{}::text NOT IN ({})", column, join_text(values, ", ", db::quoted_literal));
     }
     if (changes_.is_domain(written.type)) return std::nullopt;
     return does_not_fit(column, from, change.type, written, !change.converts && change.casts.empty());
@@ -375,7 +383,7 @@ class RowPlanner {
     // A cast to a shorter string truncates.
     const bool keeps = only_casts && keeps_values(before.type, change.type) && change.collation.empty() &&
                        (widens || written.conversion.empty() || !change.type.starts_with("varchar"));
-    if (!keeps && tables_.schema().is_constrained(table.name, action.part)) {
+    if (!keeps && (table.has_doubtful_drop || tables_.schema().is_constrained(table.name, action.part))) {
       require(table, "the existing constraints on " + name, "", std::unexpected("the new type may change its values"));
     }
     if (!keeps || column.value.empty()) {

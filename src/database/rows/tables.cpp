@@ -148,35 +148,45 @@ Table* Tables::find(const ObjectName& name) { return slot(name).get(); }
 
 const migration::KnownIndex* Tables::find_index(const ObjectName& name) {
   const ObjectName index = qualified(name);
-  for (const db::Row& row : query(kTableOfIndex, {index.schema, index.name}))
-    slot({ObjectKind::kTable, index.schema, row[0]});
+  if (indexes_read_.insert(migration::key_of(index)).second) {
+    for (const db::Row& row : query(kTableOfIndex, {index.schema, index.name}))
+      slot({ObjectKind::kTable, index.schema, row[0]});
+  }
   return schema_.index(index);
 }
 
+void Tables::resolve(ObjectName& name) {
+  if (name.name.empty() || !migration::is_relation(name.kind) || name.kind == ObjectKind::kSequence) return;
+  name = qualified(name);
+  if (name.kind == ObjectKind::kIndex) find_index(name);
+  if (name.kind != ObjectKind::kIndex) slot(name);
+}
+
 void Tables::apply(migration::Action action) {
-  if (action.is<migration::op::Session, migration::op::Query>() && !action.is<migration::op::Create>()) return;
-  const bool is_unqualified = action.table().schema.empty();
-  for (ObjectName* name : {&action.on, &action.other, &action.object}) {
-    if (name->name.empty() || !migration::is_relation(name->kind) || name->kind == ObjectKind::kSequence) continue;
-    if (name->kind != ObjectKind::kIndex) {
-      slot(*name);
-    } else if (action.is<migration::op::CreateIndex>()) {
-      continue;
-    } else {
-      find_index(*name);
-    }
-    *name = qualified(*name);
+  namespace op = migration::op;
+  const bool creates = action.is<op::Create>();
+  if (!creates && action.is<op::Session, op::Query, op::Adjust, op::Rights, op::Reindex, op::Maintenance>()) return;
+  resolve(action.on);
+  resolve(action.other);
+  if (action.is<op::CreateIndex>()) {
+    action.object.schema = action.on.schema;
+  } else {
+    resolve(action.object);
+    if (!creates && !schema_.exists(action.object)) return;  // it is skipped by IF EXISTS, or fails
   }
-  if (action.is<migration::op::CreateIndex>()) action.object.schema = action.on.schema;
-  // The new name is in the same schema, which need not be the working one.
-  if (is_unqualified && action.object.kind == ObjectKind::kIndex)
-    schemas_[migration::name_after(action).name] = action.object.schema;
-  if (auto* const whole = action.as<migration::op::Parts>();
-      whole != nullptr && action.object.kind == ObjectKind::kTable) {
+  // An index is in its table's schema, which need not be the working one.
+  if (action.object.kind == ObjectKind::kIndex) schemas_[migration::name_after(action).name] = action.object.schema;
+  if (auto* const whole = action.as<op::Parts>(); whole != nullptr && action.object.kind == ObjectKind::kTable) {
     for (migration::Action& part : whole->parts) {
       part.object = action.object;
       part.other = qualified(part.other);
     }
+  }
+  if (action.is<op::AddConstraint>() && !action.part.empty()) {
+    // An earlier one of that name may have been dropped indirectly, as by CASCADE.
+    migration::Action drop(op::DropConstraint{}, action.object);
+    drop.part = action.part;
+    if (schema_.constraint(action.object, action.part) != nullptr) schema_.apply(drop);
   }
   schema_.apply(action);
 }

@@ -35,6 +35,7 @@ struct Table {
   std::string family = {};  // equal for tables that may share rows, by partitioning or inheritance; empty: none does
   std::string changed_by = {};                 // the statement after which its rows are unknown
   std::map<std::string, Column> columns = {};  // of a new table, only those that were added later
+  bool has_doubtful_drop = false;  // a block may have kept a constraint or index that the schema has dropped
 };
 
 class Tables {
@@ -67,6 +68,7 @@ class Tables {
   using Slot = std::unique_ptr<Table>;  // null: no such table
 
   migration::ObjectName qualified(migration::ObjectName name);
+  void resolve(migration::ObjectName& name);  // qualifies a relation, and reads it
   Slot& slot(const migration::ObjectName& name);
   Slot load(const migration::ObjectName& name, const db::Row& relation);
   void add_unvalidated(const migration::ObjectName& table, const std::string& name, const std::string& definition);
@@ -78,6 +80,7 @@ class Tables {
   std::map<std::string, std::string> changed_families_;  // with the statement, for the tables that are read later
   std::map<std::string, Slot> tables_;                   // by key_of()
   std::map<std::string, std::string> schemas_;           // of unqualified names
+  std::set<std::string> indexes_read_;                   // by key_of()
   std::optional<db::SqlError> failure_;
 };
 

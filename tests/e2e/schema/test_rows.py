@@ -69,7 +69,9 @@ class RowsTest(SchemaCase):
         self.assertEqual(set(self.results()), {1})
 
     def test_a_constraint_is_followed_through_renames(self):
-        renames = "ALTER TABLE users RENAME age TO years; ALTER TABLE users RENAME CONSTRAINT adult TO grown; ALTER TABLE users RENAME TO people;"
+        renames = (
+            "ALTER TABLE users RENAME age TO years; ALTER TABLE users RENAME CONSTRAINT adult TO grown; ALTER TABLE users RENAME TO people;"
+        )
         self.assertEqual(self.checks(renames, "ALTER TABLE people VALIDATE CONSTRAINT grown;"), [1])
         unnamed = "ALTER TABLE users ADD CHECK (id > 2) NOT VALID;"
         self.assertEqual(self.checks(unnamed, "ALTER TABLE users VALIDATE CONSTRAINT users_id_check;"), [2])
@@ -96,6 +98,48 @@ class RowsTest(SchemaCase):
         self.assertEqual(self.checks(guarded, NOT_NULL), [1])
         block = "DO $$ BEGIN ALTER TABLE users ADD CONSTRAINT c CHECK (id > 2) NOT VALID; END $$;"
         self.assertIn("its definition is unknown", self.checks(block, "ALTER TABLE users VALIDATE CONSTRAINT c;")[0])
+
+    def test_a_doubtful_statement_hides_no_later_check(self):
+        skipped = "DO $$ BEGIN IF false THEN {}; END IF; END $$;".format
+        for pending, reason in (
+            (
+                "DO $$ BEGIN ALTER TABLE users ADD n text; END $$; ALTER TABLE users ADD IF NOT EXISTS n text NOT NULL DEFAULT '';"
+                "ALTER TABLE users ALTER n SET NOT NULL;",
+                "writes column n first",
+            ),
+            (skipped("ALTER TABLE users DROP CONSTRAINT adult") + "ALTER TABLE users ALTER age TYPE int USING 0;", "may change its values"),
+            (
+                "CREATE TYPE m AS ENUM ('b');"
+                + skipped("ALTER TYPE m ADD VALUE 'a'")
+                + "ALTER TABLE users ALTER email TYPE m USING email::m;",
+                "defines m first",
+            ),
+        ):
+            with self.subTest(pending):
+                self.assertIn(reason, self.checks(pending)[-1])
+
+    def test_statements_about_other_objects_hide_no_check(self):
+        for pending, count in (
+            ("ALTER TABLE IF EXISTS gone ADD email text NOT NULL DEFAULT ''; ALTER TABLE IF EXISTS gone RENAME TO users;" + NOT_NULL, 1),
+            ("ALTER INDEX IF EXISTS gone RENAME TO k; CREATE UNIQUE INDEX IF NOT EXISTS k ON users (email);", 2),
+            (
+                "ALTER TABLE users DROP CONSTRAINT users_pkey CASCADE; ALTER TABLE orders ADD CONSTRAINT orders_user_id_fkey CHECK (id > 0) NOT VALID;"
+                "ALTER TABLE orders VALIDATE CONSTRAINT orders_user_id_fkey;",
+                0,
+            ),
+        ):
+            with self.subTest(pending):
+                self.assertEqual(self.checks(pending), [count])
+
+    def test_an_index_is_in_the_schema_of_its_table(self):
+        self.sql("CREATE SCHEMA app")
+        self.env.update(DATABASE_URL=self.url() + "?search_path=app,public", SYZYGY_APPLICATION="app")
+        self.migrations(first := PRE + "CREATE TABLE own ();")
+        self.syzygy("migrate", "--local")
+        self.migrations(
+            first, "CREATE INDEX i ON public.users (email); DROP INDEX i; CREATE UNIQUE INDEX IF NOT EXISTS i ON public.users (email);"
+        )
+        self.assertEqual(self.results(), [2])
 
     def test_the_time_limit(self):
         [why] = self.checks(POST + "ALTER TABLE users ADD CHECK (slow(id));", flags=("--rows-timeout", "200ms"))
