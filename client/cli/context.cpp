@@ -10,8 +10,8 @@ namespace syzygy::cli {
 
 int conclude(const Context& context, const Exit& exit) {
   if (exit) return *exit;
-  const auto& [code, error] = exit.error();
-  if (error.message.empty()) return code;
+  const auto& [code, error, is_silent] = exit.error();
+  if (is_silent) return code;
   context.reporter.info(error.message);
   if (context.settings.output == "json") print_error_json(code, error);
   return code;

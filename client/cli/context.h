@@ -13,6 +13,7 @@ namespace syzygy::cli {
 using enum workflow::ExitCode;
 using workflow::Attempt;
 using workflow::exit_with;
+using workflow::from_plan;
 using workflow::or_exit;
 using workflow::without_reason;
 

@@ -17,6 +17,8 @@ std::unexpected<Failure> exit_with(int exit_code, std::string message) {
 
 std::unexpected<Failure> exit_with(const Error& error) { return exit_with(exit_code(error), error); }
 
+std::unexpected<Failure> exit_on(int signal) { return std::unexpected(Failure{kExitSignalBase + signal, {}, true}); }
+
 std::unexpected<Failure> daemon_failure(const Config& config, Error error) {
   error.message = error_text(config, error);
   return exit_with(error);

@@ -14,7 +14,8 @@ namespace syzygy::workflow {
 
 struct Failure {
   int exit_code = kExitUsage;
-  Error error;  // without a message, there is nothing to show
+  Error error;
+  bool is_silent = false;  // the exit code says it all
 };
 
 template <class T>
@@ -28,6 +29,7 @@ Error plain_error(std::string message);
 
 std::unexpected<Failure> exit_with(int exit_code, Error error);
 std::unexpected<Failure> exit_with(int exit_code, std::string message);
+std::unexpected<Failure> exit_on(int signal);  // silently
 // With the exit_code() of the error.
 std::unexpected<Failure> exit_with(const Error& error);
 // For a failed call to the daemon. It completes the commands in the daemon's text.
@@ -50,7 +52,7 @@ Attempt<T> or_exit(int exit_code, Result<T> result) {
   return to_attempt(std::move(result), [&](const Error& error) { return exit_with(exit_code, error); });
 }
 template <class T>
-Attempt<T> or_exit(Result<T> result) {
+Attempt<T> from_plan(Result<T> result) {
   return to_attempt(std::move(result), [](const Error& error) { return exit_with(plan_exit_code(error), error); });
 }
 template <class T>

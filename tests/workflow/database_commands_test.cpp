@@ -88,8 +88,9 @@ TEST_F(DatabaseCommands, RedoRevertsAndAppliesTheLastMigration) {
 
 TEST_F(DatabaseCommands, TheWorkerRefusesAnUnknownBackfill) {
   Migrations migrations = opened();
-  EXPECT_THAT(work_on_backfills(context, {}, migrations.target(), {}).value(), testing::IsEmpty());
-  const auto refused = work_on_backfills(context, {.step = "0009"}, migrations.target(), {});
+  ActivityReporter activity(config);
+  EXPECT_THAT(work_on_backfills(context, {}, migrations.target(), activity, {}).value(), testing::IsEmpty());
+  const auto refused = work_on_backfills(context, {.step = "0009"}, migrations.target(), activity, {});
   EXPECT_EQ(refused.error().error.reason, "BACKFILL_UNKNOWN");
 }
 

@@ -8,7 +8,7 @@ namespace syzygy::cli {
 
 Exit run_command(const Context& given, const AbandonArgs& args) {
   SYZYGY_TRY(require_project(given));
-  const auto coordinated = SYZYGY_TRY(or_exit(is_coordinated(given)));
+  const auto coordinated = SYZYGY_TRY(from_plan(is_coordinated(given)));
   Settings settings = given.settings;
   settings.local = !coordinated;
   if (settings.local) {
@@ -17,7 +17,7 @@ Exit run_command(const Context& given, const AbandonArgs& args) {
     SYZYGY_TRY(require(settings.reason, "--reason", "the conversion fails on old rows"));
   }
   const Context context = given.with(settings);
-  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   end_on_signal(false);
   return finish_direct(context, run_abandon(context, opened, args));
 }

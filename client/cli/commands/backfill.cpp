@@ -37,12 +37,12 @@ void print_backfills(const Settings& settings, const applier::Target& target, co
   print_result(settings, {{"backfills", rows}}, text.empty() ? target.describe() + " has no backfills" : text);
 }
 
-Exit show_backfills(const Context& context, const BackfillArgs& args, applier::Target& target) {
-  workflow::ActivityReporter activity(context.settings);
+Exit show_backfills(const Context& context, const BackfillArgs& args, applier::Target& target,
+                    workflow::ActivityReporter& activity) {
   // On a terminal the bar shows the progress, so only a change of state is printed.
   const bool bar = context.settings.output != "json" && ::isatty(STDERR_FILENO) == 1;
   for (std::string last;;) {
-    const auto backfills = SYZYGY_TRY(or_exit(read_backfills(context.settings, target, activity, args.step)));
+    const auto backfills = SYZYGY_TRY(from_plan(read_backfills(context.settings, target, activity, args.step)));
     const auto next = std::ranges::find_if(backfills, workflow::is_left_to_do);
     const bool ends = !args.watch || next == backfills.end();
     std::string now;
@@ -58,9 +58,9 @@ Exit show_backfills(const Context& context, const BackfillArgs& args, applier::T
   return exit_with(kExitSignalBase + context.stop.signal(), "interrupted by a signal");
 }
 
-Exit run_backfills(const Context& context, const BackfillArgs& args) {
+Exit run_backfills(const Context& context, const BackfillArgs& args, workflow::ActivityReporter& activity) {
   const auto work = [&](applier::Target& target, std::vector<history::KnownStep> directory) -> Exit {
-    const auto backfills = SYZYGY_TRY(work_on_backfills(context, args, target, std::move(directory)));
+    const auto backfills = SYZYGY_TRY(work_on_backfills(context, args, target, activity, std::move(directory)));
     print_backfills(context.settings, target, backfills);
     return kExitOk;
   };
@@ -70,26 +70,31 @@ Exit run_backfills(const Context& context, const BackfillArgs& args) {
         applier::open_target(context.settings.database, target_options(context, workflow::Reach::kWithRetries))));
     return work(*target, {});
   }
-  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context, workflow::Reach::kWithRetries)));
+  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context, workflow::Reach::kWithRetries)));
   return work(opened.target(), opened.known());
 }
 
-}  // namespace
-
-Exit run_command(const Context& context, const BackfillArgs& args) {
+Exit run_subcommand(const Context& context, const BackfillArgs& args, workflow::ActivityReporter& activity) {
   using Control = history::BackfillControl;
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  if (s.subcommand == "run") return run_backfills(context, args);
+  if (s.subcommand == "run") return run_backfills(context, args, activity);
   if (s.subcommand == "cancel") SYZYGY_TRY(require(s.reason, "--reason", "the formula is wrong"));
   auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context))));
   if (s.subcommand != "status") {
     const Control control = s.subcommand == "pause"    ? Control::kPause
                             : s.subcommand == "cancel" ? Control::kCancel
                                                        : Control::kRun;
-    SYZYGY_TRY(or_exit(target->control_backfill(StepId{args.step}, {control, args.edited, actor_of(s), s.reason})));
+    SYZYGY_TRY(from_plan(target->control_backfill(StepId{args.step}, {control, args.edited, actor_of(s), s.reason})));
   }
-  return show_backfills(context, args, *target);
+  return show_backfills(context, args, *target, activity);
+}
+
+}  // namespace
+
+Exit run_command(const Context& context, const BackfillArgs& args) {
+  workflow::ActivityReporter activity(context.settings);  // may wait for the daemon at its end, so print before that
+  return conclude(context, run_subcommand(context, args, activity));
 }
 
 }  // namespace syzygy::cli

@@ -132,7 +132,7 @@ Exit adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
   SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
-  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto adopted = SYZYGY_TRY(adopt_history(context, opened, args.at));
   show_adoption(s, adopted);
   return kExitOk;
@@ -143,7 +143,7 @@ Exit accept(const Context& context, const HistoryArgs& args) {
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
   SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
   SYZYGY_TRY(require(s.reason, "--reason", "only a comment changed"));
-  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto accepted = SYZYGY_TRY(accept_file(s, opened, args.step));
   const auto& [id, content, previous] = accepted;
   print_result(s, {{"id", id.value}, {"content", content}, {"previous_content", previous.value_or("")}},
@@ -157,7 +157,7 @@ Exit mark(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require_project(context));
   SYZYGY_TRY(require(s.reason, "--reason", "created by hand during INC-1234"));
-  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto step = SYZYGY_TRY(mark_applied(s, opened, args.step, args.required));
   print_result(s, {{"id", step.id.value}, {"stage", to_string(step.stage)}, {"content", step.content}},
                "marked " + shown(step.id.value) + " as applied in " + opened.describe() + ", without running it");
@@ -169,7 +169,7 @@ Exit repair(const Context& context, const HistoryArgs& args) {
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
   SYZYGY_TRY(require(s.reason, "--reason", "dropped the INVALID index"));
   auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context))));
-  const auto mark = SYZYGY_TRY(or_exit(target->repair(StepId{args.step}, actor_of(s), s.reason)));
+  const auto mark = SYZYGY_TRY(from_plan(target->repair(StepId{args.step}, actor_of(s), s.reason)));
   print_result(s, {{"id", mark.id.value}, {"round", mark.round.value}},
                fmt::format("repaired {}, which was interrupted in round {}; it can now run again", mark.id.value,
                            mark.round.value));

@@ -52,7 +52,7 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
 
 Exit run_command(const Context& context, const ListArgs&) {
   SYZYGY_TRY(require_project(context));
-  const auto listed = SYZYGY_TRY(or_exit(list_migrations(context)));
+  const auto listed = SYZYGY_TRY(from_plan(list_migrations(context)));
   show_migrations(context.settings, listed);
   return kExitOk;
 }

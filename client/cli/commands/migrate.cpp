@@ -40,10 +40,10 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
   SYZYGY_TRY(require_settings(context, args));
   const std::string why = args.plan_only ? "" : unused_for_refusal(s, args);
   if (!why.empty()) return exit_with(kExitUsage, why);
-  auto opened = SYZYGY_TRY(or_exit(
+  auto opened = SYZYGY_TRY(from_plan(
       workflow::Migrations::open(context, args.plan_only ? workflow::Reach::kOnce : workflow::Reach::kWithRetries)));
   if (args.plan_only) {
-    auto current = SYZYGY_TRY(or_exit(opened.read_plan()));
+    auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
     preview_release(context, opened.directory(), current.plan);
     return show_plan(context, opened.describe(), current.plan);
   }

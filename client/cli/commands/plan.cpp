@@ -102,8 +102,8 @@ void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
 
 // In these two, `settings` has the directory of the command line.
 Exit plan_from_database(const Context& context, const Settings& settings) {
-  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context.with(settings))));
-  auto current = SYZYGY_TRY(or_exit(opened.read_plan()));
+  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context.with(settings))));
+  auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
   preview_release(context, opened.directory(), current.plan);
   const int code = show_plan(context, opened.describe(), current.plan);
   if (settings.target.empty() && settings.output == "text" && !current.plan.steps.empty()) {
@@ -113,7 +113,7 @@ Exit plan_from_database(const Context& context, const Settings& settings) {
 }
 
 Exit plan_from_files(const Context& context, const Settings& settings, const PlanArgs& args) {
-  const auto files = SYZYGY_TRY(or_exit(read_project(context.with(settings))));
+  const auto files = SYZYGY_TRY(from_plan(read_project(context.with(settings))));
   for (const std::string& why : migration::unmatched(settings.stages, files.directory)) context.reporter.warn(why);
   const auto applied =
       SYZYGY_TRY(or_exit(kExitUsage, without_reason(assumed_applied(settings, args, files.directory))));

@@ -8,7 +8,7 @@ namespace syzygy::cli {
 
 Exit run_command(const Context& context, const RedoArgs&) {
   SYZYGY_TRY(require_project(context));
-  auto opened = SYZYGY_TRY(or_exit(workflow::Migrations::open(context)));
+  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   end_on_signal(false);
   return finish_direct(context, run_redo(context, opened));
 }

@@ -26,7 +26,7 @@ Result<std::optional<std::vector<migration::Migration>>> read_release(const Cont
 // Returns once the application may start. Sets how long the report of its end may delay this process's exit.
 Attempt<void> admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance,
                              Duration& end_within) {
-  auto directory = SYZYGY_TRY(or_exit(read_release(context)));
+  auto directory = SYZYGY_TRY(from_plan(read_release(context)));
   workflow::StartCheck check(context, args, instance.client(), std::move(directory));
   // This comes first, because even a brief report of an old release restarts the hold.
   SYZYGY_TRY(check.await_migrations());
@@ -36,7 +36,7 @@ Attempt<void> admit_instance(const Context& context, const RunArgs& args, Instan
   Waker waker;
   for (instance.step(); instance.permission().empty(); instance.step()) {
     waker.wait(instance.due(), context.stop.fd());
-    if (const int signal = context.stop.signal()) return exit_with(kExitSignalBase + signal, "");
+    if (const int signal = context.stop.signal()) return workflow::exit_on(signal);
   }
   return check.confirm(instance.was_reported());
 }

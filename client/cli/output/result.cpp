@@ -145,7 +145,7 @@ int finish(const Context& context, const workflow::Ended& ended) {
 }
 
 Exit finish_direct(const Context& context, Result<workflow::Ended> result) {
-  const auto ended = SYZYGY_TRY(or_exit(std::move(result)));
+  const auto ended = SYZYGY_TRY(from_plan(std::move(result)));
   const int code = finish(context, ended);
   if (code == kExitOk && context.settings.local) refresh_schema_file(context);
   return code;

@@ -16,8 +16,7 @@
 
 namespace syzygy::cli {
 
-// Checks the settings that a report needs, and warns about a region that is not listed. Returns 0, or prints the error
-// and returns the exit code.
+// Checks the settings that a report needs, and warns about a region that is not listed.
 Attempt<void> require_instance(const Context& context);
 
 class InstanceReporter {

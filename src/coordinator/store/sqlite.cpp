@@ -325,18 +325,13 @@ Result<void> SqliteStore::Files::open() {
   const auto held = SYZYGY_TRY(held_a_store(directory));
   SYZYGY_TRY(make_file(file, held));
 
-  auto opened = Connection::open(file);
-  if (!opened) return std::unexpected(std::move(opened.error()));
-  writer = std::move(*opened);
+  writer = SYZYGY_TRY(Connection::open(file));
   SYZYGY_TRY(claim_file(*writer, file));
   SYZYGY_TRY(writer->execute(kWriterSettings));
-  auto highest = SYZYGY_TRY(check_file(*writer, file));
-  counter = highest;
+  counter = SYZYGY_TRY(check_file(*writer, file));
   epoch = SYZYGY_TRY(epoch_of(*writer, file));
 
-  opened = Connection::open(file);
-  if (!opened) return std::unexpected(std::move(opened.error()));
-  reader = std::move(*opened);
+  reader = SYZYGY_TRY(Connection::open(file));
   SYZYGY_TRY(reader->execute(kReaderSettings));
 
   const std::tuple<Connection&, const char*, PreparedStatement&> statements[] = {
@@ -432,8 +427,7 @@ Result<CommitResult> SqliteStore::apply(const Change& change) {
   std::uint64_t last_revision = 0;
   {
     Cursor row(files_->version);
-    const auto found = SYZYGY_TRY(row->bind_blob(1, change.key).step());
-    exists = found;
+    exists = SYZYGY_TRY(row->bind_blob(1, change.key).step());
     if (exists != change.expected.has_value() || (exists && version_at(files_->version, 0) != *change.expected))
       return CommitResult{CommitOutcome::kConflict, {}};
     if (exists) last_revision = row->number(3);

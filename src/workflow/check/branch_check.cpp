@@ -220,7 +220,7 @@ Result<std::string> find_directory(const Config& config) {
 
 Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args) {
   const migration::SourceOptions source = source_options(config);
-  auto there = SYZYGY_TRY(or_exit(migration::list_directory(config.dir, source)));
+  auto there = SYZYGY_TRY(from_plan(migration::list_directory(config.dir, source)));
   CheckReport report;
   report.directory = config.dir;
   report.strict = args.strict;

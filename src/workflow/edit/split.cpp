@@ -147,8 +147,8 @@ class Splits {
 
  private:
   Attempt<void> add(const fs::path& file) {
-    const migration::Format* format = SYZYGY_TRY(or_exit(migration::choose_format(listing_, config_.format)));
-    auto migrations = SYZYGY_TRY(or_exit(migration::read_listing(listing_, source_options(config_))));
+    const migration::Format* format = SYZYGY_TRY(from_plan(migration::choose_format(listing_, config_.format)));
+    auto migrations = SYZYGY_TRY(from_plan(migration::read_listing(listing_, source_options(config_))));
     writes_steps_ = config_.steps_files || migration::has_steps_files(migrations);
     migrations = migration::as_written(std::move(migrations));
     migration::Migration* migration = migration_in(migrations, file);
@@ -158,7 +158,7 @@ class Splits {
     }
     if (keeps_steps(*migration)) return {};
     if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
-    auto schema = SYZYGY_TRY(or_exit(schema_before(context_, migrations, *migration)));
+    auto schema = SYZYGY_TRY(from_plan(schema_before(context_, migrations, *migration)));
     migration::SplitOptions options = options_;
     options.writes_steps = writes_steps_;
     options.effects = std::move(schema.effects);
@@ -167,13 +167,13 @@ class Splits {
     if (schema.database) options.catalogue = &*schema.database;
     options.earlier = {migrations.data(), migration};
     options.later = {migration + 1, migrations.data() + migrations.size()};
-    auto draft = SYZYGY_TRY(or_exit(draft_of(*format, migrations, *migration, schema.directory, options)));
+    auto draft = SYZYGY_TRY(from_plan(draft_of(*format, migrations, *migration, schema.directory, options)));
     if (draft.files.empty() && !draft.verdict.refusals.empty() && draft.verdict.only_asks) {
       options.record_stage = true;  // --stage, if given, is the answer
-      draft = SYZYGY_TRY(or_exit(draft_of(*format, migrations, *migration, schema.directory, options)));
+      draft = SYZYGY_TRY(from_plan(draft_of(*format, migrations, *migration, schema.directory, options)));
     }
     if (!draft.verdict.refusals.empty()) return exit_with(kExitPlan, join_text(draft.verdict.refusals, "\n"));
-    if (schema.database) SYZYGY_TRY(or_exit(run_split_guards(context_, *migration, draft.split, schema.is_settled)));
+    if (schema.database) SYZYGY_TRY(from_plan(run_split_guards(context_, *migration, draft.split, schema.is_settled)));
     report(draft, file, migration->up.path);
     if (!writes_steps_ && !draft.files.empty() && !migration::tool_can_run(*format, draft.split))
       warn_about_tool(*format);
@@ -319,7 +319,7 @@ Result<std::vector<fs::path>> unmarked_files(const Config& config, const migrati
 Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const SplitRequest& args,
                                                const migration::Listing& listing) {
   const auto branch = SYZYGY_TRY(or_exit(kExitUsage, branch_files(context.config.dir, args.since)));
-  auto files = SYZYGY_TRY(or_exit(unmarked_files(context.config, listing, branch)));
+  auto files = SYZYGY_TRY(from_plan(unmarked_files(context.config, listing, branch)));
   if (files.size() > kBranchMigrationsMax) {
     return exit_with(kExitUsage,
                      fmt::format("{} migrations were added since {}, and split handles at most {} at once; pass the "
@@ -335,7 +335,7 @@ Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const Spl
 Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args, const AskDefault& ask) {
   const Config& config = context.config;
   auto options = SYZYGY_TRY(or_exit(kExitUsage, split_options_of(config, args)));
-  auto listing = SYZYGY_TRY(or_exit(migration::list_directory(config.dir, source_options(config))));
+  auto listing = SYZYGY_TRY(from_plan(migration::list_directory(config.dir, source_options(config))));
   std::vector<fs::path> files{args.file};
   if (args.file.empty() || args.file == config.dir) files = SYZYGY_TRY(files_of_branch(context, args, listing));
   if (files.size() > 1 && !options.answers.empty())

@@ -46,7 +46,7 @@ Attempt<void> StartCheck::await_migrations() {
   std::mt19937_64 random{std::random_device{}()};
   for (;;) {
     const Verdict seen = check();
-    if (const int signal = context_.stop.signal()) return exit_with(kExitSignalBase + signal, "");
+    if (const int signal = context_.stop.signal()) return exit_on(signal);
     // An outage does not apply the migrations that were missing before it.
     if (last_.kind != kPending || (seen.kind != kUnanswered && seen.kind != kUnmigrated)) last_ = seen;
     const BootTime now = BootClock::now();

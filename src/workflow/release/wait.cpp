@@ -115,7 +115,7 @@ class StepsWait {
     // With a database to fall back on, do not wait long for an unresponsive daemon.
     const Duration grace = reader_ != nullptr ? kCheckIntervalOffline : 2 * kAskMax;
     const auto answer = client.get_target(request, Bound{std::min(until_, plus(now, wait + grace)), &context_.stop});
-    if (context_.stop.signal() != 0) return exit_with(kExitSignalBase + context_.stop.signal(), "");
+    if (context_.stop.signal() != 0) return exit_on(context_.stop.signal());
     if (!answer) return refused(answer.error());
     if (std::exchange(unreachable_, false)) context_.reporter.info("connected to the daemon");
     answered_ = true;
@@ -307,7 +307,7 @@ class StepsWait {
 
 Attempt<void> wait_for_directory(const Context& context, const WaitOptions& args, const Connect& connect) {
   const Config& config = context.config;
-  auto directory = SYZYGY_TRY(or_exit(read_migrations(context)));
+  auto directory = SYZYGY_TRY(from_plan(read_migrations(context)));
   for (const std::string& why : migration::unmatched(config.stages, directory)) context.reporter.warn(why);
   const migration::PlanRequest request = plan_request(config);
   const auto awaited = awaited_of(directory, request);

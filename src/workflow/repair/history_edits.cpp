@@ -80,10 +80,10 @@ Attempt<applier::Adoption> adopt_history(const Context& context, Migrations& mig
   SYZYGY_TRY(or_exit(kExitDatabase, migrations.target().prepare()));
   const std::optional<StepId> last = at.empty() ? std::nullopt : std::optional(StepId{at});
   if (last) {
-    const bool recorded = SYZYGY_TRY(or_exit(adopt_interrupted(context.config, migrations, *last)));
+    const bool recorded = SYZYGY_TRY(from_plan(adopt_interrupted(context.config, migrations, *last)));
     if (recorded) return applier::Adoption{{*last}, {}, "--at " + at, false};
   }
-  auto adopted = SYZYGY_TRY(or_exit(migrations.target().adopt(migrations.known(), last, actor_of(context.config))));
+  auto adopted = SYZYGY_TRY(from_plan(migrations.target().adopt(migrations.known(), last, actor_of(context.config))));
   if (!adopted.kept && !adopted.adopted.empty()) warn_of_empty_tables(context, migrations.target());
   return adopted;
 }
@@ -95,20 +95,20 @@ Attempt<AcceptedFile> accept_file(const Config& config, Migrations& migrations, 
     return exit_with(kExitPlan, "the directory " + config.dir + " has no migration " + id + "; check the ID and --dir");
   }
   if (file->up.cannot_run) return exit_with(kExitPlan, file->up.cannot_run->message);
-  SYZYGY_TRY(or_exit(check_unambiguous(migrations, *file)));
+  SYZYGY_TRY(from_plan(check_unambiguous(migrations, *file)));
   applier::Target& target = migrations.target();
   SYZYGY_TRY(or_exit(kExitDatabase, target.prepare()));
   if (is_amended_after_begun(migrations, *file)) {
-    SYZYGY_TRY(or_exit(target.forget_begun(file->id, actor_of(config), config.reason)));
+    SYZYGY_TRY(from_plan(target.forget_begun(file->id, actor_of(config), config.reason)));
     return AcceptedFile{file->id, file->up.content, std::nullopt};
   }
-  auto previous = SYZYGY_TRY(or_exit(target.accept(file->id, file->up.content, actor_of(config), config.reason)));
+  auto previous = SYZYGY_TRY(from_plan(target.accept(file->id, file->up.content, actor_of(config), config.reason)));
   return AcceptedFile{file->id, file->up.content, std::move(previous)};
 }
 
 Attempt<Step> mark_applied(const Config& config, Migrations& migrations, const std::string& id,
                            const std::string& required) {
-  const auto snapshot = SYZYGY_TRY(or_exit(migrations.read_history()));
+  const auto snapshot = SYZYGY_TRY(from_plan(migrations.read_history()));
   std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   for (const history::BackfillRecord& backfill : snapshot.backfills) {  // a queued one can be marked as complete
     if (!same_id(backfill.step.id, StepId{id})) continue;
@@ -121,12 +121,12 @@ Attempt<Step> mark_applied(const Config& config, Migrations& migrations, const s
                                     ", then rerun this command");
   }
   auto step =
-      SYZYGY_TRY(or_exit(migration::step_to_mark(migrations.directory(), applied, StepId{id}, plan_request(config))));
+      SYZYGY_TRY(from_plan(migration::step_to_mark(migrations.directory(), applied, StepId{id}, plan_request(config))));
   SYZYGY_TRY(or_exit(kExitDatabase, migrations.target().prepare()));
   history::RunInfo run;
   run.who = actor_of(config);
   run.directory = migrations.known();
-  SYZYGY_TRY(or_exit(migrations.target().mark_applied(run, step, config.reason)));
+  SYZYGY_TRY(from_plan(migrations.target().mark_applied(run, step, config.reason)));
   return step;
 }
 

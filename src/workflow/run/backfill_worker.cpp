@@ -14,10 +14,10 @@
 namespace syzygy::workflow {
 namespace {
 
-class BackfillWorker {
+class WorkerLoop {
  public:
-  BackfillWorker(const Context& context, const WorkerOptions& args, applier::Target& target)
-      : context_(context), config_(context.config), args_(args), target_(target), activity_(context.config) {}
+  WorkerLoop(const Context& context, const WorkerOptions& args, applier::Target& target, ActivityReporter& activity)
+      : context_(context), config_(context.config), args_(args), target_(target), activity_(activity) {}
 
   Attempt<Backfills> run(std::vector<history::KnownStep> directory) {
     work_.incarnation = random_incarnation();
@@ -142,7 +142,7 @@ class BackfillWorker {
   const Config& config_;
   const WorkerOptions& args_;
   applier::Target& target_;
-  ActivityReporter activity_;
+  ActivityReporter& activity_;
   applier::BackfillWork work_;
   std::set<StepId> worked_on_;
   std::set<StepId> failed_;
@@ -167,8 +167,8 @@ Result<Backfills> read_backfills(const Config& config, applier::Target& target, 
 }
 
 Attempt<Backfills> work_on_backfills(const Context& context, const WorkerOptions& args, applier::Target& target,
-                                     std::vector<history::KnownStep> directory) {
-  return BackfillWorker(context, args, target).run(std::move(directory));
+                                     ActivityReporter& activity, std::vector<history::KnownStep> directory) {
+  return WorkerLoop(context, args, target, activity).run(std::move(directory));
 }
 
 }  // namespace syzygy::workflow

@@ -24,6 +24,6 @@ Result<Backfills> read_backfills(const Config& config, applier::Target& target, 
 
 // Works until none is left or `args.time_max` has passed, and returns their state. `directory` is empty without --dir.
 Attempt<Backfills> work_on_backfills(const Context& context, const WorkerOptions& args, applier::Target& target,
-                                     std::vector<history::KnownStep> directory);
+                                     ActivityReporter& activity, std::vector<history::KnownStep> directory);
 
 }  // namespace syzygy::workflow
