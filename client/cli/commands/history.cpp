@@ -109,10 +109,10 @@ Exit of_daemon(const Context& context) {
 }
 
 void show_adoption(const Settings& settings, const applier::Adoption& adoption) {
-  const auto count = [](std::size_t n) { return fmt::format("{} migration{}", n, n == 1 ? "" : "s"); };
-  std::string what = adoption.adopted.empty() && !adoption.reverted.empty() ? "" : count(adoption.adopted.size());
+  std::string what =
+      adoption.adopted.empty() && !adoption.reverted.empty() ? "" : quantity(adoption.adopted.size(), "migration");
   if (!adoption.reverted.empty()) {
-    append_item(what, " and ", "the revert of " + count(adoption.reverted.size()));
+    append_item(what, " and ", "the revert of " + quantity(adoption.reverted.size(), "migration"));
   }
   const auto ids = [](const std::vector<StepId>& steps) {
     boost::json::array all;

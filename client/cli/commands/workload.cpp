@@ -2,18 +2,12 @@
 #include <fmt/format.h>
 
 #include "base/duration.h"
+#include "base/join.h"
 #include "client/cli/commands/commands.h"
 #include "workflow/pending/migrations.h"
 #include "workload/export.h"
 
 namespace syzygy::cli {
-namespace {
-
-std::string counted_statements(std::size_t count, std::string_view kind) {
-  return fmt::format("{} {}statement{}", count, kind, count == 1 ? "" : "s");
-}
-
-}  // namespace
 
 Exit run_command(const Context& context, const WorkloadArgs&) {
   const Settings& s = context.settings;
@@ -40,8 +34,8 @@ Exit run_command(const Context& context, const WorkloadArgs&) {
   context.reporter.info(fmt::format(
       "exported {} of the last {}; left out {}, and withheld {} that cannot "
       "be prepared or scrubbed",
-      counted_statements(found.statements.size(), ""), readable_duration(std::chrono::seconds(found.period_seconds)),
-      counted_statements(found.utility, "utility "), found.withheld));
+      quantity(found.statements.size(), "statement"), readable_duration(std::chrono::seconds(found.period_seconds)),
+      quantity(found.utility, "utility statement"), found.withheld));
   if (found.evictions > 0) {
     context.reporter.warn(
         fmt::format("pg_stat_statements has evicted its rarest entries {} times, so statements may be missing; raise "

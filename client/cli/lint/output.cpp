@@ -10,6 +10,7 @@
 #include <unordered_set>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "migration/rules/tool_syntax.h"
@@ -46,17 +47,13 @@ std::string with_caret(const migration::Finding& finding) {
          "\n";
 }
 
-std::string plural(std::size_t n, std::string_view word) {
-  return std::to_string(n) + " " + std::string(word) + (n == 1 ? "" : "s");
-}
-
 std::string summary(const LintView& view) {
   const LintCounts& counts = view.counts;
   const std::string& coverage = view.presentation.coverage;
-  std::string text = plural(view.report.migrations, "migration") + ", " +
-                     (coverage.empty() ? plural(view.report.statements, "statement") : coverage) + ": " +
-                     plural(counts.errors, "error") + ", " + plural(counts.warnings, "warning");
-  if (counts.notes > 0) text += ", " + plural(counts.notes, "note");
+  std::string text = quantity(view.report.migrations, "migration") + ", " +
+                     (coverage.empty() ? quantity(view.report.statements, "statement") : coverage) + ": " +
+                     quantity(counts.errors, "error") + ", " + quantity(counts.warnings, "warning");
+  if (counts.notes > 0) text += ", " + quantity(counts.notes, "note");
   if (counts.ignored > 0) text += "; " + std::to_string(counts.ignored) + " ignored in the files";
   if (counts.known > 0) text += "; " + std::to_string(counts.known) + " in the baseline";
   return text;
@@ -124,7 +121,7 @@ std::string text(const LintView& view, const Sink& sink) {
   });
   for (const std::string& assumption : view.report.assumptions) out += "assumed: " + assumption + "\n";
   if (view.report.inferred_post_deploy > 0) {
-    out += plural(view.report.inferred_post_deploy, "migration") +
+    out += quantity(view.report.inferred_post_deploy, "migration") +
            (view.report.inferred_post_deploy == 1 ? " is" : " are") +
            " inferred to be post-deploy and deferred by syzygy migrate --pre-deploy; if another tool applies "
            "everything at once, use --one-phase to see what would break\n";
@@ -265,7 +262,7 @@ std::string github(const LintView& view, const Sink& sink) {
     if (count > kShownMax && number >= kShownMax) {
       if (number == kShownMax) {
         out += "::" + std::string(level) + " title=syzygy " + view.presentation.command +
-               "::" + plural(count - kShownMax + 1, std::string("more ") + std::string(to_string(finding.severity))) +
+               "::" + quantity(count - kShownMax + 1, std::string("more ") + std::string(to_string(finding.severity))) +
                " in this step's log: GitHub shows at most " + std::to_string(kShownMax) + " annotations per level\n";
       }
       out.append(migration::at(finding.file, finding.place))

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "client/cli/lint/output.h"
 #include "client/cli/output/row_report.h"
@@ -25,10 +26,6 @@ using workflow::CheckReport;
 constexpr std::size_t kCommentFilesMax = 25;  // of each stage
 constexpr std::size_t kCommentNotesMax = 10;  // problems, and findings
 constexpr std::size_t kCommentNoteBytesMax = 1'500;
-
-std::string counted_noun(std::size_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
 
 // Prisma and Diesel give each migration a folder, and every file the same name.
 std::string base_name(const std::filesystem::path& path) {
@@ -74,7 +71,7 @@ std::string rollback_window(const CheckReport& report, const std::string& file) 
 
 std::string strict_verdict(const CheckReport& report) {
   const std::size_t failures = strict_failures(report);
-  return failures == 0 ? "" : "--strict fails on " + counted_noun(failures, "finding") + " above\n";
+  return failures == 0 ? "" : "--strict fails on " + quantity(failures, "finding") + " above\n";
 }
 
 // Violations are listed as problems.
@@ -107,7 +104,7 @@ std::string rendered_findings(const CheckReport& report, std::string_view format
 std::string verdict_lines(const CheckReport& report) {
   if (!report.problems.empty()) {
     return "this branch cannot ship in one release (pre-deploy, deploy, post-deploy): " +
-           counted_noun(report.problems.size(), "problem") + "\n";
+           quantity(report.problems.size(), "problem") + "\n";
   }
   if (report.before.empty() && report.after.empty()) return "no new migrations since " + shown(report.base) + "\n";
   return "this branch can ship in one release (pre-deploy, deploy, post-deploy)\n  pre-deploy   " +
@@ -236,13 +233,13 @@ std::string check_as_markdown(const CheckReport& report) {
   for (const CheckProblem& problem : report.problems) problems.push_back(problem.message);
   const std::vector<std::string> findings = finding_notes(report);
   std::string text =
-      "### " + comment_title(report) + "\n\n" + notes_section(counted_noun(problems.size(), "problem"), problems);
+      "### " + comment_title(report) + "\n\n" + notes_section(quantity(problems.size(), "problem"), problems);
   if (problems.empty() && !(report.before.empty() && report.after.empty())) {
     text += stage_section("Before the deployment", report.before) +
             stage_section("After the deployment", report.after) + "**Rollback** is possible " +
             rollback_window(report, code_span(report.first_irreversible)) + ".\n\n";
   }
-  text += notes_section(counted_noun(findings.size(), "lint finding"), findings);
+  text += notes_section(quantity(findings.size(), "lint finding"), findings);
   if (report.rows) text += notes_section(row_summary(*report.rows), row_notes(report));
   text.pop_back();
   return text;

@@ -50,10 +50,6 @@ std::vector<Piece> pieces_of(std::string_view text) {
   return pieces;
 }
 
-bool is_any(const migration::Lexeme& token, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
-}
-
 // The server cannot infer the type of a number that the text skips.
 void type_unused_parameters(Preparable& form) {
   std::vector<bool> used(form.types.size());
@@ -76,7 +72,7 @@ std::optional<std::size_t> type_name_start(std::span<const Piece> before) {
     while (before.size() > 1 && before.back().kind != migration::LexemeKind::kOpen) drop(1);
     drop(1);
   }
-  if (before.size() > 1 && is_any(before.back(), {"PRECISION", "VARYING"})) drop(1);
+  if (before.size() > 1 && before.back().is_any({"PRECISION", "VARYING"})) drop(1);
   while (before.size() > 2 && before[before.size() - 2].text == ".") drop(2);
   if (before.empty()) return std::nullopt;
   const bool is_name =
@@ -98,7 +94,7 @@ std::optional<std::string> without_typed_literal(const std::string& text, std::s
   if (!start) return std::nullopt;
   auto last = found;
   while (pieces[*start].is("INTERVAL") && last + 1 != pieces.end() &&
-         is_any(last[1], {"YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND", "TO"})) {
+         last[1].is_any({"YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND", "TO"})) {
     ++last;
   }
   const std::size_t from = pieces[*start].offset;

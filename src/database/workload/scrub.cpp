@@ -26,9 +26,7 @@ struct Piece {
   bool spaced = false;  // blanks or a comment precede it
 
   [[nodiscard]] bool is(std::string_view word) const { return token.is(word); }
-  [[nodiscard]] bool is_any(std::initializer_list<std::string_view> words) const {
-    return std::ranges::any_of(words, [this](std::string_view word) { return token.is(word); });
-  }
+  [[nodiscard]] bool is_any(std::initializer_list<std::string_view> words) const { return token.is_any(words); }
   [[nodiscard]] bool is_symbol(char c) const {
     return token.kind == migration::LexemeKind::kSymbol && token.text.front() == c;
   }

@@ -248,8 +248,7 @@ class Splitter {
       const Statement& statement = draft_.up.statements[i];
       const Analysis& analysis = draft_.effects[i];
       if (i == rebuild) {
-        auto stage = SYZYGY_TRY(stage_of_rebuild(rebuild, rebuilt));
-        of_rebuild = stage;
+        of_rebuild = SYZYGY_TRY(stage_of_rebuild(rebuild, rebuilt));
       }
       if (i >= rebuild && i < rebuilt) {
         // Refuse the rebuild if any of its changes is refused.

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <array>
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
@@ -7,11 +6,6 @@
 
 namespace syzygy::migration {
 namespace {
-
-bool begins_another_expression(const Lexeme& token) {
-  static constexpr auto kWords = std::to_array<std::string_view>({"AND", "ELSE", "OR", "THEN", "WHERE"});
-  return std::ranges::any_of(kWords, [&](std::string_view word) { return token.is(word); });
-}
 
 void check_enum_value_in_use(const Action& action, const Subject& subject, Report& report) {
   const auto& added = subject.enum_values;
@@ -21,7 +15,7 @@ void check_enum_value_in_use(const Action& action, const Subject& subject, Repor
   Lexer lexer(subject.dialect, subject.statement().text);
   bool as_text = false;  // the current comparison has a cast to text, as in kind::text = 'new'
   while (const auto token = lexer.next_visible()) {
-    as_text = (as_text && !begins_another_expression(*token)) || token->is("TEXT") || token->is("VARCHAR");
+    as_text = (as_text && !token->is_any({"AND", "ELSE", "OR", "THEN", "WHERE"})) || token->is_any({"TEXT", "VARCHAR"});
     const auto value = as_text ? std::nullopt : string_value(*token);
     if (!value || std::ranges::find(added, *value) == added.end()) continue;
     report.add("uses the enum value '" + *value + "' in the transaction that adds it, which PostgreSQL refuses");

@@ -1,4 +1,3 @@
-
 #include "base/utf8.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"

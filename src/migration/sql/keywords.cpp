@@ -15,8 +15,7 @@ bool has_keyword_at(Dialect dialect, std::string_view text, std::size_t position
                     std::initializer_list<std::string_view> keywords) {
   Lexer lexer(dialect, text);
   for (std::size_t i = 0; i < position; ++i) lexer.next_visible();
-  const Lexeme token = lexer.next_visible().value_or(Lexeme{});
-  return std::ranges::any_of(keywords, [&](std::string_view keyword) { return token.is(keyword); });
+  return lexer.next_visible().value_or(Lexeme{}).is_any(keywords);
 }
 
 std::size_t find_keyword(Dialect dialect, std::string_view text, std::string_view keyword) {

@@ -20,7 +20,7 @@ std::string_view from_first_token(Dialect dialect, std::string_view text);
 std::string_view first_token(Dialect dialect, std::string_view text);
 // The words and quoted names in order, each as the database stores a name.
 std::vector<std::string> names_in(Dialect dialect, std::string_view code);
-// The values of its strings, where string_value() knows them.
+// The values of its strings. An E'...' is read as written.
 std::vector<std::string> string_values(Dialect dialect, std::string_view code);
 bool begins_with(Dialect dialect, std::string_view code, std::initializer_list<std::string_view> keywords);
 // Whether the token at that position, from 0, is one of the keywords.
@@ -32,7 +32,7 @@ std::size_t find_keyword(Dialect dialect, std::string_view text, std::string_vie
 bool has_any_name(std::string_view text, std::span<const std::string> names, int depth = 0);
 // Whether the text has CREATE `kind` [IF NOT EXISTS] [SCHEMA.]`name`.
 bool creates_object(Dialect dialect, std::string_view text, std::string_view kind, std::string_view name);
-// Whether the body of a CREATE FUNCTION has NEW.field or OLD.field.
+// Whether a CREATE FUNCTION has NEW.field or OLD.field in its body, or with `in_body`, whether the body itself has.
 bool uses_row_field(std::string_view code, const std::string& field, bool in_body = false);
 // Whether a PostgreSQL statement has IF [NOT] EXISTS, or WITH (...).
 bool has_conditions_or_options(std::string_view statement);

@@ -33,6 +33,10 @@ bool Lexeme::is(std::string_view word) const {
   return kind == LexemeKind::kWord && std::ranges::equal(text, word, {}, upper);
 }
 
+bool Lexeme::is_any(std::initializer_list<std::string_view> words) const {
+  return std::ranges::any_of(words, [&](std::string_view word) { return is(word); });
+}
+
 Lexeme Lexer::make(LexemeKind kind, std::size_t end) {
   end = std::min(end, text_.size());
   Lexeme token{kind, position_, text_.substr(position_, end - position_)};

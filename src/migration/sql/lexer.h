@@ -45,6 +45,7 @@ struct Lexeme {
   }
   // Case-insensitive comparison with `word`, which must be uppercase.
   [[nodiscard]] bool is(std::string_view word) const;
+  [[nodiscard]] bool is_any(std::initializer_list<std::string_view> words) const;
 };
 
 class Lexer {

@@ -27,8 +27,7 @@ class TokenList {
   }
   // One of the uppercase words, and not the last part of a qualified name.
   [[nodiscard]] bool is_any(std::size_t i, std::initializer_list<std::string_view> keywords) const {
-    return (*this)[i - 1].text != "." &&
-           std::ranges::any_of(keywords, [&](std::string_view keyword) { return (*this)[i].is(keyword); });
+    return (*this)[i - 1].text != "." && (*this)[i].is_any(keywords);
   }
   [[nodiscard]] std::string name(std::size_t i) const { return name_of(dialect_, (*this)[i]); }
   // By how much the token changes the depth of parentheses and brackets.

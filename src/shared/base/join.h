@@ -1,4 +1,4 @@
-// join.h - lists in text. Pure.
+// join.h - lists and counts in text. Pure.
 #pragma once
 
 #include <functional>
@@ -22,6 +22,11 @@ std::string join_text(const Range& items, std::string_view separator, TextOf tex
     before = separator;
   }
   return list;
+}
+
+// "1 file", "2 files"
+inline std::string quantity(std::size_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 }  // namespace syzygy

@@ -170,11 +170,7 @@ std::optional<std::string> target_event_line(const v1::Event& event) {
 
 }  // namespace
 
-std::string joined(const std::vector<std::string>& names) {
-  std::string text;
-  for (const auto& name : names) append_item(text, ", ", safe(name));
-  return text;
-}
+std::string joined(const std::vector<std::string>& names) { return join_text(names, ", ", safe); }
 
 std::string duration_text(Duration duration) {
   const auto ms = duration.count();

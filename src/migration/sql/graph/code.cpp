@@ -44,10 +44,6 @@ bool is_bare_name(const TokenList& tokens, std::size_t i) {
   return tokens.is_name(i) && !keyword && tokens[i - 1].text != "." && tokens[i + 1].text != ".";
 }
 
-bool is_among(const Lexeme& token, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
-}
-
 // Whether the SQL drops or renames a kind of object that statements name. If it `may_be_prose`, as a message for RAISE
 // may, a sentence is skipped unless it begins like such a statement or like a part of one.
 bool spells_removal(std::string_view sql, bool may_be_prose) {
@@ -55,18 +51,18 @@ bool spells_removal(std::string_view sql, bool may_be_prose) {
   bool first = true;
   bool prose = false;
   while (const auto token = lexer.next_visible()) {
-    const bool removes = is_among(*token, {"DROP", "RENAME"});
+    const bool removes = token->is_any({"DROP", "RENAME"});
     const Lexeme what = removes ? lexer.next_visible().value_or(Lexeme{}) : *token;
     if (first) {
       prose = may_be_prose && what.kind == LexemeKind::kWord &&
-              !(removes ? is_among(what, {"AGGREGATE", "COLUMN", "DOMAIN", "EXTENSION", "FOREIGN", "FUNCTION", "IF",
-                                          "MATERIALIZED", "OWNED", "PROCEDURE", "ROUTINE", "SCHEMA", "SEQUENCE",
-                                          "TABLE", "TO", "TYPE", "VIEW"})
+              !(removes ? what.is_any({"AGGREGATE", "COLUMN", "DOMAIN", "EXTENSION", "FOREIGN", "FUNCTION", "IF",
+                                       "MATERIALIZED", "OWNED", "PROCEDURE", "ROUTINE", "SCHEMA", "SEQUENCE", "TABLE",
+                                       "TO", "TYPE", "VIEW"})
                         : what.is("ALTER"));
     }
     first = token->kind == LexemeKind::kSemicolon;
     if (removes && !prose &&
-        !is_among(what, {"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY", "INDEX", "NOT", "POLICY", "TRIGGER"})) {
+        !what.is_any({"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY", "INDEX", "NOT", "POLICY", "TRIGGER"})) {
       return true;
     }
   }
@@ -75,8 +71,8 @@ bool spells_removal(std::string_view sql, bool may_be_prose) {
 
 // As opposed to a multiplication or count(*).
 bool is_selecting_star(const TokenList& tokens, std::size_t i) {
-  return tokens[i].text == "*" && (tokens[i - 1].text == "." || is_among(tokens[i - 1], {"SELECT", "RETURNING"}) ||
-                                   is_among(tokens[i + 1], {"FROM", "INTO"}) || tokens[i + 1].text == ",");
+  return tokens[i].text == "*" && (tokens[i - 1].text == "." || tokens[i - 1].is_any({"SELECT", "RETURNING"}) ||
+                                   tokens[i + 1].is_any({"FROM", "INTO"}) || tokens[i + 1].text == ",");
 }
 
 void add_word(const TokenList& tokens, std::size_t i, Uses& uses) {
@@ -85,10 +81,10 @@ void add_word(const TokenList& tokens, std::size_t i, Uses& uses) {
   uses.columns.insert({"", name});
   if (tokens[i + 1].kind == LexemeKind::kOpen) uses.routines.insert(name);
   if (tokens[i + 1].text == ".") uses.schemas.insert(name);
-  if (is_among(tokens[i], {"INSERT", "UPDATE", "DELETE", "MERGE", "COPY", "TRUNCATE"})) uses.writes = true;
+  if (tokens[i].is_any({"INSERT", "UPDATE", "DELETE", "MERGE", "COPY", "TRUNCATE"})) uses.writes = true;
   // An INSERT without a column list depends on every column.
   const bool after_target = tokens[i - 2].is("INTO") || (tokens[i - 2].text == "." && tokens[i - 4].is("INTO"));
-  if (after_target && is_among(tokens[i], {"VALUES", "SELECT"})) uses.columns.insert({"", ""});
+  if (after_target && tokens[i].is_any({"VALUES", "SELECT"})) uses.columns.insert({"", ""});
 }
 
 }  // namespace
