@@ -156,7 +156,7 @@ class Abandon(StepsTest):
         self.split(project, "ALTER TABLE users DROP COLUMN fax;\n")
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
         project.sql("INSERT INTO users (id, name) VALUES (3, 'Alan')")
-        self.ends(80, project.run("abandon", "0002"), "Fill the rows")
+        self.ends(80, project.run("abandon", "0002"), "Fill the rows", "was rolled back")
         project.sql("UPDATE users SET fax = '' WHERE fax IS NULL")
         self.ends(0, project.run("abandon", "0002"))
         self.assertEqual(self.schema(project), before)

@@ -79,6 +79,11 @@ bool is_one_change(const migration::PlannedStep& step, std::size_t index) {
              });
 }
 
+bool fails_whole(const migration::PlannedStep& step, std::size_t index) {
+  return index < step.analyses.size() && step.analyses[index].in_transaction == migration::InTransaction::kAllowed &&
+         !step.analyses[index].actions.front().is<migration::op::Unknown>();
+}
+
 Commits commits_itself(const migration::PlannedStep& step, std::size_t index) {
   const std::string& text = step.statements[index].text;
   const std::vector<std::string> words = first_words(text, 1);

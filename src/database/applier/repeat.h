@@ -23,6 +23,8 @@ bool builds_concurrently(const migration::PlannedStep& step, std::size_t index);
 // True if cancelling the statement outside a transaction leaves nothing behind. A concurrent build leaves an index, and
 // a procedure leaves what it has committed.
 bool is_one_change(const migration::PlannedStep& step, std::size_t index);
+// True if PostgreSQL undoes all of the statement when it fails. REQUIRES: it has not committed by itself.
+bool fails_whole(const migration::PlannedStep& step, std::size_t index);
 
 // Whether the statement can commit a part of its work: a DO block, a procedure, or SQL that could not be parsed.
 // kLikely: it mentions COMMIT or ROLLBACK, or calls a procedure.

@@ -93,6 +93,22 @@ TEST_F(Outside, ABlockThatHasCommittedNothingIsRunAgain) {
   EXPECT_EQ(heard_.count(Said::kStatement), 2);
 }
 
+TEST_F(Outside, AFailedFirstStatementIsCalledRolledBackOnlyIfItLeavesNothing) {
+  sql("create table log (id int); insert into log values (1), (1)");
+  for (const std::string first :
+       {"insert into log select 1 / (2 - n) from generate_series(1, 2) n", "alter table log add unique (id)",
+        "do $$ begin insert into log values (2); raise exception 'no'; end $$"}) {
+    const std::string message = runs(planned(first + "; vacuum log"));
+    EXPECT_TRUE(message.contains("The migration was rolled back")) << message;
+  }
+  EXPECT_EQ(value("select count(*) from log"), "2");
+  for (const std::string leaves : {"create unique index concurrently by_id on log (id)",
+                                   "begin; insert into log values (3); commit and chain; select 1 / 0; commit"}) {
+    const std::string message = runs(planned(leaves));
+    EXPECT_TRUE(message.contains("The migration is partly applied")) << message;
+  }
+}
+
 // Holds a lock until its end.
 class Holder {
  public:

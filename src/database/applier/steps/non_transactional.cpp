@@ -154,7 +154,9 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
                         .guard = guard},
                        mark);
   if (untouched) return runner_.result_of(refused, Leftover::kNothing);
-  if (meant_atomic && finished == 0 && !resumable) return runner_.result_of(refused, Leftover::kNothing);
+  // Not on SQLite, where INSERT OR FAIL keeps the rows before the one that failed.
+  const bool undone = meant_atomic || (refused.statement == 0 && db_.recovery() != nullptr && fails_whole(step_, 0));
+  if (undone && finished == 0 && !resumable) return runner_.result_of(refused, Leftover::kNothing);
   return runner_.result_of(refused, reached.empty() ? Leftover::kSome : Leftover::kResumes);
 }
 
