@@ -197,6 +197,17 @@ TEST_F(Sqlite, WhatWorksOnlyOutsideATransactionWorksThereAndEndsWithItsStep) {
   EXPECT_EQ(value("select count(*) from sqlite_master where name = 'c'"), "0");
 }
 
+TEST_F(Sqlite, AFailedFirstStatementMayKeepRows) {
+  auto target = prepared(url_);
+  const history::RunInfo run = run_info(1);
+  claimed(*target, run);
+  ASSERT_EQ(text(apply(*target, run, planned("0001", "create table a (id int unique)"))), "applied");
+  const std::string message =
+      text(apply(*target, run, planned("0002", "insert or fail into a values (1), (1); vacuum", {.atomic = false})));
+  EXPECT_EQ(value("select count(*) from a"), "1");
+  EXPECT_TRUE(message.contains("The migration is partly applied")) << message;
+}
+
 TEST_F(Sqlite, SeveralStatementsInOneTextAreRefused) {
   auto target = prepared(url_);
   claimed(*target, run_info(1));
