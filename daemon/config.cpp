@@ -218,19 +218,20 @@ std::string variable_of(const std::string& name) {
 Result<std::string> read_file(const std::string& path, std::string_view what) {
   std::error_code error;
   if (std::filesystem::is_directory(path, error)) {
-    return bad(fmt::format("Cannot read the {} {}: it is a directory. Specify a file.", what, printable(path, 200)));
+    return bad(
+        fmt::format("Cannot read the {} {}: it is a directory. Specify a file.", what, ascii_excerpt(path, 200)));
   }
   std::ifstream in(path, std::ios::binary);
   if (!in) {
-    return bad(fmt::format("Cannot read the {} {}: {}. Check the path and its permissions.", what, printable(path, 200),
-                           std::system_category().message(errno)));
+    return bad(fmt::format("Cannot read the {} {}: {}. Check the path and its permissions.", what,
+                           ascii_excerpt(path, 200), std::system_category().message(errno)));
   }
   std::string content(kFileBytesMax + 1, '\0');
   in.read(content.data(), static_cast<std::streamsize>(content.size()));
   content.resize(static_cast<std::size_t>(in.gcount()));
   if (content.size() > kFileBytesMax) {
     return bad(
-        fmt::format("The {} {} is larger than 1 MiB. Check that the path is correct.", what, printable(path, 200)));
+        fmt::format("The {} {} is larger than 1 MiB. Check that the path is correct.", what, ascii_excerpt(path, 200)));
   }
   return content;
 }
@@ -257,7 +258,7 @@ Result<void> set_kinds(notify::Receiver& receiver, const std::vector<std::string
       return bad(
           "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue, rejected, backfill "
           "or incompatible, not \"" +
-          printable(kind) + "\"");
+          ascii_excerpt(kind) + "\"");
     }
     receiver.kinds.push_back(static_cast<notify::Kind>(found - notify::kKinds.begin()));
   }
@@ -266,7 +267,7 @@ Result<void> set_kinds(notify::Receiver& receiver, const std::vector<std::string
 
 Result<void> set_receiver_key(notify::Receiver& receiver, const std::string& name,
                               const std::vector<std::string>& texts) {
-  if (texts.empty()) return bad(printable(name) + " must be a string, or a list of strings for kinds and targets");
+  if (texts.empty()) return bad(ascii_excerpt(name) + " must be a string, or a list of strings for kinds and targets");
   if (name == "kinds") return set_kinds(receiver, texts);
   const std::string& text = texts.front();
   if (name == "targets") {
@@ -288,7 +289,7 @@ Result<void> set_receiver_key(notify::Receiver& receiver, const std::string& nam
     (name == "url_file" ? receiver.url_file : name == "ca_file" ? receiver.ca_file : receiver.secret_file) = text;
   } else {
     return bad(
-        printable(name) +
+        ascii_excerpt(name) +
         " is not a valid key; the keys are url, url_file, format, kinds, targets, waits_longer_than, secret_file and "
         "ca_file");
   }
@@ -323,7 +324,7 @@ Result<std::map<std::string, std::vector<std::string>>> read_toml(const std::str
   std::map<std::string, std::vector<std::string>> values;
   for (const auto& [key, node] : table) {
     std::string name(key.str());
-    const std::string where = fmt::format("{}:{}: {}", path, node.source().begin.line, printable(name));
+    const std::string where = fmt::format("{}:{}: {}", path, node.source().begin.line, ascii_excerpt(name));
     std::ranges::replace(name, '_', '-');
     if (values.contains(name)) return bad(where + " is set twice, with dashes and with underscores. Remove one.");
     if (name == "notify") {
@@ -403,7 +404,7 @@ Result<void> check_listening(const Config& config) {
     return bad(fmt::format(
         "{} {} is reachable from other machines and requires {}. Add the missing flags, or listen on 127.0.0.1. To "
         "skip this check, use --insecure-listen; anyone who can reach an unprotected port can control your migrations.",
-        flag, printable(*text, 200), lacks));
+        flag, ascii_excerpt(*text, 200), lacks));
   }
   return {};
 }
@@ -492,7 +493,7 @@ Exit codes: 0 moved; 2 usage; 65 damaged or from a newer version; 69 unreachable
 }
 
 Result<void> read_tokens(Config& config) {
-  const std::string path = printable(config.token_file, 200);
+  const std::string path = ascii_excerpt(config.token_file, 200);
   const auto unusable = [&](const std::string& why) {
     return bad(
         fmt::format("{}: {}. Add a token with `syzygyd token add`, or write one line of 16 to 4096 printable "
@@ -568,7 +569,7 @@ Result<void> read_secrets(Config& config) {
     }
     if (auto ok = transport::check(*config.tls); !ok) {
       return bad(fmt::format("{} (--tls-cert {}, --tls-key {})", ok.error().message,
-                             printable(config.tls_cert_file, 200), printable(config.tls_key_file, 200)));
+                             ascii_excerpt(config.tls_cert_file, 200), ascii_excerpt(config.tls_key_file, 200)));
     }
   }
   if (!config.tls_client_ca_file.empty() && !config.tls) {
@@ -684,7 +685,7 @@ Result<Config> merge_settings(const std::vector<Setting>& known, const CommandLi
     }
     for (const std::string& value : values) {
       if (auto ok = setting.set(config, value); !ok) {
-        return bad(fmt::format("{} is \"{}\": {}.", source, printable(value, 200), ok.error().message));
+        return bad(fmt::format("{} is \"{}\": {}.", source, ascii_excerpt(value, 200), ok.error().message));
       }
     }
   }
@@ -715,7 +716,7 @@ Result<Parsed> for_notify_test(Config config) {
   if (!config.receivers.empty()) return Parsed{std::move(config), {}, 0, {}, {}, {}, true};
   if (config.file.empty())
     return bad("no configuration file was found. Specify one that has a [[notify]] table with --config FILE.");
-  return bad("there is no [[notify]] in " + printable(config.file, 200) + ". Add a [[notify]] table with a url.");
+  return bad("there is no [[notify]] in " + ascii_excerpt(config.file, 200) + ". Add a [[notify]] table with a url.");
 }
 
 Result<Parsed> for_serving(Config config, const Environment& environment) {
@@ -756,7 +757,7 @@ Result<Parsed> choose_command(int argc, const char* const* argv, const Environme
 Parsed parse(int argc, const char* const* argv, const Environment& environment) {
   auto parsed = choose_command(argc, argv, environment);
   if (parsed) return *std::move(parsed);
-  const std::string message = shown(address::without_passwords(parsed.error().message, {argv, argv + argc}));
+  const std::string message = sanitize_line(address::without_passwords(parsed.error().message, {argv, argv + argc}));
   return {std::nullopt, "syzygyd: " + message + "\nRun syzygyd --help for usage.\n", kExitUsage};
 }
 

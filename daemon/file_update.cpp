@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds kLockPoll{5};
 
 std::unexpected<Error> cannot_write(const std::filesystem::path& path, const std::string& why) {
   return failure(ErrorCode::kUnavailable, "FILE_NOT_WRITTEN",
-                 fmt::format("Cannot write {}: {}.", printable(path.string(), 200), why));
+                 fmt::format("Cannot write {}: {}.", ascii_excerpt(path.string(), 200), why));
 }
 
 std::unexpected<Error> cannot_write(const std::filesystem::path& path, int error) {

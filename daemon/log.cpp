@@ -49,7 +49,7 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
 
 // In quotes, by JSON's rules, which logfmt's readers understand too. Whatever is not UTF-8 is escaped first.
 void quote(std::string& out, std::string_view text) {
-  const std::string safe = is_utf8(text) ? std::string(text) : printable(text, text.size());
+  const std::string safe = is_utf8(text) ? std::string(text) : ascii_excerpt(text, text.size());
   out += '"';
   for (const char c : safe) {
     switch (c) {

@@ -92,7 +92,7 @@ Result<void> write_port_file(const std::string& path, const std::string& content
   const auto failed = [&] {
     return failure(ErrorCode::kUnavailable, "PORT_FILE",
                    fmt::format("Cannot write --port-file {}: {}. Check that its directory exists and is writable.",
-                               printable(path, 200), std::system_category().message(errno)));
+                               ascii_excerpt(path, 200), std::system_category().message(errno)));
   };
   const std::unique_ptr<std::FILE, decltype(&std::fclose)> file(std::fopen(temporary.c_str(), "we"), &std::fclose);
   if (!file) return failed();
@@ -377,7 +377,7 @@ void take_over_grpc_log() {
     if (std::string_view(entry->message).starts_with("assertion failed")) {
       std::fprintf(stderr, "%s:%d: %s\n", entry->file, entry->line, entry->message);
     }
-    log::debug(printable(entry->message, 500), {{"part", "grpc"}});
+    log::debug(ascii_excerpt(entry->message, 500), {{"part", "grpc"}});
   });
 }
 

@@ -368,7 +368,7 @@ class RecordCopy {
     return failure(ErrorCode::kDataLoss, "STORE_DIFFERS",
                    fmt::format("Cannot resume the copy: {} has data for '{}' that differs from the source. Specify an "
                                "empty store with --to.",
-                               to_.describe(), printable(key_)));
+                               to_.describe(), ascii_excerpt(key_)));
   }
 
   // Returns the destination's row for `revision`, skipping rows that the source has since dropped.
@@ -394,7 +394,7 @@ class RecordCopy {
     if (done.front().outcome != store::CommitOutcome::kCommitted) {
       return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                      fmt::format("{} did not confirm that '{}' is stored. Rerun the command to resume.", to_.describe(),
-                                 printable(key_)));
+                                 ascii_excerpt(key_)));
     }
     expected_ = done.front().version;
     change_.history.clear();
@@ -419,7 +419,7 @@ std::unexpected<Error> not_verified(const store::Store& from, const store::Store
   return failure(ErrorCode::kUnavailable, "STORE_DIFFERS",
                  fmt::format("Verification failed: '{}' differs between {} and {}, so one of them was used during the "
                              "copy. Stop every syzygyd and rerun the command.",
-                             printable(key), from.describe(), to.describe()));
+                             ascii_excerpt(key), from.describe(), to.describe()));
 }
 
 // Rereads and compares both stores.

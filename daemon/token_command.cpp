@@ -43,13 +43,13 @@ Result<std::vector<FileLine>> lines_in(const std::string& path) {
     if (in && about.st_size == 0) return lines;
     return failure(ErrorCode::kInvalidArgument, "TOKEN_FILE",
                    fmt::format("Cannot read the token file {}: {}. Check the path and its permissions.",
-                               printable(path, 200), std::system_category().message(errno)));
+                               ascii_excerpt(path, 200), std::system_category().message(errno)));
   }
   const auto text = decode_text(bytes.str());
   if (!text) {
     return failure(ErrorCode::kInvalidArgument, "TOKEN_FILE",
                    fmt::format("The token file {} {}. Check that --token-file names the right file.",
-                               printable(path, 200), text.error()));
+                               ascii_excerpt(path, 200), text.error()));
   }
   std::istringstream rest(*text);
   for (std::string line; std::getline(rest, line);) {
@@ -73,7 +73,7 @@ std::string joined(const std::vector<FileLine>& lines) {
 
 void print_warnings(const TokenCommand& command, const access::TokenFile& file) {
   for (const std::string& text : file.warnings) {
-    fmt::print(stderr, "syzygyd: warning: {}: {}.\n", printable(command.file, 200), text);
+    fmt::print(stderr, "syzygyd: warning: {}: {}.\n", ascii_excerpt(command.file, 200), text);
   }
 }
 
@@ -93,7 +93,7 @@ int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& up
   if (role.empty() || targets.empty()) {
     return refuse(
         fmt::format("{} is not in {} yet: specify {}, for example --role party --targets 'orders-*' (all: '*').",
-                    printable(command.name), printable(command.file, 200),
+                    ascii_excerpt(command.name), ascii_excerpt(command.file, 200),
                     role.empty() && targets.empty() ? "--role and --targets"
                     : role.empty()                  ? "--role"
                                                     : "--targets"));
@@ -104,7 +104,7 @@ int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& up
     return refuse(
         fmt::format("{} already has two valid tokens. Remove the older one first: syzygyd token "
                     "remove {} --older --token-file {}",
-                    printable(command.name), for_shell(command.name), for_shell(command.file)));
+                    ascii_excerpt(command.name), for_shell(command.name), for_shell(command.file)));
   }
   const std::string token = command.certificate.empty() ? access::make_token() : "";
   const std::string proof = token.empty() ? "cert:" + command.certificate : access::proof_of(token);
@@ -122,14 +122,15 @@ int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& up
     return refuse(
         fmt::format("Nothing was added, because {} would be invalid: {}. Correct the file or the arguments, then rerun "
                     "the command.",
-                    printable(command.file, 200), whole.error().message));
+                    ascii_excerpt(command.file, 200), whole.error().message));
   }
   if (auto ok = update.commit(joined(lines)); !ok) return refuse(ok.error().message);
   print_warnings(command, *whole);
   if (!token.empty()) fmt::print("{}\n", token);
-  fmt::print(stderr, "Added {} (role {}, targets {}) {} {}.\n", legible(command.name), role, legible(targets),
+  fmt::print(stderr, "Added {} (role {}, targets {}) {} {}.\n", escape_controls(command.name), role,
+             escape_controls(targets),
              token.empty() ? "with its certificate name to" : "with a token that is shown only once; its hash is in",
-             legible(command.file));
+             escape_controls(command.file));
   return 0;
 }
 
@@ -140,7 +141,7 @@ int remove(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate&
     if (std::ranges::count_if(lines, of_it) < 2) {
       return refuse(fmt::format(
           "Cannot use --older: {} does not have two tokens in {}. Omit --older to remove the name and its token.",
-          printable(command.name), printable(command.file, 200)));
+          ascii_excerpt(command.name), ascii_excerpt(command.file, 200)));
     }
     lines.erase(std::ranges::find_if(lines, of_it));
   } else {
@@ -148,7 +149,7 @@ int remove(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate&
   }
   if (lines.size() == before) {
     return refuse(fmt::format("Identity {} was not found in {}. Check the name against that file.",
-                              printable(command.name), printable(command.file, 200)));
+                              ascii_excerpt(command.name), ascii_excerpt(command.file, 200)));
   }
   const auto left = access::read_token_file(joined(lines));
   if (left && left->credentials.empty()) {
@@ -160,11 +161,11 @@ int remove(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate&
     return refuse(
         fmt::format("{} was removed from {}, but a running daemon keeps accepting the token until you correct the "
                     "file: {}.",
-                    printable(command.name), printable(command.file, 200), left.error().message));
+                    ascii_excerpt(command.name), ascii_excerpt(command.file, 200), left.error().message));
   }
   print_warnings(command, *left);
-  fmt::print(stderr, "Removed {}{} from {}.\n", command.older ? "the older token of " : "", legible(command.name),
-             legible(command.file));
+  fmt::print(stderr, "Removed {}{} from {}.\n", command.older ? "the older token of " : "",
+             escape_controls(command.name), escape_controls(command.file));
   return 0;
 }
 
@@ -182,9 +183,9 @@ int list(const TokenCommand& command, const std::vector<FileLine>& lines) {
       continue;
     }
     const access::Identity& who = *line.entry->identity;
-    fmt::print("{:<20} {:<9} {:<30} {}\n", legible(who.name), access::to_string(who.role),
-               legible(who.listed_targets()),
-               line.entry->by_certificate() ? "certificate " + legible(line.entry->proof.substr(5))
+    fmt::print("{:<20} {:<9} {:<30} {}\n", escape_controls(who.name), access::to_string(who.role),
+               escape_controls(who.listed_targets()),
+               line.entry->by_certificate() ? "certificate " + escape_controls(line.entry->proof.substr(5))
                                             : "token " + line.entry->proof.substr(7, 8));
   }
   return 0;

@@ -12,7 +12,7 @@ namespace syzygy {
 namespace {
 
 std::unexpected<Error> invalid(std::string_view endpoint, std::string_view why) {
-  const std::string shown = printable(endpoint, 80);
+  const std::string shown = ascii_excerpt(endpoint, 80);
   return failure(ErrorCode::kInvalidArgument, "ENDPOINT_INVALID",
                  "\"" + shown + "\" is not a valid daemon address: " + std::string(why) +
                      ". Use host:port, for example 127.0.0.1:7411 or [::1]:7411, and separate several with commas.",

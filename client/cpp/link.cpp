@@ -236,7 +236,7 @@ std::string Link::answered_by() const {
 
 std::string Link::daemon_version() const {
   const std::lock_guard lock(mutex_);
-  return version_.empty() ? "0.1.0 or older" : printable(version_, 40);
+  return version_.empty() ? "0.1.0 or older" : ascii_excerpt(version_, 40);
 }
 
 }  // namespace syzygy

@@ -350,7 +350,7 @@ std::string sentence(const Endpoint& endpoint, const ClientOptions& options, Ans
       return at + "its certificate expired on " + detail +
              "; replace it on the daemon's host. The daemon reloads it automatically.";
     case Answer::kWrongName:
-      return at + "its certificate is not valid for " + printable(name) + " (" + detail +
+      return at + "its certificate is not valid for " + ascii_excerpt(name) + " (" + detail +
              "); pass a name from the certificate with --server-name.";
     case Answer::kTlsFailed:
       return at + "the TLS handshake failed (" + detail + ").";

@@ -87,7 +87,7 @@ Failed failed(const grpc::Status& status, const std::string& endpoint) {
     return out;
   }
 
-  const std::string said = printable(essence(status.error_message()), 300);
+  const std::string said = ascii_excerpt(essence(status.error_message()), 300);
   switch (status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE:
     case grpc::StatusCode::UNKNOWN:    // gRPC uses this for broken streams

@@ -28,7 +28,7 @@ std::unexpected<Failure> replay_failure(const Context& context, Error error) {
   if (const int signal = context.stop.signal()) {
     return exit_with(kExitSignalBase + signal, "interrupted by a signal; nothing was changed");
   }
-  error.message = shown_lines(error.message);  // it quotes the server
+  error.message = sanitize_text(error.message);  // it quotes the server
   const bool is_setup = error.reason.starts_with("SCRATCH_") || error.reason == "SCHEMA_FILE_INVALID" ||
                         error.reason == "SCHEMA_UNREADABLE";
   return exit_with(is_setup ? kExitUsage : plan_exit_code(error), error);

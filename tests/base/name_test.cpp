@@ -19,7 +19,7 @@ TEST(Name, WhatWouldBreakALogLineOrAKeyIsRefusedAndNamed) {
         std::string("\xed\xa0\x80"), std::string("\xf4\x90\x80\x80"), std::string("\xff"), std::string("\xe2\x82"),
         std::string(kNameBytesMax + 1, 'x')}) {
     const auto result = check_name("party", bad);
-    ASSERT_FALSE(result) << printable(bad);
+    ASSERT_FALSE(result) << ascii_excerpt(bad);
     EXPECT_EQ(result.error().reason, "NAME_INVALID");
     EXPECT_EQ(result.error().message.find('\n'), std::string::npos);
     EXPECT_LT(result.error().message.size(), 400u);
@@ -27,8 +27,8 @@ TEST(Name, WhatWouldBreakALogLineOrAKeyIsRefusedAndNamed) {
 }
 
 TEST(Name, PrintableEscapesAndCuts) {
-  EXPECT_EQ(printable("a\nb\\"), "a\\x0ab\\x5c");
-  EXPECT_EQ(printable("abcdef", 3), "abc...");
+  EXPECT_EQ(ascii_excerpt("a\nb\\"), "a\\x0ab\\x5c");
+  EXPECT_EQ(ascii_excerpt("abcdef", 3), "abc...");
 }
 
 }  // namespace

@@ -9,25 +9,25 @@ namespace syzygy {
 namespace {
 
 TEST(Shown, LeavesLettersAsTheyAre) {
-  EXPECT_EQ(shown(""), "");
-  EXPECT_EQ(shown("drops table \"a b\""), "drops table \"a b\"");
-  EXPECT_EQ(shown("Z\u00fcrich \u6771\u4eac \U0001f30d"), "Z\u00fcrich \u6771\u4eac \U0001f30d");
+  EXPECT_EQ(sanitize_line(""), "");
+  EXPECT_EQ(sanitize_line("drops table \"a b\""), "drops table \"a b\"");
+  EXPECT_EQ(sanitize_line("Z\u00fcrich \u6771\u4eac \U0001f30d"), "Z\u00fcrich \u6771\u4eac \U0001f30d");
 }
 
 TEST(Shown, ControlCharactersAreSpaces) {
-  EXPECT_EQ(shown("a\nb\x1b[31m\x7f"), "a b [31m ");
-  EXPECT_EQ(shown(std::string_view("a\0b", 3)), "a b");
-  EXPECT_EQ(shown("a\u0085b\u2028c\u00a0d"), "a b c\u00a0d");
+  EXPECT_EQ(sanitize_line("a\nb\x1b[31m\x7f"), "a b [31m ");
+  EXPECT_EQ(sanitize_line(std::string_view("a\0b", 3)), "a b");
+  EXPECT_EQ(sanitize_line("a\u0085b\u2028c\u00a0d"), "a b c\u00a0d");
 }
 
 TEST(Shown, BytesThatAreNoUtf8AreQuestionMarks) {
-  EXPECT_EQ(shown("caf\xe9"), "caf?");
-  EXPECT_EQ(shown("\xc3"), "?");
-  EXPECT_EQ(shown("\xed\xa0\x80!"),
+  EXPECT_EQ(sanitize_line("caf\xe9"), "caf?");
+  EXPECT_EQ(sanitize_line("\xc3"), "?");
+  EXPECT_EQ(sanitize_line("\xed\xa0\x80!"),
             "??"
             "?!");  // a surrogate
-  EXPECT_EQ(shown("\xff\u00e9\xc0\xaf"), "?\u00e9??");
-  EXPECT_TRUE(is_utf8(shown("\xf0\x9f\x8c")));
+  EXPECT_EQ(sanitize_line("\xff\u00e9\xc0\xaf"), "?\u00e9??");
+  EXPECT_TRUE(is_utf8(sanitize_line("\xf0\x9f\x8c")));
 }
 
 TEST(Utf8, IsSeenWhereverItStands) {
@@ -46,10 +46,10 @@ TEST(Utf8, IsSeenWhereverItStands) {
 }
 
 TEST(Shown, LinesStayLines) {
-  EXPECT_EQ(shown_lines(""), "");
-  EXPECT_EQ(shown_lines("a\n\tb\x1b[2J\r\n"), "a\n\tb [2J \n");
-  EXPECT_EQ(shown_lines("\n\n"), "\n\n");
-  EXPECT_EQ(shown_lines("caf\xe9\n\u009b"), "caf?\n ");
+  EXPECT_EQ(sanitize_text(""), "");
+  EXPECT_EQ(sanitize_text("a\n\tb\x1b[2J\r\n"), "a\n\tb [2J \n");
+  EXPECT_EQ(sanitize_text("\n\n"), "\n\n");
+  EXPECT_EQ(sanitize_text("caf\xe9\n\u009b"), "caf?\n ");
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ void there_and_back(std::string_view bytes, const Result<T>& decoded) {
 
 SYZYGY_FUZZ_TARGET(name) {
   const auto checked = check_name("party", input);
-  require_shown(printable(input) + ".", "what is printable");
+  require_shown(ascii_excerpt(input) + ".", "what is printable");
   if (!checked) {
     require_well_said(checked.error());
     require(!input.empty() || checked.error().message.contains("empty"), "an empty name is called so");

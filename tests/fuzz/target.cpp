@@ -34,7 +34,7 @@ const Target* find_target(std::string_view name) {
 
 void require(bool holds, std::string_view what, std::string_view detail) {
   if (holds) return;
-  std::fprintf(stderr, "does not hold: %s\n%s\n", std::string(what).c_str(), printable(detail, 2'000).c_str());
+  std::fprintf(stderr, "does not hold: %s\n%s\n", std::string(what).c_str(), ascii_excerpt(detail, 2'000).c_str());
   std::abort();
 }
 

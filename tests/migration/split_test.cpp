@@ -302,7 +302,7 @@ TEST(SplitRandom, AnswersAnyBytesAndAgreesWithPostgres) {
     ++compared;
     std::vector<std::string> ours;
     for (const auto& statement : *split) ours.push_back(statement.text);
-    EXPECT_EQ(ours, *theirs) << "in: " << printable(sql, 1000);
+    EXPECT_EQ(ours, *theirs) << "in: " << ascii_excerpt(sql, 1000);
   }
   EXPECT_GT(compared, 100);
 }
@@ -326,9 +326,9 @@ TEST(SplitRandom, AnswersAnyBytesAndAgreesWithSqlite) {
       while (const auto token = lexer.next_visible()) {
         if (token->kind != LexemeKind::kSemicolon) continue;
         EXPECT_EQ(sqlite3_complete(statement.text.substr(0, token->end()).c_str()), 0)
-            << printable(statement.text, 1000);
+            << ascii_excerpt(statement.text, 1000);
       }
-      EXPECT_EQ(sqlite3_complete((statement.text + ";").c_str()), 1) << printable(statement.text, 1000);
+      EXPECT_EQ(sqlite3_complete((statement.text + ";").c_str()), 1) << ascii_excerpt(statement.text, 1000);
     }
   }
   EXPECT_GT(compared, 100);

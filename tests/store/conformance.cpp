@@ -26,7 +26,7 @@ store::Version commit_one(store::Store& store, const store::Change& change) {
     return {};
   }
   EXPECT_EQ(results->size(), 1u);
-  EXPECT_EQ(results->front().outcome, store::CommitOutcome::kCommitted) << printable(change.key);
+  EXPECT_EQ(results->front().outcome, store::CommitOutcome::kCommitted) << ascii_excerpt(change.key);
   return results->front().version;
 }
 
@@ -49,7 +49,7 @@ std::optional<store::Loaded> load(store::Store& store, const std::string& key) {
 
 std::string bytes_of(store::Store& store, const std::string& key) {
   auto loaded = load(store, key);
-  EXPECT_TRUE(loaded) << "no record " << printable(key);
+  EXPECT_TRUE(loaded) << "no record " << ascii_excerpt(key);
   return loaded ? loaded->bytes : std::string();
 }
 
@@ -80,7 +80,8 @@ std::vector<std::string> keys_of(store::Store& store, std::string_view prefix, s
     }
     EXPECT_LE(listed->size(), page);
     if (!keys.empty() && !listed->empty() && listed->front().key <= keys.back()) {
-      ADD_FAILURE() << "a page begins with " << printable(listed->front().key) << " after " << printable(keys.back());
+      ADD_FAILURE() << "a page begins with " << ascii_excerpt(listed->front().key) << " after "
+                    << ascii_excerpt(keys.back());
       return keys;
     }
     for (const store::Listed& record : *listed) keys.push_back(record.key);
@@ -124,7 +125,8 @@ bool is_hex(std::string_view text, std::size_t size) {
 
 std::vector<std::string> rows_of(const std::vector<store::HistoryRow>& rows) {
   std::vector<std::string> text;
-  for (const store::HistoryRow& row : rows) text.push_back(std::to_string(row.revision) + "=" + printable(row.bytes));
+  for (const store::HistoryRow& row : rows)
+    text.push_back(std::to_string(row.revision) + "=" + ascii_excerpt(row.bytes));
   return text;
 }
 
@@ -355,9 +357,9 @@ TEST_P(StoreConformance, KeysAndValuesAreAnyBytes) {
     commit_one(*store_, {.key = key, .bytes = all + key, .history = {{1, all.substr(size++)}}});
   size = 0;
   for (const std::string& key : keys) {
-    EXPECT_EQ(bytes_of(*store_, key), all + key) << printable(key);
-    ASSERT_EQ(history_of(*store_, key).size(), 1u) << printable(key);
-    EXPECT_EQ(history_of(*store_, key).front().bytes, all.substr(size++)) << printable(key);
+    EXPECT_EQ(bytes_of(*store_, key), all + key) << ascii_excerpt(key);
+    ASSERT_EQ(history_of(*store_, key).size(), 1u) << ascii_excerpt(key);
+    EXPECT_EQ(history_of(*store_, key).front().bytes, all.substr(size++)) << ascii_excerpt(key);
   }
   EXPECT_EQ(keys_of(*store_, "", 100).size(), keys.size());
 }
@@ -394,7 +396,7 @@ TEST_P(StoreConformance, AScanGivesEveryPrefixInByteOrderAndPages) {
     std::vector<std::string> expected;
     std::ranges::copy_if(keys, std::back_inserter(expected), [&](const auto& key) { return key.starts_with(prefix); });
     for (const std::size_t page : {1UZ, 3UZ, 1000UZ})
-      EXPECT_EQ(keys_of(*store_, prefix, page), expected) << printable(prefix) << " in pages of " << page;
+      EXPECT_EQ(keys_of(*store_, prefix, page), expected) << ascii_excerpt(prefix) << " in pages of " << page;
     // `after` may be any bytes, with the prefix or without it.
     for (const std::string& after : {keys[5], keys[keys.size() / 2], keys.back(), std::string("a\x7f!")}) {
       std::vector<std::string> rest;
@@ -403,7 +405,7 @@ TEST_P(StoreConformance, AScanGivesEveryPrefixInByteOrderAndPages) {
       ASSERT_TRUE(listed);
       std::vector<std::string> got;
       for (const store::Listed& record : *listed) got.push_back(record.key);
-      EXPECT_EQ(got, rest) << printable(prefix) << " after " << printable(after);
+      EXPECT_EQ(got, rest) << ascii_excerpt(prefix) << " after " << ascii_excerpt(after);
     }
   }
   const auto none = store_->scan("", "", 0);

@@ -38,16 +38,17 @@ access::AuditEntry audit_entry_from(const v1::Deed& from) {
 
 // "alice (given: root@build-7) from 10.0.0.7:50312"
 std::string audit_entry_author(const v1::Deed& entry) {
-  std::string text = entry.identity().empty() ? "anonymous" : legible(entry.identity());
-  if (!entry.actor().empty()) text += " (given: " + legible(entry.actor()) + ")";
-  if (!entry.address().empty()) text += " from " + legible(entry.address());
+  std::string text = entry.identity().empty() ? "anonymous" : escape_controls(entry.identity());
+  if (!entry.actor().empty()) text += " (given: " + escape_controls(entry.actor()) + ")";
+  if (!entry.address().empty()) text += " from " + escape_controls(entry.address());
   return text;
 }
 
 std::string audit_entry_end(const v1::Deed& entry, const v1::Deed* answer) {
   if (entry.what() == "break-glass" || entry.what() == "vote") return {};  // recorded after the fact
-  if (answer == nullptr) return "; outcome unknown: see syzygy history --target " + for_shell(legible(entry.target()));
-  if (answer->what() == "refused") return "; refused: " + legible(answer->reason());
+  if (answer == nullptr)
+    return "; outcome unknown: see syzygy history --target " + for_shell(escape_controls(entry.target()));
+  if (answer->what() == "refused") return "; refused: " + escape_controls(answer->reason());
   return answer->revision() == 0 ? "; done" : fmt::format("; done, revision {}", answer->revision());
 }
 
@@ -82,9 +83,9 @@ void print_audit_entries(const Settings& s, const AuditArgs& args, const std::ve
     if (entry.answers() != 0) continue;
     const auto answer = answers.find(entry.sequence());
     fmt::print("{:>6}  {}  {:<11} {}  {}{}{}{}\n", entry.sequence(), workflow::time_text(entry.at()),
-               legible(entry.what()), legible(entry.target()), audit_entry_author(entry),
-               entry.detail().empty() ? "" : "; " + legible(entry.detail()),
-               entry.reason().empty() ? "" : "; reason: " + legible(entry.reason()),
+               escape_controls(entry.what()), escape_controls(entry.target()), audit_entry_author(entry),
+               entry.detail().empty() ? "" : "; " + escape_controls(entry.detail()),
+               entry.reason().empty() ? "" : "; reason: " + escape_controls(entry.reason()),
                audit_entry_end(entry, answer == answers.end() ? nullptr : answer->second));
   }
 }

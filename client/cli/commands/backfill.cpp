@@ -28,8 +28,9 @@ void print_backfills(const Settings& settings, const applier::Target& target, co
     append_item(text, "\n", workflow::backfill_line(backfill));
     const bool live = backfill.has_worker();
     for (std::string detail :
-         {live ? "Worker: " + shown(backfill.worker) : "", workflow::backfill_cause(backfill, command_flags(settings)),
-          live && !backfill.throttle.warning.empty() ? "Warning: " + shown(backfill.throttle.warning) : ""}) {
+         {live ? "Worker: " + sanitize_line(backfill.worker) : "",
+          workflow::backfill_cause(backfill, command_flags(settings)),
+          live && !backfill.throttle.warning.empty() ? "Warning: " + sanitize_line(backfill.throttle.warning) : ""}) {
       if (const std::size_t line = detail.find('\n'); line != std::string::npos) detail.insert(line + 1, "  ");
       if (!detail.empty()) text += "\n  " + detail;
     }

@@ -37,7 +37,7 @@ Exit run_command(const Context& context, const CanDeployArgs& args) {
                (code == kExitOk     ? "safe: "
                 : code == kExitPlan ? "not safe: "
                                     : "unknown: ") +
-                   legible(answer.message));
+                   escape_controls(answer.message));
   return code;
 }
 

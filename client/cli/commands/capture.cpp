@@ -18,10 +18,13 @@ void show_captured(const Settings& settings, const std::vector<capture::Captured
   boost::json::array rows;
   std::string text;
   for (const capture::CapturedFile& file : files) {
-    const std::string path = shown((std::filesystem::path(settings.dir) / file.name).string());
-    rows.push_back(boost::json::object{
-        {"file", path}, {"id", file.tool_id}, {"tool_step", !file.program.empty()}, {"reason", shown(file.program)}});
-    text += "wrote " + path + (file.program.empty() ? "" : ", a tool step because " + shown(file.program)) + "\n";
+    const std::string path = sanitize_line((std::filesystem::path(settings.dir) / file.name).string());
+    rows.push_back(boost::json::object{{"file", path},
+                                       {"id", file.tool_id},
+                                       {"tool_step", !file.program.empty()},
+                                       {"reason", sanitize_line(file.program)}});
+    text +=
+        "wrote " + path + (file.program.empty() ? "" : ", a tool step because " + sanitize_line(file.program)) + "\n";
   }
   const bool has_tool_step = std::ranges::any_of(files, [](const auto& file) { return !file.program.empty(); });
   text += files.empty()   ? "nothing to capture: every migration has a file"
@@ -37,14 +40,15 @@ Exit show_accepted(const Context& context, const CaptureArgs& args) {
   std::string text;
   for (const capture::ChangedSource& change : changes) {
     rows.push_back(
-        boost::json::object{{"file", shown(change.file)}, {"id", change.tool_id}, {"source", change.source}});
+        boost::json::object{{"file", sanitize_line(change.file)}, {"id", change.tool_id}, {"source", change.source}});
     text += fmt::format("accepted the {} {}; {} stays as it is\n", change.removed ? "removal of" : "change to",
-                        shown(change.source), shown(change.file));
+                        sanitize_line(change.source), sanitize_line(change.file));
   }
-  text += changes.empty()
-              ? "nothing to accept: no source has changed"
-              : "next: commit " +
-                    shown((std::filesystem::path(context.settings.dir) / capture::kAcceptedSourcesFile).string());
+  text +=
+      changes.empty()
+          ? "nothing to accept: no source has changed"
+          : "next: commit " +
+                sanitize_line((std::filesystem::path(context.settings.dir) / capture::kAcceptedSourcesFile).string());
   print_result(context.settings, {{"accepted", rows}}, text);
   return kExitOk;
 }
@@ -54,9 +58,9 @@ Exit show_mismatches(const Context& context, const CaptureArgs& args) {
   boost::json::array rows;
   std::string text;
   for (const capture::Mismatch& one : mismatches) {
-    rows.push_back(
-        boost::json::object{{"reason", one.reason}, {"file", shown(one.file)}, {"message", shown_lines(one.message)}});
-    append_item(text, "\n", shown_lines(one.message));
+    rows.push_back(boost::json::object{
+        {"reason", one.reason}, {"file", sanitize_line(one.file)}, {"message", sanitize_text(one.message)}});
+    append_item(text, "\n", sanitize_text(one.message));
   }
   print_result(context.settings, {{"problems", rows}}, text.empty() ? "the files match the tool's migrations" : text);
   return mismatches.empty() ? kExitOk : kExitFindings;

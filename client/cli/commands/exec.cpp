@@ -21,7 +21,7 @@ Exit run_command(const Context& context, const ExecArgs& args) {
         kExitUsage,
         fmt::format("--plan-hash is \"{}\", {} bytes; it must be 1 to {} bytes of printable UTF-8, such as a "
                     "build ID or a hash of the migrations",
-                    printable(args.plan_hash), args.plan_hash.size(), kNameBytesMax));
+                    ascii_excerpt(args.plan_hash), args.plan_hash.size(), kNameBytesMax));
   }
   if (s.pre_deploy && s.post_deploy)
     return exit_with(kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive; pass only one");

@@ -27,7 +27,7 @@ Exit run_command(const Context&, const ExplainArgs& args) {
   const migration::Rule* rule =
       wanted == workflow::kExposedDown.id ? &workflow::kExposedDown : migration::find_rule(wanted);
   if (rule == nullptr) {
-    return exit_with(kExitUsage, "unknown rule \"" + printable(wanted) +
+    return exit_with(kExitUsage, "unknown rule \"" + ascii_excerpt(wanted) +
                                      "\"; run syzygy explain without arguments to list the rules");
   }
   std::fputs(migration::explain(*rule).c_str(), stdout);

@@ -33,9 +33,9 @@ Exit install(const Context& context, const GuardArgs& args, applier::Target& tar
   }
   for (const std::string& role : guard.roles) {
     if (role.empty() || role.find(',') != std::string::npos) {
-      return exit_with(
-          kExitUsage,
-          "\"" + legible(role) + "\" is not valid for --allow-role: a role name must not be empty or contain a comma");
+      return exit_with(kExitUsage,
+                       "\"" + escape_controls(role) +
+                           "\" is not valid for --allow-role: a role name must not be empty or contain a comma");
     }
   }
   const auto script = SYZYGY_TRY(or_exit(kExitDatabase, without_reason(target.ddl_guard_script(guard))));

@@ -159,8 +159,9 @@ Exit mark(const Context& context, const HistoryArgs& args) {
   SYZYGY_TRY(require(s.reason, "--reason", "created by hand during INC-1234"));
   auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto step = SYZYGY_TRY(mark_applied(s, opened, args.step, args.required));
-  print_result(s, {{"id", step.id.value}, {"stage", to_string(step.stage)}, {"content", step.content}},
-               "marked " + shown(step.id.value) + " as applied in " + opened.describe() + ", without running it");
+  print_result(
+      s, {{"id", step.id.value}, {"stage", to_string(step.stage)}, {"content", step.content}},
+      "marked " + sanitize_line(step.id.value) + " as applied in " + opened.describe() + ", without running it");
   return kExitOk;
 }
 

@@ -92,11 +92,11 @@ Exit run_command(const Context& context, const InitArgs&) {
     project = migration::DetectedProject{s.dir.empty() ? kCapturedDirectory : s.dir, "plain", preset->evidence};
   if (!project && project.error().reason == "MIGRATIONS_WHICH") {
     return exit_with(kExitUsage, project.error().message + "\nName the directory, for example: syzygy init --dir " +
-                                     for_shell(shown(project.error().metadata.at("path"))));
+                                     for_shell(sanitize_line(project.error().metadata.at("path"))));
   }
   if (!project) return exit_with(kExitPlan, project.error());
   const std::string directory = project->directory.string();
-  if (shown(directory) != directory) {
+  if (sanitize_line(directory) != directory) {
     return exit_with(kExitUsage,
                      "the path " + directory + " has control characters or is not UTF-8; pass another with --dir");
   }
@@ -111,7 +111,7 @@ Exit run_command(const Context& context, const InitArgs&) {
                                      "; run this command in a directory that this user can write to");
   }
   const char* attributes = mark_steps_as_generated() ? "; .gitattributes marks *.steps as generated" : "";
-  const std::string evidence = shown(project->evidence);
+  const std::string evidence = sanitize_line(project->evidence);
   const std::string next =
       preset ? "syzygy capture, which records " + preset->name +
                    "'s migrations there as SQL; in an existing project, begin with syzygy capture --baseline DUMP"

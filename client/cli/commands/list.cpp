@@ -18,7 +18,7 @@ using workflow::ListedMigration;
 void show_migrations(const Settings& settings, const std::vector<ListedMigration>& listed) {
   constexpr std::size_t kNameWidthMax = 60;
   const auto label = [](const ListedMigration& one) {
-    return shown(one.id + (one.name.empty() ? "" : " " + one.name));
+    return sanitize_line(one.id + (one.name.empty() ? "" : " " + one.name));
   };
   std::size_t width = 0;
   for (const ListedMigration& one : listed) width = std::max(width, std::min(label(one).size(), kNameWidthMax));
@@ -27,8 +27,12 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
   std::size_t applied = 0;
   std::size_t pending = 0;
   for (const ListedMigration& one : listed) {
-    boost::json::object row{{"id", shown(one.id)}, {"name", shown(one.name)}, {"file", shown(one.file)},
-                            {"state", one.state},  {"stage", nullptr},        {"applied_at_ms", nullptr}};
+    boost::json::object row{{"id", sanitize_line(one.id)},
+                            {"name", sanitize_line(one.name)},
+                            {"file", sanitize_line(one.file)},
+                            {"state", one.state},
+                            {"stage", nullptr},
+                            {"applied_at_ms", nullptr}};
     const std::string stage(one.stage ? to_string(*one.stage) : "-");
     if (one.stage) row["stage"] = stage;
     text += fmt::format("{:<10}  {:<{}}  ", one.state, label(one), width);

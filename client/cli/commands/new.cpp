@@ -33,7 +33,7 @@ Exit run_command(const Context& context, const NewArgs& args) {
   std::string text;
   for (const migration::LaidFile& file : created.files) {
     files.push_back({file.name, file.bytes, file.replaces});
-    const std::string path = shown((directory / file.name).string());
+    const std::string path = sanitize_line((directory / file.name).string());
     (file.replaces ? updated : added).emplace_back(path);
     append_item(text, "\n", (file.replaces ? "updated " : "created ") + path);
   }

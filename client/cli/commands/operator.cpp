@@ -55,7 +55,7 @@ Exit run_command(const Context& context, const LeaveArgs& args) {
                      (context.settings.reason.empty() ? "" : ": " + context.settings.reason));
   const auto answer = SYZYGY_TRY(from_daemon(context, client->leave(request, context.call_bound())));
   if (!in_a_round(answer.target(), args.incarnation)) {
-    return exit_with(kExitUsage, "no process " + shown(args.incarnation) + " is in a round of " +
+    return exit_with(kExitUsage, "no process " + sanitize_line(args.incarnation) + " is in a round of " +
                                      context.settings.target + "; " +
                                      migration::suggest(migration::suggested::kStatus, command_flags(context.settings),
                                                         {"--target", context.settings.target, "--output", "json"}) +

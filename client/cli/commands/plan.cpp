@@ -91,12 +91,12 @@ void print_plan_json(const Settings& settings, const migration::MigrationPlan& p
 
 void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
   std::size_t width = 24;
-  const auto named = [](const migration::PlannedStep& step) { return shown(workflow::whole_name(step)); };
+  const auto named = [](const migration::PlannedStep& step) { return sanitize_line(workflow::whole_name(step)); };
   for (const migration::PlannedStep& step : steps)
     width = std::min<std::size_t>(60, std::max(width, named(step).size()));
   for (const migration::PlannedStep& step : steps) {
     fmt::print("  {:<5} {:<{}} {:<12} {:<21}  {}\n", to_string(step.step.direction), named(step), width,
-               to_string(step.decision.stage), how_it_runs(step), shown(step.decision.why));
+               to_string(step.decision.stage), how_it_runs(step), sanitize_line(step.decision.why));
   }
 }
 
@@ -138,7 +138,8 @@ int show_plan(const Context& context, const std::string& where, const migration:
     print_plan_json(context.settings, plan, hash);
     return kExitOk;
   }
-  fmt::print("{}{}, stage {}\n", target.empty() ? "" : target + " on ", shown(where), to_string(plan.plan.stage));
+  fmt::print("{}{}, stage {}\n", target.empty() ? "" : target + " on ", sanitize_line(where),
+             to_string(plan.plan.stage));
   if (const std::string why = why_all_stages(context.settings, plan); !why.empty()) fmt::print("{}\n", why);
   if (plan.steps.empty()) {
     fmt::print("{}\n",
@@ -146,15 +147,17 @@ int show_plan(const Context& context, const std::string& where, const migration:
   }
   print_plan_steps(plan.steps);
   for (const migration::HeldBack& back : plan.held_back)
-    fmt::print("  deferred {}: {}\n", shown(back.id.value), shown(back.why));
+    fmt::print("  deferred {}: {}\n", sanitize_line(back.id.value), sanitize_line(back.why));
   for (const migration::WaitingStep& one : plan.waiting) {
-    fmt::print("  {} waits for backfill {}: {}\n", shown(one.id.value), shown(one.backfill.value), shown(one.why));
+    fmt::print("  {} waits for backfill {}: {}\n", sanitize_line(one.id.value), sanitize_line(one.backfill.value),
+               sanitize_line(one.why));
   }
   for (const StepId& id : plan.not_in_directory)
-    fmt::print("  applied, but not in this directory (an older image?): {}\n", shown(id.value));
+    fmt::print("  applied, but not in this directory (an older image?): {}\n", sanitize_line(id.value));
   if (!hash.empty()) fmt::print("plan hash {}\n", hash);
   if (const auto ordered = migration::check_stage_order(plan); !ordered) {
-    fmt::print("migrate refuses this plan until {} is applied\n", shown(ordered.error().metadata.at("pending")));
+    fmt::print("migrate refuses this plan until {} is applied\n",
+               sanitize_line(ordered.error().metadata.at("pending")));
   }
   return kExitOk;
 }

@@ -52,14 +52,14 @@ Exit list(const Context& context) {
   for (const std::string& row : region_table(target)) fmt::print("{}\n", row);
   if (target.running().empty()) {
     fmt::print(
-        "no instance of {} is reporting now{}\n", legible(target.name()),
+        "no instance of {} is reporting now{}\n", escape_controls(target.name()),
         target.regions().empty() ? "; the release gate sees only instances that report, as under syzygy run" : "");
   }
   // List only the instances that may need an operator.
   const auto read = each_instance(context, *client, [&](const v1::Instance& instance) {
     if (!instance.silent() && !instance.held_back()) return;
-    fmt::print("  {} of {} in {}, {}: {}\n", legible(instance.instance()), legible(instance.release()),
-               legible(instance.party()), legible(instance.host()),
+    fmt::print("  {} of {} in {}, {}: {}\n", escape_controls(instance.instance()), escape_controls(instance.release()),
+               escape_controls(instance.party()), escape_controls(instance.host()),
                instance.silent() ? "silent since " + workflow::time_text(instance.seen())
                                  : std::string("started while an incompatible migration was being applied"));
   });
@@ -68,8 +68,9 @@ Exit list(const Context& context) {
   for (const v1::Round& round : target.rounds()) {
     const v1::Gate& gate = round.gate();
     if (!gate.shut()) continue;
-    fmt::print("round {} is waiting for the release gate: {}\n", legible(round.id()),
-               gate.on_hold() ? "the hold ends at " + workflow::time_text(gate.opens_at()) : legible(gate.text()));
+    fmt::print(
+        "round {} is waiting for the release gate: {}\n", escape_controls(round.id()),
+        gate.on_hold() ? "the hold ends at " + workflow::time_text(gate.opens_at()) : escape_controls(gate.text()));
   }
   return kExitOk;
 }

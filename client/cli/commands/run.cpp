@@ -49,7 +49,7 @@ Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter&
   context.reporter.info(instance.permission());
   if (const int code = application.start(args.command)) {
     return exit_with(
-        code, "cannot run " + legible(args.command.front()) +
+        code, "cannot run " + escape_controls(args.command.front()) +
                   (code == 127 ? ": not found; check the name and PATH" : "; check that it is an executable file"));
   }
   for (bool reported = false; application.state() != Supervisor::State::kEnded; changed.wait(instance.due())) {

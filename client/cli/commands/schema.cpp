@@ -23,7 +23,7 @@ Exit run_command(const Context& context, const SchemaArgs& args) {
     return kExitOk;
   }
   const auto written = SYZYGY_TRY(from_replay(context, schema::write_schema_file(file, text)));
-  context.reporter.info(written ? "updated " + shown(path) : shown(path) + " is up to date");
+  context.reporter.info(written ? "updated " + sanitize_line(path) : sanitize_line(path) + " is up to date");
   return kExitOk;
 }
 

@@ -48,7 +48,7 @@ class Sidecar {
       const auto folder = std::filesystem::path(args_.probe_file).parent_path();
       if (::access(folder.empty() ? "." : folder.c_str(), W_OK) != 0 ||
           (::unlink(args_.probe_file.c_str()) != 0 && errno != ENOENT)) {
-        return exit_with(kExitUsage, "--probe-file " + legible(args_.probe_file) +
+        return exit_with(kExitUsage, "--probe-file " + escape_controls(args_.probe_file) +
                                          " cannot be written; check that its directory exists and is writable");
       }
     }
@@ -97,7 +97,7 @@ class Sidecar {
     if (args_.probe_file.empty()) return;
     const int file = ::open(args_.probe_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (file < 0) {
-      context_.reporter.warn("--probe-file " + legible(args_.probe_file) +
+      context_.reporter.warn("--probe-file " + escape_controls(args_.probe_file) +
                              " cannot be created: " + std::strerror(errno) +
                              "; the probe fails until you make its directory writable and restart the sidecar");
     } else {

@@ -43,7 +43,7 @@ fs::path directory_of(const fs::path& file) {
 
 std::optional<std::string> prompt_for_default(const std::string& column) {
   if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0) return std::nullopt;
-  std::cerr << "Until the deployment has finished, old code inserts rows without " << shown(column)
+  std::cerr << "Until the deployment has finished, old code inserts rows without " << sanitize_line(column)
             << ".\nDefault for those rows (an SQL expression, or empty to cancel): " << std::flush;
   std::string answer;
   if (!std::getline(std::cin, answer) || answer.find_first_not_of(" \t") == std::string::npos) return std::nullopt;
@@ -54,7 +54,7 @@ Exit show_diff(const fs::path& directory, const std::vector<migration::LaidFile>
   const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // only terminal output is escaped
   for (const migration::LaidFile& laid : files) {
     std::string text = unified_diff((directory / laid.name).string(), laid.was, laid.bytes, laid.replaces);
-    if (terminal) text = shown_lines(text);
+    if (terminal) text = sanitize_text(text);
     if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
       return exit_with(kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
     }
@@ -105,7 +105,7 @@ Attempt<void> choose_directory(const SplitArgs& args, Settings& settings) {
   if (args.file.empty()) return require(settings.dir, "--dir", "migrations");
   if (!fs::is_regular_file(file, error)) {
     return exit_with(kExitUsage,
-                     printable(args.file, 4096) +
+                     ascii_excerpt(args.file, 4096) +
                          (fs::is_directory(file, error)
                               ? " is a directory; pass one of its migration files, or add --since origin/main"
                               : " does not exist or is not a regular file; pass a migration file"));

@@ -126,8 +126,8 @@ Exit all(const Context& context, Client& client, Detail detail) {
   }
   for (const v1::TargetActivity& target : reported) fmt::print("{}", activity_lines(to_show(target, detail)));
   for (const auto& barrier : waiting.barriers()) {
-    fmt::print("barrier {:<16} {:<14} {}\n", syzygy::shown(barrier.namespace_()), barrier_state(barrier.state()),
-               syzygy::shown(barrier.text()));
+    fmt::print("barrier {:<16} {:<14} {}\n", syzygy::sanitize_line(barrier.namespace_()),
+               barrier_state(barrier.state()), syzygy::sanitize_line(barrier.text()));
   }
   if (targets.empty() && waiting.barriers().empty() && reported.empty()) {
     fmt::print("no target is known to the daemon at {} yet\n", client.answered_by());

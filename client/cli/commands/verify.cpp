@@ -96,7 +96,7 @@ Exit run_command(const Context& context, const VerifyArgs& args) {
     return exit_with(kExitSignalBase + context.stop.signal(), "interrupted by a signal; nothing was verified");
   }
   if (done) return report_verification(context, args, *done);
-  done.error().message = shown(done.error().message);  // it quotes the server
+  done.error().message = sanitize_line(done.error().message);  // it quotes the server
   return exit_with(kExitUsage, done.error());
 }
 

@@ -37,7 +37,7 @@ Exit run_command(const Context& context, const VoteArgs& args) {
   const v1::Round* round = find_round(answer.target(), RoundId{answer.round_id()});
   // Older daemons send a count of the votes, which is printed below from the round itself.
   if (const std::string notice = without_vote_count(answer.notice()); !notice.empty()) context.reporter.info(notice);
-  fmt::print("{}{}\n", args.withdraw ? "withdrew the vote of " + legible(s.party) : "voted",
+  fmt::print("{}{}\n", args.withdraw ? "withdrew the vote of " + escape_controls(s.party) : "voted",
              round == nullptr ? "" : ", " + workflow::votes_text(*round));
   return kExitOk;
 }

@@ -24,11 +24,11 @@ Result<std::vector<std::string>> read_steps(const std::string& file) {
   if (file != "-") in.open(file, std::ios::binary);
   if (file != "-" ? !in || !take(in) : !take(std::cin)) {
     return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
-                   "--steps-file " + legible(file) + " cannot be read; check the path and its permissions");
+                   "--steps-file " + escape_controls(file) + " cannot be read; check the path and its permissions");
   }
   if (text.size() > kStepsBytesMax) {
     return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
-                   "--steps-file " + legible(file) + " is larger than 8 MiB; check the path");
+                   "--steps-file " + escape_controls(file) + " is larger than 8 MiB; check the path");
   }
   if (text.find_first_not_of(" \t\r\n") == std::string::npos) {
     return failure(

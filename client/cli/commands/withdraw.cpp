@@ -12,21 +12,22 @@ namespace syzygy::cli {
 Exit run_command(const Context& context, const WithdrawArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require_directory(context));
-  if (trim(s.reason).empty() || shown(s.reason) != s.reason) {
+  if (trim(s.reason).empty() || sanitize_line(s.reason) != s.reason) {
     return exit_with(kExitUsage, R"(--reason is required, as one line: --reason "the mobile app still reads fax")");
   }
   const auto done = SYZYGY_TRY(withdraw_migrations(context, args));
   const char* verb = args.corrected ? "corrected" : "withdrawn";
   std::string text;
-  for (const std::string& id : done.ids) text += shown(id) + " is " + verb + "\n";
+  for (const std::string& id : done.ids) text += sanitize_line(id) + " is " + verb + "\n";
   boost::json::array paths;
   for (const std::string& path : done.written) {
-    paths.emplace_back(shown(path));
-    text += "  wrote " + shown(path) + "\n";
+    paths.emplace_back(sanitize_line(path));
+    text += "  wrote " + sanitize_line(path) + "\n";
   }
   for (const std::string& command : done.split_commands) text += "  to write its steps again, run: " + command + "\n";
   for (const std::string& path : done.removed_steps) {
-    text += "  removed " + shown(path) + "; where its steps have begun, migrate will ask for syzygy abandon first\n";
+    text += "  removed " + sanitize_line(path) +
+            "; where its steps have begun, migrate will ask for syzygy abandon first\n";
   }
   print_result(s, {{verb, boost::json::value_from(done.ids)}, {"written", paths}},
                text + "next: commit and deploy this. Until then, the earlier text can still run");

@@ -54,7 +54,8 @@ std::string resolve_command(const CLI::App& app, std::vector<const char*>& words
       if (sub->get_name() == word) return {};
       append_item(names, ", ", sub->get_name());
     }
-    return "syzygy: unknown command \"" + printable(word) + "\"; the commands are " + names + "\nSee: syzygy --help\n";
+    return "syzygy: unknown command \"" + ascii_excerpt(word) + "\"; the commands are " + names +
+           "\nSee: syzygy --help\n";
   }
   return {};
 }
@@ -81,7 +82,7 @@ std::string not_text(const Settings& s, const Arguments& arguments) {
       arguments);
   for (const std::string& party : s.expect) texts.emplace_back("a party of --expect", party);
   for (const auto& [what, text] : texts) {
-    if (!is_utf8(text)) return what + " \"" + printable(text) + "\" is not valid UTF-8";
+    if (!is_utf8(text)) return what + " \"" + ascii_excerpt(text) + "\" is not valid UTF-8";
   }
   return {};
 }
@@ -95,11 +96,11 @@ std::string read_file(const std::string& config, Commands& commands, const std::
   const std::filesystem::path root = config.empty() && needs_directory() ? project_above() : "";
   const Configuration file =
       read_configuration(config.empty() ? (root / "syzygy.toml").string() : config, !config.empty());
-  if (!file.wrong.empty()) return shown(file.wrong) + "\n";
+  if (!file.wrong.empty()) return sanitize_line(file.wrong) + "\n";
   std::map<std::string, std::set<std::string>> keys;
   for (const auto& [path, others] : commands.flags) others.keys(keys[path.substr(0, path.find(' '))]);
-  if (const std::string wrong = unknown_key(file.table, keys); !wrong.empty()) return shown(wrong) + "\n";
-  if (const std::string wrong = read_tables(file.table, s); !wrong.empty()) return shown(wrong) + "\n";
+  if (const std::string wrong = unknown_key(file.table, keys); !wrong.empty()) return sanitize_line(wrong) + "\n";
+  if (const std::string wrong = read_tables(file.table, s); !wrong.empty()) return sanitize_line(wrong) + "\n";
   s.tool.root = "." / (config.empty() ? root : std::filesystem::path(config).parent_path());
   const auto from_file = [&](const std::string& key) {
     auto values = configured(file.table, s.command, key);
@@ -107,7 +108,7 @@ std::string read_file(const std::string& config, Commands& commands, const std::
     return values;
   };
   if (const std::string wrong = flags.fill_from_file(from_file); !wrong.empty())
-    return shown(wrong) + help_hint(command);
+    return sanitize_line(wrong) + help_hint(command);
   std::error_code ignored;
   if (const auto usual = root / "migrations";
       !s.regions.empty() && needs_directory() && std::filesystem::is_directory(usual, ignored)) {
@@ -138,7 +139,7 @@ std::optional<Ends> read_arguments(CLI::App& app, int argc, const char* const* a
     for (auto within = app.get_subcommands(); !within.empty(); within = within.front()->get_subcommands()) {
       append_item(chosen, " ", within.front()->get_name());
     }
-    return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
+    return Ends{2, "syzygy: " + sanitize_line(wrong) + help_hint(chosen)};
   }
   return std::nullopt;
 }
@@ -156,7 +157,7 @@ std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
                               const std::function<const char*(const std::string&)>& environment) {
   if (const std::string& after = s.stages.after;
       !after.empty() && std::isdigit(static_cast<unsigned char>(after.front())) == 0) {
-    return "stages_after is \"" + shown(after) + "\", and must be the number of a migration, such as 0042";
+    return "stages_after is \"" + sanitize_line(after) + "\", and must be the number of a migration, such as 0042";
   }
   // Suggested commands contain this placeholder, and it must not end up in the audit log.
   if (const std::string_view reason = trim(s.reason); reason == "..." || reason == "…") {
@@ -209,7 +210,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   Arguments& arguments = commands.arguments.at(s.command);
   take_wrapped_command(*picked, {argv, argv + argc}, arguments);
   if (const std::string wrong = flags.fill_from_environment(environment); !wrong.empty())
-    return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
+    return Ends{2, "syzygy: " + sanitize_line(wrong) + help_hint(chosen)};
   if (const std::string wrong = read_file(config, commands, chosen, s); !wrong.empty())
     return Ends{2, "syzygy: " + wrong};
   if (const std::string wrong = complete_settings(flags, s, arguments, environment); !wrong.empty())

@@ -40,7 +40,7 @@ std::string invalid_regions(const std::vector<std::string>& regions) {
   std::set<std::string> seen;
   for (const std::string& region : regions) {
     if (const auto valid = check_name("region", region); !valid) return "regions: " + valid.error().message;
-    if (!seen.insert(region).second) return "regions lists " + legible(region) + " twice; remove one";
+    if (!seen.insert(region).second) return "regions lists " + escape_controls(region) + " twice; remove one";
   }
   return {};
 }

@@ -73,11 +73,11 @@ CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, 
         const auto parsed = syzygy::parse_duration(text, kFlagDurations);
         if (!parsed && parsed.error() == DurationError::kTooLong) {
           throw CLI::ValidationError(
-              flag, printable(text) + " is longer than the maximum of 30 days; use a shorter duration");
+              flag, ascii_excerpt(text) + " is longer than the maximum of 30 days; use a shorter duration");
         }
         if (!parsed)
           throw CLI::ValidationError(
-              flag, "\"" + printable(text) + "\" is not a duration; use a value such as 30s, 500ms, 2h or 1h30m");
+              flag, "\"" + ascii_excerpt(text) + "\" is not a duration; use a value such as 30s, 500ms, 2h or 1h30m");
         value = *parsed;
       },
       help);

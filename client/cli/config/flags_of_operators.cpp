@@ -222,7 +222,7 @@ void declare_audit(CLI::App& app, Commands& commands, Settings& s) {
            if (!since) {
              throw CLI::ValidationError(
                  "--since",
-                 "\"" + printable(text) + "\" is not an age or a date; use a value such as 12h, 7d or 2026-11-30");
+                 "\"" + ascii_excerpt(text) + "\" is not an age or a date; use a value such as 12h, 7d or 2026-11-30");
            }
            args.since_seconds = *since;
          },

@@ -21,10 +21,10 @@ bool is_fingerprint(std::string_view word) {
 }
 
 std::unexpected<Error> missing(const std::string& path, const std::string& why) {
-  return failure(
-      ErrorCode::kFailedPrecondition, "BASELINE_MISSING",
-      "cannot read baseline " + shown(path) + ": " + why + "; create it with --write-baseline " + shown(path),
-      {{"path", shown(path)}});
+  return failure(ErrorCode::kFailedPrecondition, "BASELINE_MISSING",
+                 "cannot read baseline " + sanitize_line(path) + ": " + why + "; create it with --write-baseline " +
+                     sanitize_line(path),
+                 {{"path", sanitize_line(path)}});
 }
 
 }  // namespace
@@ -40,10 +40,10 @@ Result<Fingerprints> parse_baseline(std::string_view text, const std::string& pa
     const std::string_view word = line.substr(0, line.find_first_of(" \t\r"));
     if (!is_fingerprint(word)) {
       return failure(ErrorCode::kFailedPrecondition, "BASELINE_INVALID",
-                     shown(path) + ":" + std::to_string(number) + ": \"" + printable(word) +
+                     sanitize_line(path) + ":" + std::to_string(number) + ": \"" + ascii_excerpt(word) +
                          "\" is not a fingerprint (16 hexadecimal digits), so the file is damaged or not a baseline; "
                          "recreate it with --write-baseline",
-                     {{"path", shown(path)}, {"line", std::to_string(number)}});
+                     {{"path", sanitize_line(path)}, {"line", std::to_string(number)}});
     }
     known.emplace(word);
   }
@@ -56,8 +56,8 @@ std::string baseline_of(const migration::LintReport& report) {
           "written.\n";
   for (const migration::Finding& finding : report.findings) {
     if (finding.ignored_because || finding.severity == migration::Severity::kNote) continue;
-    text << finding.fingerprint << ' ' << finding.rule->id << ' ' << shown(migration::at(finding.file, finding.place))
-         << '\n';
+    text << finding.fingerprint << ' ' << finding.rule->id << ' '
+         << sanitize_line(migration::at(finding.file, finding.place)) << '\n';
   }
   return text.str();
 }

@@ -38,8 +38,8 @@ std::string with_caret(const migration::Finding& finding) {
   from = character_start(line, from);
   std::size_t to = std::min(from + kBytesMax, line.size());
   while (inside_character(line, to)) --to;
-  const std::string before = (from > 0 ? "..." : "") + shown(line.substr(from, start - from));
-  const std::string after = shown(line.substr(start, to - start)) + (to < line.size() ? "..." : "");
+  const std::string before = (from > 0 ? "..." : "") + sanitize_line(line.substr(from, start - from));
+  const std::string after = sanitize_line(line.substr(start, to - start)) + (to < line.size() ? "..." : "");
   const std::size_t marked = character_count(line.substr(start, std::min(finding.length, to - start)));
   const std::string number = std::to_string(finding.place.line);
   return "  " + number + " | " + before + after + "\n  " + std::string(number.size(), ' ') + " | " +

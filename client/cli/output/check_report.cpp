@@ -32,7 +32,7 @@ constexpr std::size_t kCommentNoteBytesMax = 1'500;
 // Prisma and Diesel give each migration a folder, and every file the same name.
 std::string base_name(const std::filesystem::path& path) {
   const bool in_folder = path.filename() == "migration.sql" || path.filename() == "up.sql";
-  return shown((in_folder ? path.parent_path() : path).filename().string());
+  return sanitize_line((in_folder ? path.parent_path() : path).filename().string());
 }
 
 std::string file_names(const std::vector<CheckedFile>& files) {
@@ -63,7 +63,7 @@ std::string blocked_deletes(const CheckReport& report) {
   constexpr std::size_t kTablesNamedMax = 5;
   std::set<std::string> tables;
   for (const migration::Finding& finding : report.lint.findings) {
-    if (workflow::is_about_old_deletes(finding)) tables.insert(shown(finding.about.name));
+    if (workflow::is_about_old_deletes(finding)) tables.insert(sanitize_line(finding.about.name));
   }
   if (tables.empty()) return {};
   std::string names;
@@ -131,7 +131,8 @@ std::string verdict_lines(const CheckReport& report) {
     return "this branch cannot ship in one release (pre-deploy, deploy, post-deploy): " +
            quantity(report.problems.size(), "problem") + "\n";
   }
-  if (report.before.empty() && report.after.empty()) return "no new migrations since " + shown(report.base) + "\n";
+  if (report.before.empty() && report.after.empty())
+    return "no new migrations since " + sanitize_line(report.base) + "\n";
   const std::string deletes = blocked_deletes(report);
   return "this branch can ship in one release (pre-deploy, deploy, post-deploy)\n  pre-deploy   " +
          file_names(report.before) + "\n  post-deploy  " + file_names(report.after) +
@@ -205,7 +206,7 @@ std::string backticks_around(std::string_view text, std::size_t least) {
 }
 
 std::string code_span(const std::string& raw) {
-  const std::string text = legible(raw);
+  const std::string text = escape_controls(raw);
   const std::string fence = backticks_around(text, 1);
   const std::string padding = text.contains('`') ? " " : "";
   return fence + padding + text + padding + fence;
@@ -213,7 +214,7 @@ std::string code_span(const std::string& raw) {
 
 std::string code_block(const std::string& raw) {
   const std::string text =
-      shown_lines(raw.substr(0, kCommentNoteBytesMax)) + (raw.size() > kCommentNoteBytesMax ? " ..." : "");
+      sanitize_text(raw.substr(0, kCommentNoteBytesMax)) + (raw.size() > kCommentNoteBytesMax ? " ..." : "");
   const std::string fence = backticks_around(text, 3);
   return fence + "text\n" + text + "\n" + fence + "\n\n";
 }

@@ -13,7 +13,7 @@ namespace {
 
 std::string labelled_definition(std::string label, const std::optional<std::string>& definition) {
   std::string text;
-  std::istringstream lines(shown_lines(definition.value_or("")));
+  std::istringstream lines(sanitize_text(definition.value_or("")));
   for (std::string line; std::getline(lines, line); label.clear()) text += fmt::format("  {:<10}{}\n", label, line);
   return text;
 }
@@ -21,14 +21,15 @@ std::string labelled_definition(std::string label, const std::optional<std::stri
 std::string drift_text(const workflow::DriftReport& report) {
   std::string text;
   for (const schema::Difference& one : report.drift.differences) {
-    text += fmt::format("{} {}\n", schema::change_of(one), shown(schema::subject_of(one))) +
+    text += fmt::format("{} {}\n", schema::change_of(one), sanitize_line(schema::subject_of(one))) +
             labelled_definition("expected:", one.expected) + labelled_definition("actual:", one.actual);
   }
   for (const StepId& step : report.drift.unfinished) {
-    text += "note: migration " + shown(step.value) + " has begun and not finished; what it changes was not compared\n";
+    text += "note: migration " + sanitize_line(step.value) +
+            " has begun and not finished; what it changes was not compared\n";
   }
   for (const std::string& index : report.invalid_indexes) {
-    text += "note: index " + shown(index) + " is invalid, so it counts as absent\n";
+    text += "note: index " + sanitize_line(index) + " is invalid, so it counts as absent\n";
   }
   const std::size_t count = report.drift.differences.size();
   const std::string history = fmt::format("its {} applied migration{}", report.applied, report.applied == 1 ? "" : "s");
@@ -40,14 +41,14 @@ std::string drift_text(const workflow::DriftReport& report) {
 
 boost::json::object difference_json(const schema::Difference& difference) {
   const auto key_json = [](const schema::Key& key) {
-    return boost::json::object{{"kind", key.kind}, {"name", shown(key.name)}};
+    return boost::json::object{{"kind", key.kind}, {"name", sanitize_line(key.name)}};
   };
   boost::json::object json{{"change", schema::change_of(difference)},
-                           {"subject", shown(schema::subject_of(difference))},
+                           {"subject", sanitize_line(schema::subject_of(difference))},
                            {"object", key_json(difference.object)}};
   if (difference.part) json["part"] = key_json(*difference.part);
-  if (difference.expected) json["expected"] = shown_lines(*difference.expected);
-  if (difference.actual) json["actual"] = shown_lines(*difference.actual);
+  if (difference.expected) json["expected"] = sanitize_text(*difference.expected);
+  if (difference.actual) json["actual"] = sanitize_text(*difference.actual);
   return json;
 }
 
@@ -56,8 +57,8 @@ boost::json::object drift_json(const workflow::DriftReport& report) {
   boost::json::array unfinished;
   boost::json::array invalid;
   for (const schema::Difference& one : report.drift.differences) differences.push_back(difference_json(one));
-  for (const StepId& step : report.drift.unfinished) unfinished.emplace_back(shown(step.value));
-  for (const std::string& index : report.invalid_indexes) invalid.emplace_back(shown(index));
+  for (const StepId& step : report.drift.unfinished) unfinished.emplace_back(sanitize_line(step.value));
+  for (const std::string& index : report.invalid_indexes) invalid.emplace_back(sanitize_line(index));
   return {{"database", report.database}, {"applied", report.applied}, {"differences", differences},
           {"ignored", report.ignored},   {"unfinished", unfinished},  {"invalid_indexes", invalid}};
 }

@@ -82,7 +82,7 @@ std::vector<std::string> region_table(const v1::Target& target) {
   std::array<std::size_t, kRegionColumns> widths{};
   for (RegionRow& row : rows) {
     for (std::size_t i = 0; i < kRegionColumns; ++i) {
-      row[i] = row[i].empty() ? "-" : legible(row[i]);
+      row[i] = row[i].empty() ? "-" : escape_controls(row[i]);
       widths[i] = std::max(widths[i], row[i].size());
     }
   }
@@ -97,7 +97,7 @@ std::vector<std::string> region_table(const v1::Target& target) {
 
 std::vector<std::string> gate_notes(const v1::Target& target) {
   std::vector<std::string> notes;
-  const auto add = [&](const std::string& note) { notes.push_back(legible(note)); };
+  const auto add = [&](const std::string& note) { notes.push_back(escape_controls(note)); };
   for (const v1::Running& running : target.running()) {
     if (running.has_incompatible()) add("incompatible: in " + running.party() + ", " + running.incompatible().text());
   }

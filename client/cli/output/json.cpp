@@ -18,9 +18,9 @@ boost::json::object backfill_json(const history::BackfillRecord& backfill) {
   using Seconds = std::chrono::duration<double>;
   const bool live = backfill.has_worker();
   const auto left = backfill.time_left();
-  return {{"id", shown(backfill.step.id.value)},
-          {"name", shown(backfill.name)},
-          {"table", shown(backfill.table)},
+  return {{"id", sanitize_line(backfill.step.id.value)},
+          {"name", sanitize_line(backfill.name)},
+          {"table", sanitize_line(backfill.table)},
           {"direction", to_string(backfill.step.direction)},
           {"background", backfill.background},
           {"state", to_string(backfill.state())},
@@ -30,14 +30,14 @@ boost::json::object backfill_json(const history::BackfillRecord& backfill) {
           {"percent", backfill.percent()},
           {"rate", backfill.rate},
           {"seconds_left", left ? boost::json::value(Seconds(*left).count()) : boost::json::value(nullptr)},
-          {"worker", live ? shown(backfill.worker) : ""},
+          {"worker", live ? sanitize_line(backfill.worker) : ""},
           {"idle_seconds", Seconds(backfill.idle).count()},
           {"throttle", live ? history::throttle_name(backfill.throttle.by) : ""},
-          {"detail", live ? shown(backfill.throttle.detail) : ""},
-          {"warning", live ? shown(backfill.throttle.warning) : ""},
-          {"error", shown(backfill.error)},
-          {"changed_by", shown(backfill.changed_by)},
-          {"reason", shown(backfill.reason)}};
+          {"detail", live ? sanitize_line(backfill.throttle.detail) : ""},
+          {"warning", live ? sanitize_line(backfill.throttle.warning) : ""},
+          {"error", sanitize_line(backfill.error)},
+          {"changed_by", sanitize_line(backfill.changed_by)},
+          {"reason", sanitize_line(backfill.reason)}};
 }
 
 }  // namespace syzygy::cli

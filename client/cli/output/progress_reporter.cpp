@@ -26,7 +26,7 @@ void ProgressReporter::info(const std::string& line) {
   if (line == last_line_ && BootClock::now() - printed_at_ < kSilenceMax) return;
   last_line_ = line;
   erase();
-  put("syzygy: " + shown_lines(line) + "\n");
+  put("syzygy: " + sanitize_text(line) + "\n");
   printed_at_ = BootClock::now();
   draw();
 }
@@ -34,7 +34,7 @@ void ProgressReporter::info(const std::string& line) {
 void ProgressReporter::warn(const std::string& line) { info("warning: " + line); }
 
 void ProgressReporter::set_status(const std::string& line) {
-  std::string fit = shown(line);
+  std::string fit = sanitize_line(line);
   if (fit == line_) return;
   line_ = std::move(fit);
   if (terminal_) {
@@ -47,7 +47,7 @@ void ProgressReporter::set_status(const std::string& line) {
 }
 
 void ProgressReporter::show(const std::string& line) {
-  shown_ = shown(line);
+  shown_ = sanitize_line(line);
   erase();
   draw();
 }

@@ -97,9 +97,9 @@ boost::json::object error_json(int exit_code, const Error& error) {
   // Paths and arguments can hold any bytes, and JSON must be UTF-8.
   boost::json::object about;
   about["reason"] = error.reason.empty() ? exit_code_name(exit_code) : error.reason;
-  about["message"] = shown_lines(error.message);
+  about["message"] = sanitize_text(error.message);
   about["exit_code"] = exit_code;
-  for (const auto& [key, value] : error.metadata) about.emplace(key, shown_lines(value));
+  for (const auto& [key, value] : error.metadata) about.emplace(key, sanitize_text(value));
   return about;
 }
 
@@ -116,7 +116,7 @@ int finish(const Context& context, const workflow::Ended& ended) {
   boost::json::object result{
       {"outcome", outcome_name(ended.outcome)},
       {"exit_code", ended.exit_code},
-      {"message", shown_lines(message)},
+      {"message", sanitize_text(message)},
       {"target", settings.target},
       {"party", settings.party},
       {"round", ended.round_id},

@@ -36,13 +36,13 @@ std::string row_summary(std::span<const rows::RowCheck> checks) {
 boost::json::array row_checks_json(std::span<const rows::RowCheck> checks) {
   boost::json::array list;
   for (const rows::RowCheck& check : checks) {
-    boost::json::object one{{"file", shown(check.file)},
+    boost::json::object one{{"file", sanitize_line(check.file)},
                             {"line", check.line},
-                            {"subject", shown(check.subject)},
+                            {"subject", sanitize_line(check.subject)},
                             {"outcome", row_outcome_name(check.outcome)}};
     if (check.rows) one["rows"] = *check.rows;
-    if (!check.query.empty()) one["query"] = shown_lines(check.query);
-    if (!check.why.empty()) one["why"] = shown(check.why);
+    if (!check.query.empty()) one["query"] = sanitize_text(check.query);
+    if (!check.why.empty()) one["why"] = sanitize_line(check.why);
     list.push_back(std::move(one));
   }
   return list;

@@ -47,9 +47,9 @@ std::string cause_with_expiry(const v1::Target& target, const workflow::CommandC
 std::string report_heading(const v1::Target& target, const workflow::CommandCompleter& complete) {
   const v1::Cause& cause = target.cause();
   const bool urgent = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY;
-  std::string out =
-      fmt::format("{}: {}\n", legible(target.name()),
-                  urgent || cause.label().empty() ? attention_title(cause.attention()) : legible(cause.label()));
+  std::string out = fmt::format(
+      "{}: {}\n", escape_controls(target.name()),
+      urgent || cause.label().empty() ? attention_title(cause.attention()) : escape_controls(cause.label()));
   if (!cause.text().empty()) {
     std::string text = "  " + cause_with_expiry(target, complete);
     for (std::size_t at = text.find('\n'); at != std::string::npos; at = text.find('\n', at + 1))
@@ -63,7 +63,7 @@ std::string report_heading(const v1::Target& target, const workflow::CommandComp
   }
   if (target.has_resync()) {
     out += "  RESYNCHRONISING until " + workflow::time_text(target.resync().until()) + ": " +
-           legible(target.resync().why()) +
+           escape_controls(target.resync().why()) +
            "\n    The store was restored or reset. Elections are paused, because an earlier applier may still be "
            "running.\n    Waiting parties resume automatically. An unfenced run becomes INDETERMINATE: inspect the "
            "database, then run syzygy resolve.\n";
@@ -77,10 +77,10 @@ std::string release_lines(const v1::ReleaseStatus& status) {
     const std::string what = !one.summary().empty() ? one.id() + "  " + one.summary()
                              : one.name().empty()   ? one.id()
                                                     : one.name();
-    out += fmt::format("  {:<9} {}\n", one.running() ? "running" : "pending", legible(what));
+    out += fmt::format("  {:<9} {}\n", one.running() ? "running" : "pending", escape_controls(what));
   }
   if (status.pending_omitted() > 0) out += fmt::format("  pending   and {} more\n", status.pending_omitted());
-  if (!status.rollback().empty()) out += "  rollback  " + legible(status.rollback()) + "\n";
+  if (!status.rollback().empty()) out += "  rollback  " + escape_controls(status.rollback()) + "\n";
   return out;
 }
 
@@ -89,31 +89,31 @@ std::string region_lines(const v1::Target& target) {
   for (const std::string& row : region_table(target)) out += "  " + row + "\n";
   for (const std::string& note : gate_notes(target)) out += "  " + note + "\n";
   for (const v1::Excuse& excuse : target.excuses()) {
-    out += fmt::format("  excused: {} until {} ({})\n", legible(excuse.party()), workflow::time_text(excuse.until()),
-                       legible(excuse.reason()));
+    out += fmt::format("  excused: {} until {} ({})\n", escape_controls(excuse.party()),
+                       workflow::time_text(excuse.until()), escape_controls(excuse.reason()));
   }
   if (target.has_pin()) {
     const v1::Quorum& pin = target.pin();
     out += "  pinned to " +
            (pin.roster_size() > 0 ? workflow::joined({pin.roster().begin(), pin.roster().end()})
                                   : std::to_string(pin.parties())) +
-           (target.pin_reason().empty() ? "" : " (" + legible(target.pin_reason()) + ")") + "\n";
+           (target.pin_reason().empty() ? "" : " (" + escape_controls(target.pin_reason()) + ")") + "\n";
   }
   return out;
 }
 
 std::string member_line(const v1::Member& member) {
   if (member.absent()) {
-    return fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", legible(member.party()),
-                       legible(member.host()), workflow::time_text(member.joined_at()),
+    return fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", escape_controls(member.party()),
+                       escape_controls(member.host()), workflow::time_text(member.joined_at()),
                        workflow::time_text(member.vote_until()),
-                       member.release().empty() ? "" : "  rolled out " + legible(member.release()),
-                       member.reason().empty() ? "" : "  (" + legible(member.reason()) + ")");
+                       member.release().empty() ? "" : "  rolled out " + escape_controls(member.release()),
+                       member.reason().empty() ? "" : "  (" + escape_controls(member.reason()) + ")");
   }
   const std::string standing =
       v1::Member::Standing_Name(member.standing()).substr(std::string_view("STANDING_").size());
-  return fmt::format("    {:<16} {:<9} {}{}\n", legible(member.party()), to_lower(standing), legible(member.host()),
-                     member.may_apply() ? "" : "  (voter only)");
+  return fmt::format("    {:<16} {:<9} {}{}\n", escape_controls(member.party()), to_lower(standing),
+                     escape_controls(member.host()), member.may_apply() ? "" : "  (voter only)");
 }
 
 // The rounds that have not ended, and the one that the cause is about. Where instances report, the table of regions
@@ -135,9 +135,10 @@ std::string verbose_rounds(const v1::Target& target) {
   std::string out = fmt::format("  revision {}  token {}\n", target.revision(), target.token());
   if (target.rounds().empty()) out += "  idle: no active or recent round\n";
   for (const v1::Round& round : target.rounds()) {
-    out += fmt::format("  round {}  generation {}  {}  plan {} ({} step{})\n", legible(round.id()), round.generation(),
-                       workflow::state_text(round.state()), round.plan_hash().substr(0, kPlanHashDigits),
-                       round.plan().steps_size(), round.plan().steps_size() == 1 ? "" : "s");
+    out += fmt::format("  round {}  generation {}  {}  plan {} ({} step{})\n", escape_controls(round.id()),
+                       round.generation(), workflow::state_text(round.state()),
+                       round.plan_hash().substr(0, kPlanHashDigits), round.plan().steps_size(),
+                       round.plan().steps_size() == 1 ? "" : "s");
     out += "    " + workflow::round_line(target, round) + "\n";
     for (const v1::Member& member : round.members()) out += member_line(member);
   }
@@ -146,8 +147,8 @@ std::string verbose_rounds(const v1::Target& target) {
            workflow::outcome_line(target.last_round()) + "\n";
   }
   for (const v1::Visit& visit : target.visits()) {
-    out += "  nothing pending: " + legible(visit.party()) + " at " + workflow::time_text(visit.at()) +
-           (visit.last_step().empty() ? "" : ", has migrations up to " + legible(visit.last_step())) + "\n";
+    out += "  nothing pending: " + escape_controls(visit.party()) + " at " + workflow::time_text(visit.at()) +
+           (visit.last_step().empty() ? "" : ", has migrations up to " + escape_controls(visit.last_step())) + "\n";
   }
   return out;
 }
@@ -155,7 +156,8 @@ std::string verbose_rounds(const v1::Target& target) {
 std::string listed_state(const v1::TargetSummary& target) {
   if (target.archived()) return "ARCHIVED";
   // A cause without a round, such as an incompatible release, matters more than the outcome of the last one.
-  if (std::string label = legible(target.cause().label()); !label.empty() && target.cause().round_id().empty()) {
+  if (std::string label = escape_controls(target.cause().label());
+      !label.empty() && target.cause().round_id().empty()) {
     std::ranges::transform(label, label.begin(), [](char c) { return c == ' ' ? '_' : to_upper(c); });
     return label;
   }
@@ -174,7 +176,8 @@ std::string target_report(const v1::Target& target, const workflow::CommandCompl
 }
 
 std::string target_line(const v1::TargetSummary& target) {
-  return fmt::format("{:<24} {:<14} {}", legible(target.name()), listed_state(target), legible(target.text()));
+  return fmt::format("{:<24} {:<14} {}", escape_controls(target.name()), listed_state(target),
+                     escape_controls(target.text()));
 }
 
 }  // namespace syzygy::cli

@@ -156,14 +156,14 @@ void InstanceReporter::accepted(const v1::AttendResponse& answer) {
   attend_at_ = earlier_.empty() ? plus(now, apart.count() > 0 ? apart : kAttendDefault) : now;
   if (answer.notice() != notice_) {
     notice_ = answer.notice();
-    if (!notice_.empty()) context_.reporter.info(legible(notice_));
+    if (!notice_.empty()) context_.reporter.info(escape_controls(notice_));
   }
   if (answer.hold_back() && permission_.empty()) {
     attend_at_ = std::min(attend_at_, plus(now, kAskedAgain));
     return;
   }
-  permit("release " + legible(s_.release) + " of " + legible(s_.target) + " in " + legible(s_.party) +
-         ": reported, and the application may start");
+  permit("release " + escape_controls(s_.release) + " of " + escape_controls(s_.target) + " in " +
+         escape_controls(s_.party) + ": reported, and the application may start");
 }
 
 void InstanceReporter::permit(std::string why) {

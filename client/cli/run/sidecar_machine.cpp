@@ -149,7 +149,7 @@ std::vector<std::string> read_instances(const std::string& file) {
 Result<void> write_instances(const std::string& file, const std::vector<std::string>& instances) {
   const auto refuse = [&](const std::string& why) {
     return failure(ErrorCode::kInvalidArgument, "INSTANCE_FILE",
-                   "--instance-file " + legible(file) + " cannot be written: " + why +
+                   "--instance-file " + escape_controls(file) + " cannot be written: " + why +
                        "; check that its directory exists and is writable");
   };
   if (instances.empty()) {

@@ -153,7 +153,7 @@ Result<TokenFile> read_token_file(std::string_view text) {
       }
     }
     if (++tokens[name] > kTokensOfOneName) {
-      return wrong(where + "is the third token " + (name.empty() ? "without a name" : "for " + printable(name)) +
+      return wrong(where + "is the third token " + (name.empty() ? "without a name" : "for " + ascii_excerpt(name)) +
                    "; at most two are allowed, for rotation. Remove one");
     }
   }

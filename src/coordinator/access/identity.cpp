@@ -10,8 +10,8 @@ namespace {
 
 // "eu-west (role party, targets orders-*)"
 std::string introduced(const Identity& identity) {
-  return legible(identity.name) + " (role " + std::string(to_string(identity.role)) + ", targets " +
-         legible(identity.listed_targets()) + ")";
+  return escape_controls(identity.name) + " (role " + std::string(to_string(identity.role)) + ", targets " +
+         escape_controls(identity.listed_targets()) + ")";
 }
 
 }  // namespace
@@ -56,7 +56,7 @@ Result<void> allow(const Identity& identity, Call call, std::string_view target)
   if (!target.empty() && !identity.sees(target)) {
     return failure(ErrorCode::kPermissionDenied, "TARGET_FOREIGN",
                    introduced(identity) + " may not " + std::string(rule.does) + ": it has no access to " +
-                       legible(target.substr(0, kNameBytesMax)) + ". Use a token with the role " + needed +
+                       escape_controls(target.substr(0, kNameBytesMax)) + ". Use a token with the role " + needed +
                        " for that name, or add the name to this identity's targets in the daemon's token file.",
                    about);
   }

@@ -147,7 +147,7 @@ Cause backfill_cause(const std::string& target, const Reported<activity::Backfil
   for (const activity::Throttle signal : backfill.unreadable) {
     out.text += " The worker cannot read " + signal_name(signal) + "; see its output.";
   }
-  out.text = legible(out.text);
+  out.text = escape_controls(out.text);
   return out;
 }
 
@@ -175,7 +175,7 @@ Cause hold_cause(const Reported<activity::Hold>& entry) {
   } else {
     out.text += " The hold ends after " + window + " of complete statistics without a call.";
   }
-  out.text = legible(out.text);
+  out.text = escape_controls(out.text);
   return out;
 }
 
@@ -210,7 +210,7 @@ std::string evidence_text(const activity::Evidence& evidence) {
       text = "Usage" + where + " cannot be determined. The output of migrate has the reason";
       break;
   }
-  return legible(text + ".");
+  return escape_controls(text + ".");
 }
 
 std::vector<BackfillAlert> backfill_alerts(const std::string& target, const ActivityRecord& record, Duration delay,

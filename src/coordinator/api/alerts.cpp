@@ -286,7 +286,7 @@ Cause explain(const round::Record& record, const Alert& alert) {
   if (out.next.empty() && (!has_round || alert.kind == Alert::Kind::kVotesExpired)) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));
   }
-  out.text = legible(out.text);
+  out.text = escape_controls(out.text);
   return out;
 }
 

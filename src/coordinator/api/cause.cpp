@@ -210,8 +210,8 @@ Cause with_rejections(const round::Record& record, Cause cause) {
   }
   if (parties.empty() || cause.attention == Attention::kNeedsSomebody) return cause;
   cause.attention = Attention::kNeedsSomebody;
-  cause.text += legible(" Sidecar reports from " + names_of(parties) +
-                        " are being rejected. Check the sidecars' token and the daemon's log.");
+  cause.text += escape_controls(" Sidecar reports from " + names_of(parties) +
+                                " are being rejected. Check the sidecars' token and the daemon's log.");
   return cause;
 }
 
@@ -297,7 +297,7 @@ Cause cause_of(const round::Record& record, const round::Round& r) {
     }
     out.here.assign(here.begin(), here.end());
   }
-  out.text = legible(out.text);
+  out.text = escape_controls(out.text);
   out.round = r.id;
   out.state = r.state;
   return out;
@@ -313,7 +313,7 @@ Cause cause_of(const round::Record& record, bool frozen) {
   }
   if (record.resync) {
     out.attention = Attention::kWaits;
-    out.text = legible(with_stop("Resynchronising; no migration runs until that ends: " + record.resync->why));
+    out.text = escape_controls(with_stop("Resynchronising; no migration runs until that ends: " + record.resync->why));
     out.since = record.resync->since;
     return out;
   }

@@ -129,7 +129,7 @@ std::optional<std::string> classification_difference(const round::Record& record
 NextCommand suggest(std::vector<std::string> arguments, std::string does) {
   std::string command = "syzygy";
   for (const std::string& argument : arguments) {
-    command += " " + (argument == kReasonPlaceholder ? "\"" + argument + "\"" : for_shell(legible(argument)));
+    command += " " + (argument == kReasonPlaceholder ? "\"" + argument + "\"" : for_shell(escape_controls(argument)));
   }
   return {std::move(command), std::move(does), std::move(arguments)};
 }

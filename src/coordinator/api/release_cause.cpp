@@ -27,9 +27,9 @@ Cause with_deferred(const round::Record& record, Cause idle) {
   out.attention = Attention::kWaits;
   out.label = record.gate.paused ? "Paused" : "Pending";
   out.step = pending.front().step.id.value;
-  out.text = legible("Post-deploy migration " + describe(pending.front()) +
-                     (one ? " is" : " and " + std::to_string(pending.size() - 1) + " more are") +
-                     " waiting for syzygy migrate --post-deploy, which each region runs after its deployment.");
+  out.text = escape_controls("Post-deploy migration " + describe(pending.front()) +
+                             (one ? " is" : " and " + std::to_string(pending.size() - 1) + " more are") +
+                             " waiting for syzygy migrate --post-deploy, which each region runs after its deployment.");
   if (record.gate.paused) {
     out.text += " Post-deploy migrations are paused.";
     out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
@@ -70,7 +70,7 @@ std::optional<Cause> incompatibility_cause(const round::Record& record) {
   for (const IncompatibleRelease& one : std::span(broken).first(std::min(broken.size(), kCommandsPerKind))) {
     out.text += incompatibility_text(one) + " ";
   }
-  out.text = legible(out.text + "Deploy a release that has the applied migrations, or revert the migration.");
+  out.text = escape_controls(out.text + "Deploy a release that has the applied migrations, or revert the migration.");
   out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
   return out;
 }
@@ -84,7 +84,7 @@ Cause with_rollbacks(const round::Record& record, Cause cause) {
   for (const auto& [move, parties] : moves) {
     text += names_of(parties) + " rolled back from " + move.first.value + " to " + move.second.value + ". ";
   }
-  cause.text = legible(text) + cause.text;
+  cause.text = escape_controls(text) + cause.text;
   if (cause.attention != Attention::kNeedsSomebody) cause.label = "Rolled back";
   return cause;
 }

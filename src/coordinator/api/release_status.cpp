@@ -185,7 +185,7 @@ ReleaseStatus release_status(const round::Record& record) {
   ReleaseStatus status;
   status.pending = PendingList(record).collect(current);
   if (record.catalog->has_history) add_rollback_window(record, earlier_releases(record, current), status);
-  status.rollback = legible(status.rollback);
+  status.rollback = escape_controls(status.rollback);
   if (status.pending.size() > kPendingListedMax) {
     status.pending_omitted = status.pending.size() - kPendingListedMax;
     status.pending.resize(kPendingListedMax);

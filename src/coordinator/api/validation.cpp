@@ -86,8 +86,8 @@ Checked plan(const TargetName& target, Plan& value) {
   if (value.target.empty()) value.target = target;
   if (value.target != target) {
     return refuse("PLAN_INVALID", "plan.target",
-                  "the plan is for target " + printable(value.target.value) + ", but the request is for " +
-                      printable(target.value) + "; compute the plan for the target that you join");
+                  "the plan is for target " + ascii_excerpt(value.target.value) + ", but the request is for " +
+                      ascii_excerpt(target.value) + "; compute the plan for the target that you join");
   }
   auto checked = check_plan(value);
   if (!checked) checked.error().metadata.try_emplace("field", "plan");
@@ -114,7 +114,7 @@ Checked listed_steps(const std::string& field, const std::vector<round::ListedSt
     const bool hexadecimal = step.checksum.find_first_not_of("0123456789abcdef") == std::string::npos;
     if (!step.checksum.empty() && (!hexadecimal || step.checksum.size() < round::kChecksumDigits)) {
       return refuse("FIELD_INVALID", field,
-                    "the checksum of step " + printable(step.id.value) + " in " + field +
+                    "the checksum of step " + ascii_excerpt(step.id.value) + " in " + field +
                         " must be empty, or at least " + std::to_string(round::kChecksumDigits) +
                         " lowercase hexadecimal digits");
     }
@@ -138,7 +138,7 @@ Checked snapshot(round::Snapshot& value) {
     SYZYGY_TRY(name("snapshot.recent", "step", step.id.value));
     if (step.content.size() > kLabelBytesMax || !is_utf8(step.content)) {
       return refuse("FIELD_INVALID", "snapshot.recent",
-                    "the content of step " + printable(step.id.value) +
+                    "the content of step " + ascii_excerpt(step.id.value) +
                         " in snapshot.recent is not a checksum; send the step's checksum, not its SQL");
     }
   }

@@ -109,9 +109,9 @@ void BarrierSlot::expire(WaitId id) {
   const auto wait = waits_.find(id);
   if (wait == waits_.end()) return;
   if (!loaded_) {
-    answer(id,
-           failure(ErrorCode::kUnavailable, reasons::kStoreUnavailable,
-                   "the store could not be reached while waiting at barrier " + printable(name_, 200) + "; try again"));
+    answer(id, failure(ErrorCode::kUnavailable, reasons::kStoreUnavailable,
+                       "the store could not be reached while waiting at barrier " + ascii_excerpt(name_, 200) +
+                           "; try again"));
     return;
   }
   answer(id, BarrierAnswer{barrier::view(*record_, wait->second.generation, wait->second.incarnation)});

@@ -376,7 +376,7 @@ Error target_unknown(const TargetName& target) {
   return Error{
       ErrorCode::kNotFound,
       "TARGET_UNKNOWN",
-      "target " + printable(target.value, kNameBytesMax) +
+      "target " + ascii_excerpt(target.value, kNameBytesMax) +
           " not found: no party has joined it and it has no settings; syzygy target list shows the known targets",
       {{"target", target.value}},
       std::nullopt};

@@ -43,7 +43,7 @@ class FoldingSlot : public Slot {
 
   Folded fold() final {
     if (frozen_) {
-      refuse(frozen_error(Machine::kWord + (" " + printable(name_, 200)), why_frozen_));
+      refuse(frozen_error(Machine::kWord + (" " + ascii_excerpt(name_, 200)), why_frozen_));
       return {};
     }
     if (!has_commands()) return {};
@@ -197,7 +197,7 @@ class FoldingSlot : public Slot {
     }
     commands_.erase(commands_.begin(), commands_.begin() + own_);
     freeze(std::move(why));
-    refuse(frozen_error(Machine::kWord + (" " + printable(name_, 200)), why_frozen_));
+    refuse(frozen_error(Machine::kWord + (" " + ascii_excerpt(name_, 200)), why_frozen_));
     frozen_now();
   }
 

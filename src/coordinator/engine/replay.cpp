@@ -168,12 +168,13 @@ Result<Replayed> replay(const std::string& path) {
   if (found.is_barrier) {
     auto record = SYZYGY_TRY(barrier::decode(found.record));
     auto commands = SYZYGY_TRY(commands_of<barrier::Command>(found, barrier::decode_command, commands_text));
-    what = "barrier " + printable(record.name, 200) + " at revision " + std::to_string(record.revision.value);
+    what = "barrier " + ascii_excerpt(record.name, 200) + " at revision " + std::to_string(record.revision.value);
     out.broken = barrier::step(std::move(record), commands, found.now, found.barrier_settings).broken;
   } else {
     auto record = SYZYGY_TRY(round::decode(found.record));
     auto commands = SYZYGY_TRY(commands_of<round::Command>(found, round::decode_command, commands_text));
-    what = "target " + printable(record.target.value, 200) + " at revision " + std::to_string(record.revision.value);
+    what =
+        "target " + ascii_excerpt(record.target.value, 200) + " at revision " + std::to_string(record.revision.value);
     out.broken = round::step(std::move(record), commands, found.now, found.round_settings).broken;
   }
   out.text = what + ", " + std::to_string(found.commands.size()) + " commands at " + std::to_string(found.now.ms) +

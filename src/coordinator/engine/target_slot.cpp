@@ -342,9 +342,9 @@ std::optional<std::vector<round::Event>> TargetSlot::events_between(Revision aft
 
 void TargetSlot::expire(WaitId id) {
   if (!loaded_) {
-    answer(id,
-           failure(ErrorCode::kUnavailable, reasons::kStoreUnavailable,
-                   "the store could not be reached while waiting for target " + printable(name_, 200) + "; try again"));
+    answer(id, failure(ErrorCode::kUnavailable, reasons::kStoreUnavailable,
+                       "the store could not be reached while waiting for target " + ascii_excerpt(name_, 200) +
+                           "; try again"));
     return;
   }
   answer(id, present());

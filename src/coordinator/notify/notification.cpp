@@ -167,8 +167,8 @@ Notification test_notification(Instant now) {
 
 std::string body_of(const Notification& notification, Format format) {
   if (format == Format::kSlack) {
-    std::string text = fmt::format("*{}* {}: {}", for_slack(legible(notification.target)), headline(notification.kind),
-                                   for_slack(legible(notification.text)));
+    std::string text = fmt::format("*{}* {}: {}", for_slack(escape_controls(notification.target)),
+                                   headline(notification.kind), for_slack(escape_controls(notification.text)));
     if (!notification.command.empty()) text += "\n```" + for_slack(notification.command) + "```";
     return boost::json::serialize(boost::json::object{{"text", text}});
   }

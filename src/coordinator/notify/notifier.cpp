@@ -47,7 +47,7 @@ Sent send(const Receiver& to, const Notification& notification, int stop) {
   const std::string signature = to.secret.empty() ? "" : "Syzygy-Signature: " + signature_of(body, to.secret) + "\r\n";
   const auto proxy = proxy_for(to.url, [](const char* name) { return std::getenv(name); });
   if (!proxy) return {false, false, proxy.error().message};
-  const std::string via = *proxy ? " (through the proxy " + legible((*proxy)->url.place()) + ")" : "";
+  const std::string via = *proxy ? " (through the proxy " + escape_controls((*proxy)->url.place()) + ")" : "";
   const auto reply = post(to.url, *proxy, body, signature, to.ca, kPostTimeout, stop);
   if (!reply) return {false, true, reply.error().message + via};
   const int status = reply->status;

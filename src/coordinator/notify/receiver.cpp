@@ -18,7 +18,7 @@ std::unexpected<Error> no_url(std::string why) {
 }
 
 std::unexpected<Error> unusable(const std::string& key, const std::string& path, const std::string& why) {
-  return failure(ErrorCode::kInvalidArgument, "RECEIVER_FILE", key + " " + printable(path, 200) + " " + why);
+  return failure(ErrorCode::kInvalidArgument, "RECEIVER_FILE", key + " " + ascii_excerpt(path, 200) + " " + why);
 }
 
 Result<std::string> read_text(const std::string& key, const std::string& path) {
@@ -101,7 +101,7 @@ std::string Url::place() const {
   return (host.contains(':') ? "[" + host + "]" : host) + (usual ? "" : ":" + port);
 }
 
-std::string Receiver::shown_as() const { return (url.tls ? "https://" : "http://") + legible(url.place()); }
+std::string Receiver::shown_as() const { return (url.tls ? "https://" : "http://") + escape_controls(url.place()); }
 
 bool Receiver::wants(Kind kind, std::string_view target) const {
   if (kind == Kind::kTest) return true;

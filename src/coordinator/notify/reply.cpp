@@ -48,7 +48,7 @@ std::string error_text(const Reply& reply, const Url& url) {
   }
   std::ranges::sort(secrets, std::greater{}, &std::string::size);  // one may contain another
   text = address::without(std::move(text), secrets);
-  return legible(std::string_view(text).substr(0, kErrorTextBytesMax));
+  return escape_controls(std::string_view(text).substr(0, kErrorTextBytesMax));
 }
 
 }  // namespace syzygy::notify

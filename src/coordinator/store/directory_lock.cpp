@@ -24,7 +24,7 @@ Result<void> make_directory(const std::filesystem::path& directory) {
   if (stat(directory.c_str(), &found) == 0) {
     if (S_ISDIR(found.st_mode)) return {};
     return failure(ErrorCode::kInvalidArgument, reasons::kStorePathInvalid,
-                   "The state directory " + printable(directory.native(), 400) +
+                   "The state directory " + ascii_excerpt(directory.native(), 400) +
                        " is a file. Specify a directory with --store sqlite:DIRECTORY; it is created if missing.",
                    {{"path", directory.native()}});
   }
@@ -52,7 +52,7 @@ std::optional<int> holder_of(int descriptor) {
 }  // namespace
 
 Error storage_error(int error_number, const std::string& doing, const std::filesystem::path& path) {
-  const std::string where = printable(path.native(), 400);
+  const std::string where = ascii_excerpt(path.native(), 400);
   const std::string what = "Cannot " + doing + " " + where + ": " + std::strerror(error_number) + ".";
   switch (error_number) {
     case EROFS:
@@ -97,7 +97,7 @@ Result<DirectoryLock> DirectoryLock::acquire(const std::filesystem::path& direct
     const auto pid = holder_of(descriptor);
     const std::string holder = pid ? "process " + std::to_string(*pid) : "another process";
     return failure(ErrorCode::kFailedPrecondition, reasons::kStoreInUse,
-                   "The state directory " + printable(directory.native(), 400) + " is in use by " + holder +
+                   "The state directory " + ascii_excerpt(directory.native(), 400) + " is in use by " + holder +
                        ". Stop that process, or choose another directory with --store sqlite:DIRECTORY.",
                    {{"path", directory.native()}, {"pid", pid ? std::to_string(*pid) : ""}});
   }

@@ -87,7 +87,7 @@ Result<void> check_store(std::string_view address) {
     const auto colon = address.find(':');
     const std::string_view said = address.substr(0, colon == std::string_view::npos ? 0 : colon + 1);
     return bad(fmt::format("--store {} is not supported; use {}.",
-                           said.empty() ? "without a scheme" : printable(said, 40), kinds_of_store()));
+                           said.empty() ? "without a scheme" : ascii_excerpt(said, 40), kinds_of_store()));
   }
   return kind->check(address);
 }

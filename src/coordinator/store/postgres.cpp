@@ -699,9 +699,9 @@ Result<std::vector<std::string>> PostgresStore::others() {
   others.reserve(rows.size());
   for (const pg::Row& row : rows) {
     const bool hidden = row[2] == "t";
-    others.push_back(hidden ? "a syzygyd as role " + printable(row[0], 63) + ", whose details are hidden from role " +
-                                  printable(row[3], 63) + " (GRANT pg_read_all_stats TO " + printable(row[3], 63) +
-                                  " shows them)"
+    others.push_back(hidden ? "a syzygyd as role " + ascii_excerpt(row[0], 63) +
+                                  ", whose details are hidden from role " + ascii_excerpt(row[3], 63) +
+                                  " (GRANT pg_read_all_stats TO " + ascii_excerpt(row[3], 63) + " shows them)"
                             : "a syzygyd on " + (row[1].empty() ? "this machine" : row[1]));
   }
   return others;

@@ -68,7 +68,7 @@ std::string tidy(std::string_view said, const std::vector<std::string>& secrets)
   if (const auto context = message.find("\nCONTEXT:"); context != std::string::npos) message.resize(context);
   std::ranges::replace(message, '\n', ' ');
   while (!message.empty() && (message.back() == ' ' || message.back() == '.')) message.pop_back();
-  return legible(std::string_view(message).substr(0, 600));
+  return escape_controls(std::string_view(message).substr(0, 600));
 }
 
 // libpqxx 6 keeps the SQLSTATE of most errors, but reports these only by exception type.
@@ -146,9 +146,9 @@ Result<Address> read_address(std::string_view url) {
   Address address;
   SYZYGY_TRY(take_own_parameters(read.own, address));
   address.secrets = std::move(read.secrets);
-  address.place = "postgresql://" + printable(read.host, 300) +
-                  (read.port.empty() ? "" : ":" + printable(read.port, 100)) + "/" + printable(read.database, 100) +
-                  "?schema=" + address.schema;
+  address.place = "postgresql://" + ascii_excerpt(read.host, 300) +
+                  (read.port.empty() ? "" : ":" + ascii_excerpt(read.port, 100)) + "/" +
+                  ascii_excerpt(read.database, 100) + "?schema=" + address.schema;
   const std::pair<const char*, std::string> unless_given[] = {
       {"connect_timeout", std::to_string(std::max<std::int64_t>(2, address.timeout.count()))},
       // Of several hosts, choose the writable one, also after a failover.

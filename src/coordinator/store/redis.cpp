@@ -129,10 +129,10 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
   const RedisServer server = route_->server();
   const std::string where = route_->where();
   if (!at_least(server.version, 6, 2)) {
-    return failure(
-        ErrorCode::kFailedPrecondition, "STORE_TOO_OLD",
-        fmt::format("Redis at {} is version {}; the store needs 6.2 or later.", where, printable(server.version, 40)),
-        {{"server", where}, {"version", server.version}});
+    return failure(ErrorCode::kFailedPrecondition, "STORE_TOO_OLD",
+                   fmt::format("Redis at {} is version {}; the store needs 6.2 or later.", where,
+                               ascii_excerpt(server.version, 40)),
+                   {{"server", where}, {"version", server.version}});
   }
   const std::vector<RedisCommand> commands = {
       {"CONFIG", "GET", "maxmemory-policy"}, {"CONFIG", "GET", "appendfsync"}, {"CONFIG", "GET", "appendonly"}};
@@ -149,7 +149,7 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
   const auto warn = [&](std::string about, std::string text) {
     found.push_back({StoreFinding::Verdict::kWarning, std::move(about), std::move(text)});
   };
-  good("version", fmt::format("Redis {}{}", printable(server.version, 40), server.cluster ? ", a cluster" : ""));
+  good("version", fmt::format("Redis {}{}", ascii_excerpt(server.version, 40), server.cluster ? ", a cluster" : ""));
   // The volatile-* policies evict only keys with a time to live, and ours have none.
   if (policy.starts_with("allkeys-")) {
     if (!url.allow_eviction) {
@@ -157,15 +157,15 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
           ErrorCode::kFailedPrecondition, "STORE_EVICTS",
           fmt::format("Redis at {} has maxmemory-policy {}, so it can evict active rounds when memory is low. Set "
                       "maxmemory-policy noeviction, use another Redis, or accept the risk with ?allow-eviction=true.",
-                      where, printable(policy, 40)),
+                      where, ascii_excerpt(policy, 40)),
           {{"server", where}, {"maxmemory-policy", policy}});
     }
     warn(
         "eviction",
         fmt::format("Redis at {} may evict active rounds (maxmemory-policy {}); allow-eviction=true accepts this risk.",
-                    where, printable(policy, 40)));
+                    where, ascii_excerpt(policy, 40)));
   } else {
-    good("eviction", fmt::format("maxmemory-policy {}: the store's keys are never evicted", printable(policy, 40)));
+    good("eviction", fmt::format("maxmemory-policy {}: the store's keys are never evicted", ascii_excerpt(policy, 40)));
   }
   if (!append_only) {
     warn("durability", fmt::format("Redis at {} has no append-only file: writes since its last snapshot are lost when "
@@ -179,7 +179,7 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
   } else if (*sync != "always") {
     warn("durability", fmt::format("Redis at {} has appendfsync {}: the last second of writes may be lost if its "
                                    "machine fails. Set appendfsync always.",
-                                   where, printable(*sync, 20)));
+                                   where, ascii_excerpt(*sync, 20)));
   } else {
     good("durability", "appendonly yes, appendfsync always");
   }
@@ -287,8 +287,8 @@ Error RedisStore::foreign(std::string_view key) const {
                reasons::kStoreForeign,
                fmt::format("The data in Redis at {} for record '{}' was not written by this store. Restore it from a "
                            "backup, or choose another prefix with --store redis://HOST/?prefix=NAME.",
-                           route_->where(), printable(key)),
-               {{"key", printable(key)}},
+                           route_->where(), ascii_excerpt(key)),
+               {{"key", ascii_excerpt(key)}},
                std::nullopt};
 }
 
@@ -386,7 +386,7 @@ std::string RedisStore::describe() const {
   for (std::size_t i = 0; i < url.hosts.size(); ++i) text += (i > 0 ? "," : "") + to_string(url.hosts[i]);
   text += "/" + (url.database == 0 ? std::string() : std::to_string(url.database));
   char sign = '?';
-  if (url.sentinel) text += fmt::format("{}master={}", std::exchange(sign, '&'), printable(url.master, 100));
+  if (url.sentinel) text += fmt::format("{}master={}", std::exchange(sign, '&'), ascii_excerpt(url.master, 100));
   if (url.prefix != RedisUrl().prefix) text += fmt::format("{}prefix={}", sign, url.prefix);
   return text;
 }

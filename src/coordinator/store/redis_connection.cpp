@@ -39,10 +39,10 @@ class Tls final : public RedisTls {
 };
 
 std::unexpected<Error> bad_file(const char* option, const std::string& file, const error_code& error) {
-  return failure(
-      ErrorCode::kInvalidArgument, "STORE_TLS_INVALID",
-      fmt::format("--store: cannot use the file {} of option '{}': {}.", printable(file, 400), option, error.message()),
-      {{"path", file}});
+  return failure(ErrorCode::kInvalidArgument, "STORE_TLS_INVALID",
+                 fmt::format("--store: cannot use the file {} of option '{}': {}.", ascii_excerpt(file, 400), option,
+                             error.message()),
+                 {{"path", file}});
 }
 
 struct FreeReader {
@@ -214,7 +214,7 @@ Result<void> RedisConnection::Stream::secure(RedisDeadline deadline) {
       fmt::format("The TLS handshake with Redis at {} failed: {}. Its certificate must be valid for '{}' (override "
                   "with ?tls-name=NAME) and signed by a trusted CA (?ca=FILE). If the server requires a client "
                   "certificate, add ?cert=FILE&key=FILE. If it does not use TLS, use redis://.",
-                  where, printable(why, 200), printable(name, 255)),
+                  where, ascii_excerpt(why, 200), ascii_excerpt(name, 255)),
       {{"server", where}});
 }
 
@@ -265,7 +265,7 @@ Result<RedisReply> RedisConnection::Stream::parse() {
     const std::string what = reader->errstr;
     close();
     return std::unexpected(unavailable(
-        where, fmt::format("does not speak the Redis protocol ({}). Check the port", printable(what, 100))));
+        where, fmt::format("does not speak the Redis protocol ({}). Check the port", ascii_excerpt(what, 100))));
   }
   if (reply != nullptr) fed = 0;
   return RedisReply(static_cast<redisReply*>(reply));

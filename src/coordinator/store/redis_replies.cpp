@@ -78,7 +78,7 @@ const Known* known(std::string_view text) {
 }
 
 Error made(const Known& known, const std::string& where, std::string_view text) {
-  const std::string said = text.empty() ? "" : fmt::format(" (server reply: {})", printable(text, kShownMax));
+  const std::string said = text.empty() ? "" : fmt::format(" (server reply: {})", ascii_excerpt(text, kShownMax));
   return Error{known.code,
                std::string(known.reason),
                fmt::format("Redis at {} {}{}.", where, known.says, said),
@@ -113,7 +113,7 @@ Error redis_error(std::string_view text, const std::string& where) {
                "STORE_UNSUPPORTED",
                fmt::format("Redis at {} rejected a command that the store needs (server reply: {}). The store needs "
                            "Redis 6.2 or later with scripting enabled.",
-                           where, printable(text, kShownMax)),
+                           where, ascii_excerpt(text, kShownMax)),
                {{"server", where}},
                std::nullopt};
 }

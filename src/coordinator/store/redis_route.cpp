@@ -31,9 +31,10 @@ Result<void> read_password(RedisLogin& login) {
   line.resize(static_cast<std::size_t>(file.gcount()));
   auto text = decode_text(line);
   if (!text) {
-    return failure(ErrorCode::kInvalidArgument, "STORE_PASSWORD_FILE",
-                   fmt::format("--store: the password file {} {}.", printable(login.password_file, 400), text.error()),
-                   {{"path", login.password_file}});
+    return failure(
+        ErrorCode::kInvalidArgument, "STORE_PASSWORD_FILE",
+        fmt::format("--store: the password file {} {}.", ascii_excerpt(login.password_file, 400), text.error()),
+        {{"path", login.password_file}});
   }
   line = std::move(*text);
   line.resize(std::min(line.find('\n'), line.size()));
@@ -42,7 +43,7 @@ Result<void> read_password(RedisLogin& login) {
     return {};
   }
   return failure(ErrorCode::kInvalidArgument, "STORE_PASSWORD_FILE",
-                 fmt::format("--store: the password file {} {}.", printable(login.password_file, 400),
+                 fmt::format("--store: the password file {} {}.", ascii_excerpt(login.password_file, 400),
                              file.is_open() ? "has an empty first line" : "cannot be read"),
                  {{"path", login.password_file}});
 }
@@ -225,7 +226,7 @@ Result<RedisEndpoint> RedisRoute::master_by(const RedisEndpoint& sentinel, Redis
         "STORE_NO_MASTER",
         fmt::format(
             "The sentinel at {} has no master named '{}'. Check ?master= in --store and the sentinel's configuration.",
-            where, printable(url_.master, 100)),
+            where, ascii_excerpt(url_.master, 100)),
         {{"server", where}},
         std::nullopt});
   }

@@ -49,11 +49,11 @@ Result<RedisEndpoint> endpoint_of(std::string_view text, std::uint16_t default_p
   if (text.starts_with('[')) {
     const auto end = text.find(']');
     if (end == std::string_view::npos)
-      return bad_url("'" + printable(text) + "' has no closing bracket after the IPv6 address");
+      return bad_url("'" + ascii_excerpt(text) + "' has no closing bracket after the IPv6 address");
     endpoint.host = text.substr(1, end - 1);
     std::string_view rest = text.substr(end + 1);
     has_port = rest.starts_with(':');
-    if (!has_port && !rest.empty()) return bad_url("'" + printable(text) + "' is not a valid HOST:PORT");
+    if (!has_port && !rest.empty()) return bad_url("'" + ascii_excerpt(text) + "' is not a valid HOST:PORT");
     if (has_port) port = rest.substr(1);
   } else {
     const auto colon = text.find(':');
@@ -69,7 +69,7 @@ Result<RedisEndpoint> endpoint_of(std::string_view text, std::uint16_t default_p
   if (has_port) {
     const auto number = number_of<unsigned>(port, 65'535);
     if (!number || *number == 0)
-      return bad_url("the port of host '" + printable(endpoint.host) + "' is not a number from 1 to 65535");
+      return bad_url("the port of host '" + ascii_excerpt(endpoint.host) + "' is not a number from 1 to 65535");
     endpoint.port = static_cast<std::uint16_t>(*number);
   }
   return endpoint;
@@ -209,7 +209,7 @@ Result<void> check_combination(const RedisUrl& url) {
 
 std::string to_string(const RedisEndpoint& endpoint) {
   const bool v6 = endpoint.host.find(':') != std::string::npos;
-  return fmt::format("{}{}{}:{}", v6 ? "[" : "", printable(endpoint.host, 255), v6 ? "]" : "", endpoint.port);
+  return fmt::format("{}{}{}:{}", v6 ? "[" : "", ascii_excerpt(endpoint.host, 255), v6 ? "]" : "", endpoint.port);
 }
 
 Result<RedisUrl> parse_redis_url(std::string_view text) {

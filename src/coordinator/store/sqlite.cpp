@@ -138,7 +138,7 @@ bool history_holds(const PreparedStatement& row) {
 }
 
 Error row_is_damaged(const std::filesystem::path& file, const char* what, std::string_view key) {
-  return store_corrupt(file, fmt::format("is damaged ({} '{}' does not match its checksum)", what, printable(key)));
+  return store_corrupt(file, fmt::format("is damaged ({} '{}' does not match its checksum)", what, ascii_excerpt(key)));
 }
 
 // --- Opening ---------------------------------------------------------------------------------------------------------
@@ -149,7 +149,7 @@ Result<std::filesystem::path> normal(const std::filesystem::path& directory) {
   if (directory.empty() || error || directory.native().find('\0') != std::string::npos)
     return failure(
         ErrorCode::kInvalidArgument, reasons::kStorePathInvalid,
-        "'" + printable(directory.native(), 400) +
+        "'" + ascii_excerpt(directory.native(), 400) +
             "' is not a valid directory name. Specify one with --store sqlite:DIRECTORY; it is created if missing.");
   return path.has_filename() ? path : path.parent_path();
 }
@@ -194,15 +194,15 @@ Result<void> make_file(const std::filesystem::path& file, bool held) {
   if (!S_ISREG(found.st_mode))
     return failure(
         ErrorCode::kInvalidArgument, reasons::kStorePathInvalid,
-        "The store file " + printable(file.native(), 400) +
+        "The store file " + ascii_excerpt(file.native(), 400) +
             " is not a regular file. Move it elsewhere, or choose another directory with --store sqlite:DIRECTORY.",
         {{"path", file.native()}});
   if (found.st_size <= 1 && held)  // SQLite also treats a one-byte file as empty
     return failure(ErrorCode::kDataLoss, "STORE_LOST",
                    fmt::format("The store file {} is missing or empty, but {} previously held a store. Restore it from "
                                "a backup, or remove {} to start with an empty store.",
-                               printable(file.native(), 400), printable(file.parent_path().native(), 400),
-                               printable((file.parent_path() / "epoch").native(), 400)),
+                               ascii_excerpt(file.native(), 400), ascii_excerpt(file.parent_path().native(), 400),
+                               ascii_excerpt((file.parent_path() / "epoch").native(), 400)),
                    {{"path", file.native()}});
   return {};
 }
@@ -219,7 +219,7 @@ Result<void> claim_file(const Connection& connection, const std::filesystem::pat
   const auto application = SYZYGY_TRY(connection.ask("PRAGMA application_id"));
   const auto version = SYZYGY_TRY(connection.ask("PRAGMA user_version"));
   const auto things = SYZYGY_TRY(connection.ask("SELECT count(*) FROM sqlite_schema"));
-  const std::string where = printable(file.native(), 400);
+  const std::string where = ascii_excerpt(file.native(), 400);
 
   const bool empty = application == "0" && version == "0" && things == "0";
   if (!empty && application != std::to_string(kApplicationId))
@@ -259,7 +259,7 @@ Result<std::string> epoch_of(const Connection& connection, const std::filesystem
 // counter.
 Result<std::uint64_t> check_file(const Connection& connection, const std::filesystem::path& file) {
   const auto pages = SYZYGY_TRY(connection.ask("PRAGMA integrity_check(1)"));
-  if (pages != "ok") return std::unexpected(store_corrupt(file, "is damaged (" + printable(pages, 300) + ")"));
+  if (pages != "ok") return std::unexpected(store_corrupt(file, "is damaged (" + ascii_excerpt(pages, 300) + ")"));
 
   std::uint64_t counter = 0;
   auto records =
@@ -504,7 +504,7 @@ Result<std::vector<StoreFinding>> SqliteStore::examine() {
   std::vector<StoreFinding> found;
   found.push_back({Verdict::kGood, "version",
                    fmt::format("SQLite {}, store version {} in {}", sqlite3_libversion(), kSchemaVersion,
-                               printable(files_->directory.native(), 400))});
+                               ascii_excerpt(files_->directory.native(), 400))});
   found.push_back({Verdict::kGood, "durability", "write-ahead log, synchronous=FULL; all checksums verified"});
   struct stat directory{};
   if (stat(files_->directory.c_str(), &directory) != 0)
@@ -512,7 +512,7 @@ Result<std::vector<StoreFinding>> SqliteStore::examine() {
   const bool open = (directory.st_mode & 077) != 0;
   found.push_back({open ? Verdict::kWarning : Verdict::kGood, "permissions",
                    open ? fmt::format("other users can access the directory (mode {:o}): run chmod 700 {}",
-                                      directory.st_mode & 07777, printable(files_->directory.native(), 400))
+                                      directory.st_mode & 07777, ascii_excerpt(files_->directory.native(), 400))
                         : "only the owner can access the directory"});
   std::error_code error;
   const auto space = std::filesystem::space(files_->directory, error);

@@ -134,7 +134,7 @@ bool Connection::last_write_did_not_fit() const {
 }
 
 Error Connection::error_of(int code) const {
-  const std::string where = printable(file_.native(), 400);
+  const std::string where = ascii_excerpt(file_.native(), 400);
   const std::string detail = database_ ? sqlite3_errmsg(database_.get()) : sqlite3_errstr(code);
   const int errno_then = database_ ? system_errno(code) : 0;
   const auto io = [&](int error_number) { return storage_error(error_number, "use the store file", file_); };
@@ -181,10 +181,11 @@ Error Connection::error_of(int code) const {
 }
 
 Error store_corrupt(const std::filesystem::path& file, const std::string& what) {
-  const std::string directory = printable(file.parent_path().native(), 400);
+  const std::string directory = ascii_excerpt(file.parent_path().native(), 400);
   return failure(ErrorCode::kDataLoss, "STORE_CORRUPT",
-                 "The store file " + printable(file.native(), 400) + " " + what + ". Stop syzygyd, keep a copy of " +
-                     directory + ", and restore it from a backup. Without a backup, move " + directory +
+                 "The store file " + ascii_excerpt(file.native(), 400) + " " + what +
+                     ". Stop syzygyd, keep a copy of " + directory +
+                     ", and restore it from a backup. Without a backup, move " + directory +
                      " elsewhere and restart syzygyd: rounds and pins are lost, but each target database keeps its "
                      "history of applied migrations.",
                  {{"path", file.native()}})

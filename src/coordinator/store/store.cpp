@@ -17,9 +17,9 @@ namespace {
 
 std::unexpected<Error> refuse(const Change& change, const std::string& what) {
   return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID",
-                 "The change to record '" + printable(change.key) + "' was not stored: " + what +
+                 "The change to record '" + ascii_excerpt(change.key) + "' was not stored: " + what +
                      ". This is a bug; report it with the daemon's version and log.",
-                 {{"key", printable(change.key)}});
+                 {{"key", ascii_excerpt(change.key)}});
 }
 
 template <std::size_t kBytes>

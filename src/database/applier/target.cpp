@@ -21,7 +21,7 @@ Result<void> check_options(const db::TargetOptions& options) {
   const auto plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; };
   if (name.empty() || name.size() > 40 || !std::ranges::all_of(name, plain) || (name[0] >= '0' && name[0] <= '9')) {
     return failure(ErrorCode::kInvalidArgument, "SCHEMA_NAME_INVALID",
-                   "\"" + printable(name) +
+                   "\"" + ascii_excerpt(name) +
                        "\" is not a valid schema name for Syzygy's tables. Use 1 to 40 lowercase letters, digits and "
                        "underscores, not starting with a digit.");
   }
@@ -41,7 +41,7 @@ Result<std::unique_ptr<db::Driver>> make_driver(const std::string& url, const db
 
 std::string rebind_command(const db::TargetOptions& options) {
   if (!options.rebind_command.empty()) return options.rebind_command;
-  return "syzygy target rebind " + for_shell(legible(options.target)) + " --database URL --reason \"...\"";
+  return "syzygy target rebind " + for_shell(escape_controls(options.target)) + " --database URL --reason \"...\"";
 }
 
 // Retries transient errors for up to options.reach_within.
@@ -170,8 +170,8 @@ std::optional<Error> refuses_other_schema(const std::string& place, const db::Ta
                                           const history::Snapshot& snapshot) {
   // For a history that records no schema, see emptied_schema.h.
   if (!snapshot.other_schema || snapshot.other_schema->recorded.empty()) return std::nullopt;
-  const std::string recorded = legible(snapshot.other_schema->recorded);
-  const std::string current = legible(snapshot.other_schema->current);
+  const std::string recorded = escape_controls(snapshot.other_schema->recorded);
+  const std::string current = escape_controls(snapshot.other_schema->current);
   if (const std::string& ours = snapshot.other_schema->surviving_history; !ours.empty()) {
     // A kept table in a schema of its own has survived too, and would be offered for adoption.
     const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);
@@ -231,8 +231,8 @@ std::string kept_table_stays(const history::Snapshot& snapshot) {
 std::optional<Error> refuses_other_name(const std::string& place, const db::TargetOptions& options,
                                         const std::string& recorded_name) {
   if (recorded_name.empty() || options.target.empty() || recorded_name == options.target) return std::nullopt;
-  const std::string theirs = legible(recorded_name);
-  const std::string ours = legible(options.target);
+  const std::string theirs = escape_controls(recorded_name);
+  const std::string ours = escape_controls(options.target);
   return Error{ErrorCode::kFailedPrecondition,
                "TARGET_NAME_DIFFERS",
                "The application " + options.application + " in " + place + " is the target " + theirs + ", not " +

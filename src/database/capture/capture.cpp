@@ -52,7 +52,7 @@ std::string differences_text(const schema::Description& of_tool, const schema::D
   std::string text;
   for (std::size_t i = 0; i < std::min(differences.size(), kDifferencesShownMax); ++i) {
     text += fmt::format("\n  {} in the files: {}", schema::change_of(differences[i]),
-                        shown(schema::subject_of(differences[i])));
+                        sanitize_line(schema::subject_of(differences[i])));
   }
   if (differences.size() > kDifferencesShownMax)
     text += fmt::format("\n  and {} more", differences.size() - kDifferencesShownMax);
@@ -76,7 +76,7 @@ class Recorder {
   Result<Recording> record() {
     SYZYGY_TRY(bench_.build(start_, options_.request));
     const auto status = SYZYGY_TRY(reach_proxy());
-    options_.on_progress("running " + shown(tool_.run));
+    options_.on_progress("running " + sanitize_line(tool_.run));
     const auto first = SYZYGY_TRY(migrate());
     const db::Deadline clock_has_moved(kClockTick);
     idle_ = SYZYGY_TRY(migrate());
@@ -105,7 +105,7 @@ class Recorder {
                                 "DATABASE_URL, or the PG* variables, instead of its own settings. "
                                 "That URL began with {}://; if the tool needs another driver, name it "
                                 "in your own DATABASE_URL, as in DATABASE_URL=postgresql+asyncpg://",
-                                shown(tool_.status), what, status.exit.code, scheme_for_tool()),
+                                sanitize_line(tool_.status), what, status.exit.code, scheme_for_tool()),
                     status.exit));
   }
 
@@ -116,7 +116,7 @@ class Recorder {
   }
 
   [[nodiscard]] std::optional<Error> failure_of(const ToolRunResult& ran) const {
-    const std::string command = "`" + shown(tool_.run) + "` ";
+    const std::string command = "`" + sanitize_line(tool_.run) + "` ";
     if (!ran.transcript.refusal.empty())
       return capture_failure("CAPTURE_REFUSED", command + ran.transcript.refusal).error();
     if (ran.transcript.logins == 0) {
@@ -270,7 +270,7 @@ void check_migrations(const schema::Directory& directory, std::size_t start, con
   }
   const ReplacedRows replaced(directory, start, recording);
   for (const RecordedMigration& migration : recording.migrations) {
-    const std::string id = legible(migration.record.id);
+    const std::string id = escape_controls(migration.record.id);
     const auto file = files.extract(migration.record.id);
     if (file.empty()) {
       mismatches.push_back({"NOT_CAPTURED", "", "migration " + id + " has no file; run syzygy capture"});
@@ -288,8 +288,9 @@ void check_migrations(const schema::Directory& directory, std::size_t start, con
                               "run syzygy capture"});
   }
   for (const auto& [id, script] : files) {
-    mismatches.push_back({"CAPTURE_OUTDATED", script->path,
-                          script->path + ": the tool no longer has migration " + legible(id) + "; delete this file"});
+    mismatches.push_back(
+        {"CAPTURE_OUTDATED", script->path,
+         script->path + ": the tool no longer has migration " + escape_controls(id) + "; delete this file"});
   }
 }
 
@@ -323,7 +324,7 @@ Result<std::vector<CapturedFile>> capture_new(const CaptureOptions& options) {
 Result<CapturedFile> capture_baseline(const CaptureOptions& options, const std::string& dump) {
   if (!options.listing.files.empty()) {
     return capture_failure("CAPTURE_REFUSED", "a baseline must be the first file, but " +
-                                                  shown(options.listing.path.string()) +
+                                                  sanitize_line(options.listing.path.string()) +
                                                   " has migrations already; run syzygy capture without --baseline");
   }
   const std::string number = FileNumbers(schema::Directory{}).next();

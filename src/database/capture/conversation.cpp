@@ -175,7 +175,7 @@ void Conversation::on_password(char type, std::string_view body) {
   if (type != 'p' || body != wire_text(login_.password)) {
     return reject("28P01", "wrong password; syzygy capture passes it in DATABASE_URL and PGPASSWORD");
   }
-  if (database_ != login_.database) return refuse("connected to another database, " + printable(database_));
+  if (database_ != login_.database) return refuse("connected to another database, " + ascii_excerpt(database_));
   connection_ = ++transcript_.logins;
   state_ = State::kNeedsServer;
 }

@@ -62,8 +62,9 @@ int create_whole_file(const std::filesystem::path& path, const std::string& text
 }
 
 std::unexpected<Error> unwritable(const std::filesystem::path& path, int error) {
-  return failure(ErrorCode::kPermissionDenied, "CAPTURE_UNWRITABLE",
-                 "cannot create " + shown(path.string()) + ": " + std::strerror(error) + ". No file was written");
+  return failure(
+      ErrorCode::kPermissionDenied, "CAPTURE_UNWRITABLE",
+      "cannot create " + sanitize_line(path.string()) + ": " + std::strerror(error) + ". No file was written");
 }
 
 }  // namespace
@@ -84,7 +85,7 @@ CapturedFile migration_file(const RecordedMigration& migration, const std::strin
   const bool outside = transactions.size() > 1 ||
                        (transactions.size() == 1 && std::ranges::any_of(transactions.front(), refuses_transaction));
   migration::Captured captured{digest_of(migration), {migration.record}};
-  if (is_program) captured.tool_reason = "because " + shown(migration.program);
+  if (is_program) captured.tool_reason = "because " + sanitize_line(migration.program);
   std::string header = markers_of(captured) + source_comments(migration.hashes);
   if (outside) header += "-- syzygy:no-transaction\n";
   if (is_program && !transactions.empty()) header += kAboutToolStep;
@@ -99,7 +100,7 @@ CapturedFile migration_file(const RecordedMigration& migration, const std::strin
   // With the settings, because `split` refuses a statement before the BEGIN of a file's only transaction.
   if (is_program && !outside && !transactions.empty() && transactions.front().size() > 1)
     sql = "BEGIN;\n" + sql + "COMMIT;\n";
-  if (is_program) sql = shown_lines(sql);
+  if (is_program) sql = sanitize_text(sql);
   // `split` keeps the comments above a blank line in the first file.
   return {number + "_" + title_of(migration) + ".sql", header + (sql.empty() ? "" : "\n" + sql), migration.record.id,
           migration.program, migration.hashes.empty()};

@@ -175,9 +175,9 @@ Meaning read_row_change(std::string_view kind, const JsonValue& node, const Ment
 Meaning read_query(const JsonValue& node, const Mentions& mentions) {
   if (mentions.changes_rows) return {Role::kRows, "it reads rows that it changes"};
   const Role role = mentions.function.empty() ? Role::kRead : Role::kRows;
-  if (!mentions.user_table.empty()) return {role, "it reads table " + legible(mentions.user_table)};
-  if (!mentions.function.empty()) return {role, "it reads the result of " + legible(mentions.function) + "()"};
-  if (!mentions.statistics.empty()) return {role, "it reads " + legible(mentions.statistics)};
+  if (!mentions.user_table.empty()) return {role, "it reads table " + escape_controls(mentions.user_table)};
+  if (!mentions.function.empty()) return {role, "it reads the result of " + escape_controls(mentions.function) + "()"};
+  if (!mentions.statistics.empty()) return {role, "it reads " + escape_controls(mentions.statistics)};
   if (mentions.session_user && !mentions.catalog_tables) return {role, "it reads the name of its user"};
   if (mentions.set_configs.empty()) return {mentions.own_tables ? Role::kBookkeeping : Role::kRead};
   const JsonValue& arguments = *mentions.set_configs.front();
@@ -209,7 +209,7 @@ Meaning read_utility(std::string_view kind, const JsonValue& node, const Mention
   if (kind == "CopyStmt") return {Role::kRead, "it uses COPY"};
   if (kind == "FetchStmt") return {Role::kRead, "it reads from a cursor"};
   if (kind == "VariableShowStmt" && is_custom_setting(tree::view(node, "name"))) {
-    return {Role::kRead, "it reads setting " + legible(tree::view(node, "name"))};
+    return {Role::kRead, "it reads setting " + escape_controls(tree::view(node, "name"))};
   }
   if (is_any_of(kind, {"VariableShowStmt", "ClosePortalStmt", "DeallocateStmt", "DiscardStmt"})) return {Role::kRead};
   if (is_any_of(kind, {"DeclareCursorStmt", "ExplainStmt"})) return {Role::kRead, read_query(node, mentions).program};

@@ -50,7 +50,7 @@ std::unexpected<Error> cannot_capture(const std::string& why) {
 }
 
 std::string excerpt_of(const Entry& entry) {
-  return shown(migration::excerpt(migration::Dialect::kPostgres, entry.sent->sql));
+  return sanitize_line(migration::excerpt(migration::Dialect::kPostgres, entry.sent->sql));
 }
 
 void mark_program(RecordedMigration& migration, std::string_view why) {
@@ -95,7 +95,7 @@ class TranscriptCutter {
   Result<Recording> finish(bool complete) {
     if (!complete || (first_change_ == nullptr && current_.record.replaces.empty())) return std::move(recording_);
     if (first_change_ == nullptr) {
-      return cannot_capture("the tool removed " + legible(current_.record.replaces.front()) + " from " +
+      return cannot_capture("the tool removed " + escape_controls(current_.record.replaces.front()) + " from " +
                             to_string(tool_.history) + "; check that run under [capture] only migrates forwards");
     }
     return cannot_capture(
@@ -112,7 +112,7 @@ class TranscriptCutter {
           "the tool recorded several migrations at once, as if it had loaded a schema instead of "
           "migrating. Start from a dump: syzygy capture --baseline DUMP");
     }
-    const auto is_invalid = [](const std::string& id) { return id.empty() || shown(id) != id; };
+    const auto is_invalid = [](const std::string& id) { return id.empty() || sanitize_line(id) != id; };
     if (std::ranges::any_of(meaning.adds, is_invalid) || std::ranges::any_of(meaning.removes, is_invalid)) {
       return cannot_capture("cannot find the migration's ID in this statement: " + excerpt_of(entry) +
                             "\nCheck the column that history names under [capture] in syzygy.toml");
@@ -123,7 +123,7 @@ class TranscriptCutter {
     record.table = tool_.history;
     record.id = meaning.adds.front();
     if (!ids_.insert(record.id).second) {
-      return cannot_capture("the tool recorded migration " + legible(record.id) +
+      return cannot_capture("the tool recorded migration " + escape_controls(record.id) +
                             " twice, as for several schemas. Make run under [capture] migrate only one");
     }
     recording_.migrations.push_back(std::exchange(current_, {}));

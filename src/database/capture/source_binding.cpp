@@ -93,7 +93,7 @@ class SourceComparer {
   // It names the captured version, so that it lapses if the migration is captured again.
   static std::string acceptance(const std::string& id, const std::vector<SourceHash>& captured,
                                 const std::string& hash) {
-    std::string line = shown(id) + ":";
+    std::string line = sanitize_line(id) + ":";
     for (const SourceHash& source : captured) line += " " + source.hash;
     return line + " -> " + hash;
   }
@@ -147,8 +147,8 @@ std::vector<ChangedSource> changed_sources(const migration::Listing& listing, co
 }
 
 std::string message_of(const ChangedSource& change, Merged merged) {
-  const std::string source = shown(change.source);
-  std::string text = shown(change.file) + ": " + source +
+  const std::string source = sanitize_line(change.source);
+  std::string text = sanitize_line(change.file) + ": " + source +
                      (change.removed ? " was not found, but its captured SQL would still run."
                                      : " has changed since it was captured, and this file has the old SQL.");
   if (merged != Merged::kYes) {
@@ -160,11 +160,11 @@ std::string message_of(const ChangedSource& change, Merged merged) {
     text += " a database may have applied it. Restore " + source +
             ", and make the change in a new migration; the old SQL will still run where it is pending. To prevent "
             "that, make the code do nothing, and run: syzygy withdraw " +
-            shown(change.number) + " --reason \"...\"";
+            sanitize_line(change.number) + " --reason \"...\"";
   }
   text += change.removed ? "\nIf the code has moved, set sources under [capture]. If the SQL should stay without it"
                          : "\nIf the code does the same as before, as after reformatting";
-  return text + ", run: syzygy capture --accept " + shown(change.number);
+  return text + ", run: syzygy capture --accept " + sanitize_line(change.number);
 }
 
 std::string with_acceptances(std::string_view accepted, std::span<const ChangedSource> changes) {

@@ -157,7 +157,7 @@ std::vector<SourceFile> read_source_files(const Tool& tool) {
   files.reserve(texts.size());
   for (auto& [path, text] : texts) {
     const fs::path from_root = (tool.sources / path.lexically_relative(top)).lexically_normal();
-    files.push_back({path.filename().string(), std::move(text), shown(from_root.string())});
+    files.push_back({path.filename().string(), std::move(text), sanitize_line(from_root.string())});
   }
   return files;
 }

@@ -37,7 +37,7 @@ std::string last_lines(std::string_view output) {
     output.remove_prefix(output.size() - kToolOutputShownMax);
     output.remove_prefix(output.find('\n') + 1);
   }
-  return shown_lines(output.substr(0, output.find_last_not_of(" \r\n") + 1));
+  return sanitize_text(output.substr(0, output.find_last_not_of(" \r\n") + 1));
 }
 
 }  // namespace

@@ -130,7 +130,7 @@ Result<ToolRunResult> Workbench::run(const std::string& command, RowCountFilter 
   if (!ended) return std::unexpected(ended.error());
   if (ended->code != 0 && deadline.over()) {
     return failure(ErrorCode::kDeadlineExceeded, "TOOL_TIMED_OUT",
-                   "`" + shown(command) + "` did not end within --timeout. Its last output:\n" + ended->output);
+                   "`" + sanitize_line(command) + "` did not end within --timeout. Its last output:\n" + ended->output);
   }
   result.exit = std::move(*ended);
   for (Sent& statement : result.transcript.statements) render_parameters(statement);
@@ -184,9 +184,10 @@ Result<std::vector<migration::ToolRecord>> Workbench::history_rows() {
   const auto rows = SYZYGY_TRY(query(select + " from " + to_string(table)));
   std::vector<migration::ToolRecord> records;
   for (const db::Row& row : rows) {
-    migration::ToolRecord& record = records.emplace_back(migration::ToolRecord{table, shown(row[0])});
+    migration::ToolRecord& record = records.emplace_back(migration::ToolRecord{table, sanitize_line(row[0])});
     for (std::size_t i = 1; i < row.size(); ++i) {
-      if (!row[i].empty()) record.columns.emplace_back(columns[i][0], shown(row[i].substr(1)));  // otherwise NULL
+      if (!row[i].empty())
+        record.columns.emplace_back(columns[i][0], sanitize_line(row[i].substr(1)));  // otherwise NULL
     }
   }
   return records;

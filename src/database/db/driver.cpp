@@ -29,7 +29,7 @@ std::string place_of(const std::vector<std::string>& traits) {
 std::string session_name(const RoundId& round, Token token) {
   constexpr std::size_t kNameBytesMax = 63;  // PostgreSQL cuts longer ones, silently
   const std::string tail = ":" + std::to_string(token.value);
-  return ("syzygy:" + printable(round.value, 64)).substr(0, kNameBytesMax - tail.size()) + tail;
+  return ("syzygy:" + ascii_excerpt(round.value, 64)).substr(0, kNameBytesMax - tail.size()) + tail;
 }
 
 Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {

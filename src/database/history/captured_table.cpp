@@ -84,7 +84,7 @@ class ListedRows {
 
 std::unexpected<Error> unknown_version(const CapturedTable& table, const std::string& id, const std::string& advice) {
   return failure(ErrorCode::kFailedPrecondition, "FOREIGN_UNKNOWN_VERSION",
-                 to_string(table.table) + " records " + legible(id) +
+                 to_string(table.table) + " records " + escape_controls(id) +
                      " as applied, but no file of the migrations directory does. " + advice);
 }
 

@@ -96,10 +96,10 @@ migration::Finding finding_of(const DownProblem& problem) {
   finding.id = problem.down.step.id;
   finding.file = problem.down.file;
   finding.place = statement.place;
-  finding.line = shown(statement.text.substr(0, std::min(statement.text.find('\n'), kSourceBytesMax)));
+  finding.line = sanitize_line(statement.text.substr(0, std::min(statement.text.find('\n'), kSourceBytesMax)));
   finding.line_column = statement.place.column;
   finding.length = finding.line.size();
-  finding.message = shown(fmt::format("{}: {}", summary, detail_of(problem)));
+  finding.message = sanitize_line(fmt::format("{}: {}", summary, detail_of(problem)));
   finding.safe = rule->safe;
   // Without definitions and the server's message, so that it survives a new server version.
   std::string identity = fmt::format("{}\n{}", rule->id, finding.id.value);

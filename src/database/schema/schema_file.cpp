@@ -16,8 +16,8 @@ namespace syzygy::schema {
 namespace {
 
 std::unexpected<Error> invalid_file(const std::string& path, const std::string& problem) {
-  return failure(ErrorCode::kInvalidArgument, "SCHEMA_FILE_INVALID", "the schema file " + shown(path) + " " + problem,
-                 {{"file", path}});
+  return failure(ErrorCode::kInvalidArgument, "SCHEMA_FILE_INVALID",
+                 "the schema file " + sanitize_line(path) + " " + problem, {{"file", path}});
 }
 
 }  // namespace

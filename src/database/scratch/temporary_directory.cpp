@@ -57,7 +57,7 @@ Result<std::unique_ptr<TemporaryDirectory>> TemporaryDirectory::create(const std
   }
   const std::string cause = std::strerror(errno);
   return failure(ErrorCode::kUnavailable, "SCRATCH_FAILED",
-                 "could not create a temporary directory in " + shown(parent.string()) + ": " + cause +
+                 "could not create a temporary directory in " + sanitize_line(parent.string()) + ": " + cause +
                      ". Set TMPDIR to a writable directory");
 }
 

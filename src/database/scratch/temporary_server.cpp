@@ -65,7 +65,7 @@ bool can_hold_socket(const std::string& parent) {
 std::string end_of_log(const std::filesystem::path& log) {
   std::ifstream file(log);
   const std::string text(std::istreambuf_iterator<char>(file), {});
-  std::string line = shown(db::one_line(text.substr(text.size() - std::min(text.size(), kLogBytesMax))));
+  std::string line = sanitize_line(db::one_line(text.substr(text.size() - std::min(text.size(), kLogBytesMax))));
   if (line.ends_with('.')) line.pop_back();
   return line;
 }
@@ -120,7 +120,7 @@ Result<void> TemporaryServer::run(const std::vector<std::string>& command, bool 
   if (output < 0) return cannot_start(std::strerror(errno));
   const auto pid = ServerProcess::start(command, output, account_);
   ::close(output);
-  const std::string program = shown(command.front()) + (account_ ? ", run as the user nobody," : "");
+  const std::string program = sanitize_line(command.front()) + (account_ ? ", run as the user nobody," : "");
   if (!pid) return cannot_start(program + " failed: " + pid.error().message());
   process_.emplace(*pid);
   for (const db::Deadline deadline(kStartMax); !deadline.over();) {

@@ -89,7 +89,7 @@ std::string message_of(const Regression& regression, const migration::Rule& rule
   const char* effect = &rule == &kResultType  ? "changes the result of"
                        : &rule == &kLostIndex ? "removes the index of"
                                               : "breaks";
-  return shown(
+  return sanitize_line(
       fmt::format("{} {}{}: {}; query: {}", effect, query_named(*regression.statement, workload_path),
                   &rule == &kMustBeGone ? ", which must be gone by then" : "", regression.problem.detail,
                   abbreviated(regression.respelled.empty() ? regression.statement->text : regression.respelled)));
@@ -181,23 +181,23 @@ std::vector<std::string> assumptions_of(const Verification& verification, const 
         fmt::format("no query was lost when pg_stat_statements evicted entries ({} times)", workload.evictions));
   }
   if (!verification.migrated_as.empty()) {
-    assumed.push_back("the migrations run as role " + shown(verification.migrated_as) +
+    assumed.push_back("the migrations run as role " + sanitize_line(verification.migrated_as) +
                       ", which owns Syzygy's history");
   }
   if (!steps.not_in_directory.empty()) {
     assumed.push_back(fmt::format(
         "the applied migrations that are not in the directory do not matter ({}, the first is {}; check with --schema)",
-        steps.not_in_directory.size(), shown(steps.not_in_directory.front().value)));
+        steps.not_in_directory.size(), sanitize_line(steps.not_in_directory.front().value)));
   }
   for (const migration::PlannedStep& step : steps.pending) {
     if (step.step.stage != Stage::kUnknown) continue;
-    assumed.push_back(shown(step.file) +
+    assumed.push_back(sanitize_line(step.file) +
                       " runs before the deployment, because it has no stage (set one with -- syzygy:stage)");
   }
   for (const scratch::Skipped& skipped : verification.skipped) {
     if (is_finding(skipped, steps)) continue;
     const std::string where = migration::at(skipped.step->file, skipped.step->statements[skipped.index].place);
-    assumed.push_back("no query depends on " + shown(where) + ", which was skipped because " + skipped.why);
+    assumed.push_back("no query depends on " + sanitize_line(where) + ", which was skipped because " + skipped.why);
   }
   if (verification.without_privileges > 0) {
     assumed.push_back(fmt::format(
@@ -224,7 +224,7 @@ std::string reset_commands(const workload::Workload& workload, const workload::W
   for (const workload::EntryId& entry : statement.entries) {
     append_item(commands, " ", workload::reset_command(workload.extension_schema, entry));
   }
-  return shown(commands);
+  return sanitize_line(commands);
 }
 
 std::string abbreviated(const std::string& statement) {

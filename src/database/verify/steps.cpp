@@ -43,7 +43,7 @@ Result<std::vector<std::string>> ids_up_to(const std::vector<migration::Migratio
   if (found == nullptr) {
     if (last == "zero") return ids;
     return failure(ErrorCode::kInvalidArgument, "STEP_UNKNOWN",
-                   "--from " + printable(last) +
+                   "--from " + ascii_excerpt(last) +
                        " is not a migration in the directory; pass the id of the last applied one, or zero if none is");
   }
   for (const migration::Migration& migration : directory) {

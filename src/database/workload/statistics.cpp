@@ -96,7 +96,7 @@ std::string preload_fix(const ServerSetup& setup) {
 std::string setup_problems(const ServerSetup& setup) {
   std::string lines;
   const auto add = [&](const std::string& problem, const std::string& fix) {
-    lines += "\n" + legible(problem + ". As a superuser, " + fix);
+    lines += "\n" + escape_controls(problem + ". As a superuser, " + fix);
   };
   const std::string here = "run this on the primary, in database " + setup.database + ": ";
   if (setup.track.empty()) add("The library is not loaded", preload_fix(setup));
@@ -205,7 +205,7 @@ Result<StatisticsReading> ServerStatistics::read() {
   reading.evictions = counter_of(info[1]);
   reading.follows = info[2] == "t";
   last_read_ = info[3];
-  for (const db::Row& row : (*results)[3]) reading.standbys.push_back(legible(row[0]));
+  for (const db::Row& row : (*results)[3]) reading.standbys.push_back(escape_controls(row[0]));
   return reading;
 }
 

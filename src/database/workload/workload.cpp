@@ -22,7 +22,7 @@ namespace {
 constexpr std::string_view kFormatKey = "syzygy_workload";
 
 std::unexpected<Error> invalid_workload(std::string_view name, const std::string& problem) {
-  const std::string file = legible(name.substr(0, 200));
+  const std::string file = escape_controls(name.substr(0, 200));
   return failure(ErrorCode::kInvalidArgument, "WORKLOAD_INVALID", "the workload " + file + " " + problem,
                  {{"file", file}});
 }

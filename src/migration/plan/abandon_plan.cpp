@@ -20,7 +20,7 @@ std::unexpected<Error> cannot_abandon(const Migration& migration, const StepId& 
   const std::string& path = original_of(migration).up.path;
   return planning::refuse("CANNOT_ABANDON",
                           "migration " + migration.id.value + " cannot be abandoned: step " + step.value + " " +
-                              shown(obstacle) +
+                              sanitize_line(obstacle) +
                               ". Nothing was changed. Apply the remaining steps, and undo the change in a new "
                               "migration. To correct a step that has not begun, edit " +
                               path + " and run syzygy split again.\nOr undo the applied steps by hand, and then run: " +
@@ -133,7 +133,7 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   const Migration* migration = find_migration(migrations, migration_id(abandonment.id));
   if (migration == nullptr) {
     return planning::refuse("STEP_UNKNOWN",
-                            "the directory has no migration " + printable(abandonment.id.value) +
+                            "the directory has no migration " + ascii_excerpt(abandonment.id.value) +
                                 ". Check the ID, and run this command in a checkout that has the migration",
                             {{"id", abandonment.id.value}});
   }

@@ -150,7 +150,7 @@ class BackfillDependents::Conflicts {
     const bool competes = object.kind == ObjectKind::kFunction
                               ? ours_.routines.contains(object.name)
                               : !action.if_exists && ours_.relations.contains(object.name);
-    if (competes) return "it creates another " + legible(describe(object));
+    if (competes) return "it creates another " + escape_controls(describe(object));
     if (begins_with(dialect_, statement, {"CREATE", "CAST"}) ||
         begins_with(dialect_, statement, {"CREATE", "OPERATOR"})) {
       return "it creates a cast or operator";
@@ -187,7 +187,7 @@ class BackfillDependents::Conflicts {
     const auto shared = std::ranges::find_if(theirs.objects, [&](const std::string& name) {
       return ours_.objects.contains(name) || ours_.relations.contains(name);
     });
-    return shared == theirs.objects.end() ? "" : "it changes " + legible(*shared);
+    return shared == theirs.objects.end() ? "" : "it changes " + escape_controls(*shared);
   }
 
   [[nodiscard]] std::string by_unknown_effect(const Action& action) const {
@@ -214,7 +214,7 @@ class BackfillDependents::Conflicts {
       // A row that is gone needs no change, unless that change has effects elsewhere.
       if (is_target && ours_.changed.size() == 1) how.deletes = false;
       const bool may_set_key = is_target && how.updates && backfill_.key.empty();
-      if (may_set_key || is_visible(table, how, theirs, ours_)) return "it changes rows of " + legible(table);
+      if (may_set_key || is_visible(table, how, theirs, ours_)) return "it changes rows of " + escape_controls(table);
     }
     for (const auto& [table, how] : ours_.changed) {
       if (is_visible(table, how, ours_, theirs)) return uses_text(table);
@@ -241,14 +241,14 @@ class BackfillDependents::Conflicts {
   }
 
   [[nodiscard]] std::string by_object_change(const ObjectName& object) const {
-    return uses(object) ? "it drops or changes " + legible(describe(object)) : "";
+    return uses(object) ? "it drops or changes " + escape_controls(describe(object)) : "";
   }
 
   [[nodiscard]] std::string by_column_change(const Action& action) const {
     const bool may_be_key = backfill_.key.empty() && action.object.name == backfill_.table;
     const bool used =
         uses(action.object) && (assume_worst_ || ours_.all_columns || ours_.columns.contains(action.part));
-    return used || may_be_key ? "it drops or changes column " + legible(action.part) : "";
+    return used || may_be_key ? "it drops or changes column " + escape_controls(action.part) : "";
   }
 
   // Without columns, or with an expression among them, the constraint may concern any column.
@@ -261,9 +261,9 @@ class BackfillDependents::Conflicts {
     return affected ? constraint_text(table) : "";
   }
 
-  static std::string uses_text(const std::string& table) { return "it uses table " + legible(table); }
+  static std::string uses_text(const std::string& table) { return "it uses table " + escape_controls(table); }
   static std::string constraint_text(const ObjectName& table) {
-    return "it adds or validates a constraint on " + legible(table.name);
+    return "it adds or validates a constraint on " + escape_controls(table.name);
   }
 
   const Entry& backfill_;

@@ -32,7 +32,7 @@ Result<void> check_characters(const PlanRequest& request, const Script& script, 
             hidden->instead +
             ". If it is intentional, add above the statement: -- syzygy:ignore hidden-character because ...\nThe "
             "statement: " +
-            legible(statement.text.substr(0, kShownBytesMax)),
+            escape_controls(statement.text.substr(0, kShownBytesMax)),
         {{"file", script.path}, {"line", std::to_string(place.line)}});
   }
   return {};
@@ -60,7 +60,7 @@ Result<void> check_syntax(const PlanRequest& request, const Script& script, cons
                   at(script.path, place) + ": invalid SQL: this statement " + describe_detail(action) +
                       ". If the server does accept it, add above the statement: -- syzygy:ignore not-understood "
                       "because ...\nThe statement: " +
-                      legible(read.statements[i].text.substr(0, kShownBytesMax)),
+                      escape_controls(read.statements[i].text.substr(0, kShownBytesMax)),
                   {{"file", script.path}, {"line", std::to_string(place.line)}});
   }
   return {};
@@ -143,7 +143,7 @@ std::unexpected<Error> unknown_step(const std::vector<Migration>& migrations, st
                           : "contains " + migrations.front().id.value + " to " + migrations.back().id.value;
   return failure(
       ErrorCode::kInvalidArgument, "STEP_UNKNOWN",
-      std::string(flag) + " " + printable(id.value) + " is not a migration in the directory, which " + known +
+      std::string(flag) + " " + ascii_excerpt(id.value) + " is not a migration in the directory, which " + known +
           (flag == "--revert-to" ? "; use one of these, or zero to revert everything" : "; use one of these"),
       {{"id", id.value}});
 }

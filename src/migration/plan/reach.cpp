@@ -119,7 +119,8 @@ class ReachFinder {
 
   void follow_routine(const std::string& name, const Definition& routine) {
     if (routine.from_extension && !routine.returns_trigger) return;  // it does not know the application's tables
-    if (routine.language != "sql" && routine.language != "plpgsql") return note_unknown("function " + legible(name));
+    if (routine.language != "sql" && routine.language != "plpgsql")
+      return note_unknown("function " + escape_controls(name));
     add_objects(routine.body);
     read_code(routine.text + ";" + routine.body + "\n;", routine, true);
   }
@@ -171,7 +172,7 @@ class ReachFinder {
         }
         return;
       case Definition::Kind::kRule:
-        if (stores || how.deletes) note_unknown("rule " + legible(part.name));
+        if (stores || how.deletes) note_unknown("rule " + escape_controls(part.name));
         return;
       case Definition::Kind::kView:
         if (stores || how.deletes) follow_to_base_tables(part, how);
@@ -201,7 +202,7 @@ class ReachFinder {
     reach_.routines.insert(trigger.function);
     const auto is_routine = [](const Definition& one) { return one.kind == Definition::Kind::kRoutine; };
     if (std::ranges::any_of(lookup(graph_.definitions, trigger.function), is_routine)) return;
-    note_unknown("trigger " + legible(trigger.name));
+    note_unknown("trigger " + escape_controls(trigger.name));
   }
 
   // Without an action, the key only searches the child for rows that forbid the change.

@@ -71,7 +71,7 @@ Result<MigrationPlan> plan_only_down(std::vector<Migration> migrations, const st
 
 std::unexpected<Error> file_is_gone(const AppliedStep& step, const std::optional<AppliedFile>& then,
                                     const Migration* instead) {
-  const std::string name = step.id.value + (then && !then->name.empty() ? "_" + legible(then->name) : "");
+  const std::string name = step.id.value + (then && !then->name.empty() ? "_" + escape_controls(then->name) : "");
   return failure(
       ErrorCode::kFailedPrecondition, "REVERT_NOT_IN_DIRECTORY",
       "migration " + step.id.value + " must be reverted, but " +
@@ -138,7 +138,7 @@ Result<Step> step_to_mark(const std::vector<Migration>& migrations, std::vector<
   const Migration* migration = find_migration(migrations, id);
   if (migration == nullptr) {
     return failure(ErrorCode::kInvalidArgument, "STEP_UNKNOWN",
-                   "the directory has no migration " + printable(id.value) +
+                   "the directory has no migration " + ascii_excerpt(id.value) +
                        ". To see the IDs, run: " + suggest(suggested::kList, request.command_flags));
   }
   if (std::ranges::any_of(applied, has_id(migration->id))) {

@@ -31,7 +31,7 @@ std::string missing_flags(const suggested::Command& command, const CommandFlags&
 }
 
 std::string shell_argument(const std::string& argument) {
-  return argument == "..." ? "\"...\"" : for_shell(legible(argument));
+  return argument == "..." ? "\"...\"" : for_shell(escape_controls(argument));
 }
 
 }  // namespace syzygy::migration

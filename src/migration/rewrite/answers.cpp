@@ -93,7 +93,7 @@ std::size_t line_number(std::string_view text) {
 Result<void> read_answers(const std::vector<std::string>& values, SplitOptions& options) {
   for (const std::string& value : values) {
     const auto wrong = [&](const std::string& why) {
-      return failure(ErrorCode::kInvalidArgument, "SPLIT_REFUSED", "--stage " + printable(value) + " " + why);
+      return failure(ErrorCode::kInvalidArgument, "SPLIT_REFUSED", "--stage " + ascii_excerpt(value) + " " + why);
     };
     const std::size_t equals = value.find('=');
     const bool has_line = equals != std::string::npos;

@@ -133,7 +133,7 @@ std::string guarded_block(std::string_view guard, std::string_view statements) {
 
 std::string as_comment(std::string_view text) {
   std::string comment;
-  for (const Line& line : lines_of(text)) comment += "-- " + shown(line.text) + "\n";
+  for (const Line& line : lines_of(text)) comment += "-- " + sanitize_line(line.text) + "\n";
   return comment;
 }
 

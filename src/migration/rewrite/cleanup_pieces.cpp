@@ -85,7 +85,7 @@ std::string new_enum_value_in(const std::string& statement, std::span<const Anal
 
 }  // namespace
 
-Rewriter::Treated Rewriter::change_rows(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::change_rows(const Action& action, const ClassifiedAction& classified) {
   const Verdict verdict = classified.classification.verdict;
   if (verdict == Verdict::kPreDeploy) return std::nullopt;
   const bool is_alone = analysis_->actions.size() == 1 && !analysis_->is_block;
@@ -119,8 +119,8 @@ std::unexpected<Error> Rewriter::ask_about_cleanup(const Action& action, const s
                             describe(action.object), obstacle));
 }
 
-Rewriter::Treated Rewriter::clean_early(const Action& action, const std::optional<Piece>& batches, bool only_nulls,
-                                        bool repeats) {
+Rewriter::Replacement Rewriter::clean_early(const Action& action, const std::optional<Piece>& batches, bool only_nulls,
+                                            bool repeats) {
   const std::string value = new_enum_value_in(statement_, migration_);
   if (!options_.unclear && (!only_nulls || !value.empty())) {
     return refuse(

@@ -100,8 +100,8 @@ std::optional<Rewriter::Fill> Rewriter::fill_of(const Added& added) const {
 }
 
 // `action` assigns only that column. Nullopt if its fill needs the author's decision.
-Rewriter::Treated Rewriter::fill_column(const Action& action, const UpdateText& update,
-                                        const UpdateText::Assignment& assignment) {
+Rewriter::Replacement Rewriter::fill_column(const Action& action, const UpdateText& update,
+                                            const UpdateText::Assignment& assignment) {
   const std::string key = apart_key(action.object, assignment.column);
   const Added* added = added_column(action.object, assignment.column);
   const std::optional<Fill> fill = added != nullptr ? fill_of(*added) : std::nullopt;
@@ -127,10 +127,10 @@ Rewriter::Treated Rewriter::fill_column(const Action& action, const UpdateText& 
 }
 
 // `is_whole`: the fill is the author's statement as it is written.
-Rewriter::Treated Rewriter::derive_fill(const Action& action, const Fill& fill, const Conversion& conversion,
-                                        bool is_whole) {
+Rewriter::Replacement Rewriter::derive_fill(const Action& action, const Fill& fill, const Conversion& conversion,
+                                            bool is_whole) {
   if (!can_derive(action, fill, conversion)) return std::nullopt;
-  Treated derived = derive_column(action, fill.value, conversion);
+  Replacement derived = derive_column(action, fill.value, conversion);
   if (!derived) {
     const bool asks_for_flag = derived.error().metadata.contains("flag");
     const bool uses_stage = is_whole ? options_.unclear == Stage::kPostDeploy : options_.unclear || !asks_for_flag;

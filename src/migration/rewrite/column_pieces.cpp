@@ -87,7 +87,7 @@ bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step,
 }
 
 // A column that is NULL in every row. Only a CHECK or a unique constraint causes a scan.
-Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
+Rewriter::Replacement Rewriter::add_empty_column(const Action& action) {
   const auto scans = [](const Action& part) { return constraint_kind(part) != ConstraintKind::kForeignKey; };
   const auto its_own = [](const Action& part) {
     return part.get<op::Constraint>().null_passes && columns_of(part).size() == 1;
@@ -105,7 +105,7 @@ Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
   return pieces;
 }
 
-Rewriter::Treated Rewriter::add_column(const Action& action) {
+Rewriter::Replacement Rewriter::add_column(const Action& action) {
   const auto& column = action.get<op::AddColumn>();
   if (column.generated || column.identity || column.serial) return std::nullopt;
   if (action.if_exists && schema_.column(action.object, action.part) != nullptr) return std::nullopt;
@@ -135,7 +135,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
     }
     if (!is_expression(*given)) {
       return refuse("SPLIT_REFUSED",
-                    "the default \"" + printable(*given) + "\" for " + described(action) + kQuoteStrings);
+                    "the default \"" + ascii_excerpt(*given) + "\" for " + described(action) + kQuoteStrings);
     }
     expression = *given;
     const auto probe = analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + expression)
@@ -186,8 +186,8 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
   return pieces;
 }
 
-Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, const std::string& expression,
-                                                         bool bridging) {
+Rewriter::Replacement Rewriter::add_column_filled_row_by_row(const Action& action, const std::string& expression,
+                                                             bool bridging) {
   if (constraint_kind(action) == ConstraintKind::kPrimaryKey) {
     return refuse("SPLIT_REFUSED",
                   "adds " + described(action) +
@@ -235,7 +235,7 @@ Piece Rewriter::drop_prelude(const Action& action, std::string statement) const 
 }
 
 // An INSERT may omit the column as far as the table is concerned, but a partition can have a NOT NULL of its own.
-Rewriter::Treated Rewriter::drop_from_partitions(const Action& action) {
+Rewriter::Replacement Rewriter::drop_from_partitions(const Action& action) {
   const KnownColumn* column = schema_.column(action.object, action.part);
   if (column == nullptr || column->has_default || column->not_null) return std::nullopt;
   Pieces pieces;
@@ -252,7 +252,7 @@ Rewriter::Treated Rewriter::drop_from_partitions(const Action& action) {
   return pieces;
 }
 
-Rewriter::Treated Rewriter::drop_column(const Action& action) {
+Rewriter::Replacement Rewriter::drop_column(const Action& action) {
   const KnownTable* table = schema_.table(action.object);
   const KnownColumn* column = schema_.column(action.object, action.part);
   if (schema_.is_omittable(action.object, action.part).value_or(false)) return drop_from_partitions(action);
@@ -276,7 +276,7 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
   if (const auto given = given_default(action)) {
     if (!is_expression(*given)) {
       return refuse("SPLIT_REFUSED",
-                    "the default \"" + printable(*given) + "\" for " + described(action) + kQuoteStrings);
+                    "the default \"" + ascii_excerpt(*given) + "\" for " + described(action) + kQuoteStrings);
     }
     pieces.push_back(drop_prelude(action, alter_column(action) + " SET DEFAULT " + *given));
     if (column != nullptr) pieces.back().down = alter_column(action) + " DROP DEFAULT";
@@ -298,7 +298,7 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
 }
 
 // The object existed only for this migration, so no code uses it.
-Rewriter::Treated Rewriter::drop_made_apart(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::drop_made_apart(const Action& action, const ClassifiedAction& classified) {
   if (action.is<op::Drop>()) return drop_index(action, classified);
   auto drop = as_written(Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();
@@ -306,7 +306,7 @@ Rewriter::Treated Rewriter::drop_made_apart(const Action& action, const Classifi
   return Pieces{std::move(*drop)};
 }
 
-Rewriter::Treated Rewriter::drop_default(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::drop_default(const Action& action, const ClassifiedAction& classified) {
   const Added* added = added_column(action.object, action.part);
   if (added == nullptr) return std::nullopt;
   // The rows that old code inserts need the default: one that split gave the column, or the one that existing rows got.
@@ -324,7 +324,7 @@ Rewriter::Treated Rewriter::drop_default(const Action& action, const ClassifiedA
   return Pieces{std::move(*drop)};
 }
 
-Rewriter::Treated Rewriter::set_not_null(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::set_not_null(const Action& action, const ClassifiedAction& classified) {
   if (classified.classification.verdict == Verdict::kNeutral) {  // it is already NOT NULL for old code
     const KnownColumn* column = schema_.column(action.object, action.part);
     if (column != nullptr && column->not_null) return std::nullopt;

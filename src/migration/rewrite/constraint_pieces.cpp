@@ -65,7 +65,7 @@ bool Rewriter::may_replace_key_late(const Action& key, const std::string& name) 
          std::ranges::any_of(migration_, retypes);
 }
 
-Rewriter::Treated Rewriter::add_constraint(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::add_constraint(const Action& action, const ClassifiedAction& classified) {
   const auto& constraint = action.get<op::AddConstraint>();
   if (!constraint.using_index.empty()) return std::nullopt;
   if (constraint_kind(action) == ConstraintKind::kUnique) return add_unique(action, classified);
@@ -123,12 +123,12 @@ Stage Rewriter::stage_of_late_statement(const Analysis& analysis, const Classifi
   return is_free ? stage_of_unique(classified.actions.front()) : Stage::kPostDeploy;
 }
 
-Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::add_unique(const Action& action, const ClassifiedAction& classified) {
   return add_key(action, stage_of_unique(classified));
 }
 
 // USING INDEX scans the table unless the columns are NOT NULL by then.
-Rewriter::Treated Rewriter::add_primary_key(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::add_primary_key(const Action& action, const ClassifiedAction& classified) {
   const auto is_not_null = [&](const Schema& schema, const std::string& name) {
     const KnownColumn* column = schema.column(action.object, name);
     return column != nullptr && column->not_null;
@@ -165,7 +165,7 @@ Rewriter::Treated Rewriter::add_primary_key(const Action& action, const Classifi
 }
 
 // A concurrent index, and the constraint that takes it.
-Rewriter::Treated Rewriter::add_key(const Action& action, Stage stage) {
+Rewriter::Replacement Rewriter::add_key(const Action& action, Stage stage) {
   if (is_partitioned(action.object)) {
     notes_.push_back(place_ +
                      ": an index on a partitioned table cannot be built CONCURRENTLY, so the constraint is unchanged "
@@ -206,7 +206,7 @@ std::unexpected<Error> Rewriter::refuse_recreated(const Action& index) const {
                                      "CONCURRENTLY before the deployment and the old one dropped afterwards");
 }
 
-Rewriter::Treated Rewriter::create_index(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::create_index(const Action& action, const ClassifiedAction& classified) {
   if (action.concurrently) return std::nullopt;
   if (classified.recreated) return refuse_recreated(action);
   if (is_partitioned(action.on)) {
@@ -227,7 +227,7 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const ClassifiedA
   return pieces;
 }
 
-Rewriter::Treated Rewriter::drop_index(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::drop_index(const Action& action, const ClassifiedAction& classified) {
   if (action.concurrently || action.cascade) return std::nullopt;
   if (classified.recreated) return refuse_recreated(action);
   if (const KnownIndex* index = schema_.index(action.object); index != nullptr && is_partitioned(index->table)) {

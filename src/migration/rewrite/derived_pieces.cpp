@@ -134,8 +134,8 @@ bool Rewriter::is_dropped_later(const ObjectName& table, const std::string& colu
          });
 }
 
-Rewriter::Treated Rewriter::derive_column(const Action& action, const std::string& value,
-                                          const Conversion& conversion) {
+Rewriter::Replacement Rewriter::derive_column(const Action& action, const std::string& value,
+                                              const Conversion& conversion) {
   const std::string& name = columns_of(action).front();
   const Added& added = *added_column(action.object, name);
   const std::string helper = made_name({name, "syzygy_state"});

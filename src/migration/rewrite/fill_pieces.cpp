@@ -38,7 +38,7 @@ std::optional<std::string> only_where_null(const std::string& statement, const s
 }  // namespace
 
 // Each assignment is a fill of its own. Those that no trigger or default can keep current remain one statement.
-Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::fill(const Action& action, const ClassifiedAction& classified) {
   if (columns_of(action).empty()) return std::nullopt;
   const std::optional<UpdateText> update = separable_update(current_statement());
   if (!update) return fill_once(action, classified, statement_);
@@ -84,8 +84,8 @@ bool Rewriter::may_fill_alone(const Action& action, const ClassifiedAction& clas
 }
 
 // `sql` is the current statement, or what remains of it. It is the first piece, whose text is empty if it is unchanged.
-Rewriter::Treated Rewriter::fill_once(const Action& action, const ClassifiedAction& classified,
-                                      const std::string& sql) {
+Rewriter::Replacement Rewriter::fill_once(const Action& action, const ClassifiedAction& classified,
+                                          const std::string& sql) {
   const auto& update = action.get<op::Update>();
   // Even in a file that needs nothing else, old code goes on writing the inputs of a new column.
   const bool needs_upkeep = is_pre(classified) && fills_from_existing_data(action, schema_);
@@ -169,8 +169,8 @@ Piece Rewriter::second_pass(const Action& action, const std::string& sql) const 
 
 // Only the author knows which rows the UPDATE is for. `repeatable` is its form for the rows that are still unfilled, if
 // those can be told from the ones that new code has written.
-Rewriter::Treated Rewriter::fill_as_staged(const Action& action, const std::string& sql,
-                                           const std::optional<std::string>& repeatable, bool constant) {
+Rewriter::Replacement Rewriter::fill_as_staged(const Action& action, const std::string& sql,
+                                               const std::optional<std::string>& repeatable, bool constant) {
   const std::string fills = "fills column " + columns_of(action).front() + " of " + describe(action.object);
   // A NULL that new code inserts must stay, unless the column cannot hold one in the end.
   const bool required = std::ranges::all_of(
@@ -217,7 +217,7 @@ Rewriter::Treated Rewriter::fill_as_staged(const Action& action, const std::stri
 }
 
 // The original statement gives the new default to none of the rows that old code inserts.
-Rewriter::Treated Rewriter::set_default(const Action& action) {
+Rewriter::Replacement Rewriter::set_default(const Action& action) {
   if (!staged_ || !begins_with("ALTER")) return std::nullopt;
   const Added* added = added_column(action.object, action.part);
   const auto filled = filled_.find(apart_key(action.object, action.part));

@@ -295,7 +295,7 @@ Result<Piece> Rewriter::as_it_is(const Classification& classification, const std
   return kept;
 }
 
-Rewriter::Treated Rewriter::treat(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::treat(const Action& action, const ClassifiedAction& classified) {
   const bool drops = action.is<op::DropColumn, op::Drop>();
   if (drops && apart_.contains(apart_key(action.object, action.part))) return drop_made_apart(action, classified);
   if (classified.use != Use::kInUse) return std::nullopt;
@@ -318,7 +318,7 @@ Rewriter::Treated Rewriter::treat(const Action& action, const ClassifiedAction& 
   return action.object.kind == ObjectKind::kTable ? treat_table_change(action, classified) : std::nullopt;
 }
 
-Rewriter::Treated Rewriter::treat_table_change(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::treat_table_change(const Action& action, const ClassifiedAction& classified) {
   if (action.is<op::DropColumn>()) return drop_column(action);
   if (action.is<op::DropDefault>()) return drop_default(action, classified);
   if (action.is<op::SetNotNull>()) return set_not_null(action, classified);

@@ -148,7 +148,7 @@ class Rewriter {
     bool reads_data = false;  // see fills_from_existing_data()
     std::set<const Action*> updates;
   };
-  using Treated = Result<std::optional<Pieces>>;  // nullopt: the statement is unchanged
+  using Replacement = Result<std::optional<Pieces>>;  // nullopt: the statement is unchanged
 
   // What a converted copy takes over from its column.
   struct Followers {
@@ -173,39 +173,39 @@ class Rewriter {
   }
   static std::string apart_key(const ObjectName& object, const std::string& column);  // in apart_
 
-  Treated treat(const Action& action, const ClassifiedAction& classified);
-  Treated treat_table_change(const Action& action, const ClassifiedAction& classified);
+  Replacement treat(const Action& action, const ClassifiedAction& classified);
+  Replacement treat_table_change(const Action& action, const ClassifiedAction& classified);
   Result<Piece> as_it_is(const Classification& classification, const std::string& text);
   // column_pieces.cpp
-  Treated add_column(const Action& action);
-  Treated add_empty_column(const Action& action);
+  Replacement add_column(const Action& action);
+  Replacement add_empty_column(const Action& action);
   [[nodiscard]] bool append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const;
   [[nodiscard]] Piece drop_prelude(const Action& action, std::string statement) const;
-  Treated add_column_filled_row_by_row(const Action& action, const std::string& expression, bool bridging);
-  Treated drop_from_partitions(const Action& action);
-  Treated drop_column(const Action& action);
-  Treated drop_default(const Action& action, const ClassifiedAction& classified);
-  Treated set_not_null(const Action& action, const ClassifiedAction& classified);
-  Treated drop_made_apart(const Action& action, const ClassifiedAction& classified);
+  Replacement add_column_filled_row_by_row(const Action& action, const std::string& expression, bool bridging);
+  Replacement drop_from_partitions(const Action& action);
+  Replacement drop_column(const Action& action);
+  Replacement drop_default(const Action& action, const ClassifiedAction& classified);
+  Replacement set_not_null(const Action& action, const ClassifiedAction& classified);
+  Replacement drop_made_apart(const Action& action, const ClassifiedAction& classified);
   // constraint_pieces.cpp
-  Treated add_constraint(const Action& action, const ClassifiedAction& classified);
+  Replacement add_constraint(const Action& action, const ClassifiedAction& classified);
   [[nodiscard]] bool may_replace_key_late(const Action& key, const std::string& name) const;
   [[nodiscard]] bool append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const;
   [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
   [[nodiscard]] Stage stage_of_unique(const ClassifiedAction& classified) const;
   [[nodiscard]] Stage stage_of_late_statement(const Analysis& analysis, const ClassifiedStatement& classified) const;
-  Treated add_unique(const Action& action, const ClassifiedAction& classified);
-  Treated add_primary_key(const Action& action, const ClassifiedAction& classified);
-  Treated add_key(const Action& action, Stage stage);
-  Treated create_index(const Action& action, const ClassifiedAction& classified);
-  Treated drop_index(const Action& action, const ClassifiedAction& classified);
+  Replacement add_unique(const Action& action, const ClassifiedAction& classified);
+  Replacement add_primary_key(const Action& action, const ClassifiedAction& classified);
+  Replacement add_key(const Action& action, Stage stage);
+  Replacement create_index(const Action& action, const ClassifiedAction& classified);
+  Replacement drop_index(const Action& action, const ClassifiedAction& classified);
   // rename_pieces.cpp
-  Treated rename(const Action& action, const ClassifiedAction& classified);
-  Treated rename_table(const Action& action);
-  Treated rename_column(const Action& action);
+  Replacement rename(const Action& action, const ClassifiedAction& classified);
+  Replacement rename_table(const Action& action);
+  Replacement rename_column(const Action& action);
   // type_pieces.cpp
-  Treated change_type(const Action& action, const ClassifiedAction& classified);
-  Treated change_type_without_rewrite(const Action& action, const ClassifiedAction& classified, TypeWork work);
+  Replacement change_type(const Action& action, const ClassifiedAction& classified);
+  Replacement change_type_without_rewrite(const Action& action, const ClassifiedAction& classified, TypeWork work);
   [[nodiscard]] Result<Stage> stage_of_swap(const Action& action) const;
   [[nodiscard]] std::optional<std::string> written_check(const Action& action, const std::string& constraint) const;
   [[nodiscard]] bool is_lossless(const Action& action) const;
@@ -236,35 +236,35 @@ class Rewriter {
   void add_indexes_for_new_name(Pieces& pieces, const Action& rename, const std::vector<Dependent>& indexes);
   [[nodiscard]] std::unexpected<Error> ask_about_renamed_key(const Action& rename, bool can_copy_key) const;
   // fill_pieces.cpp
-  Treated fill(const Action& action, const ClassifiedAction& classified);
+  Replacement fill(const Action& action, const ClassifiedAction& classified);
   [[nodiscard]] bool may_fill_alone(const Action& action, const ClassifiedAction& classified) const;
-  Treated fill_once(const Action& action, const ClassifiedAction& classified, const std::string& sql);
+  Replacement fill_once(const Action& action, const ClassifiedAction& classified, const std::string& sql);
   [[nodiscard]] bool assigns_defaults(const Action& action, const std::string& sql) const;
-  Treated fill_as_staged(const Action& action, const std::string& sql, const std::optional<std::string>& repeatable,
-                         bool constant);
+  Replacement fill_as_staged(const Action& action, const std::string& sql, const std::optional<std::string>& repeatable,
+                             bool constant);
   [[nodiscard]] Pieces before_and_after(const Action& action, const std::string& sql,
                                         const std::string& repeatable) const;
   [[nodiscard]] Pieces remaining_nulls(const Action& action, const std::string& sql) const;
   [[nodiscard]] Piece second_pass(const Action& action, const std::string& sql) const;
-  Treated set_default(const Action& action);
+  Replacement set_default(const Action& action);
   [[nodiscard]] std::unexpected<Error> ask_about_two_defaults(const Action& action) const;
   // column_fills.cpp
   [[nodiscard]] std::optional<UpdateText> separable_update(std::size_t statement) const;
   [[nodiscard]] bool is_as_added(const Added& added) const;
   [[nodiscard]] std::optional<Fill> fill_of(const Added& added) const;
-  Treated fill_column(const Action& action, const UpdateText& update, const UpdateText::Assignment& assignment);
-  Treated derive_fill(const Action& action, const Fill& fill, const Conversion& conversion, bool is_whole);
+  Replacement fill_column(const Action& action, const UpdateText& update, const UpdateText::Assignment& assignment);
+  Replacement derive_fill(const Action& action, const Fill& fill, const Conversion& conversion, bool is_whole);
   std::optional<Pieces> fill_with_constant(const Action& action, const std::string& value, const std::string& sql);
   // cleanup_pieces.cpp
-  Treated change_rows(const Action& action, const ClassifiedAction& classified);
-  Treated clean_early(const Action& action, const std::optional<Piece>& batches, bool only_nulls, bool repeats);
+  Replacement change_rows(const Action& action, const ClassifiedAction& classified);
+  Replacement clean_early(const Action& action, const std::optional<Piece>& batches, bool only_nulls, bool repeats);
   [[nodiscard]] std::optional<Piece> clean_in_batches(const Action& action, const UpdateText& update) const;
   [[nodiscard]] std::unexpected<Error> ask_about_cleanup(const Action& action, const std::string& obstacle) const;
   [[nodiscard]] std::string dropped_input_of(const Action& change) const;
   // derived_pieces.cpp
   [[nodiscard]] bool is_dropped_later(const ObjectName& table, const std::string& column) const;
   [[nodiscard]] bool can_derive(const Action& action, const Fill& fill, const Conversion& conversion) const;
-  Treated derive_column(const Action& action, const std::string& value, const Conversion& conversion);
+  Replacement derive_column(const Action& action, const std::string& value, const Conversion& conversion);
   // bridge_pieces.cpp
   // Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternative`.
   Result<std::string> guard_for(const Preconditions& preconditions, const std::string& what,
@@ -286,10 +286,10 @@ class Rewriter {
                                   std::string_view purpose);
   static std::string constraint_name(const Action& action, const std::string& subject, std::string_view purpose);
   // sqlite_pieces.cpp
-  Treated treat_in_sqlite(const Action& action, const ClassifiedAction& classified);
-  Treated add_column_in_sqlite(const Action& action);
-  Treated drop_column_in_sqlite(const Action& action);
-  Treated rename_in_sqlite(const Action& action);
+  Replacement treat_in_sqlite(const Action& action, const ClassifiedAction& classified);
+  Replacement add_column_in_sqlite(const Action& action);
+  Replacement drop_column_in_sqlite(const Action& action);
+  Replacement rename_in_sqlite(const Action& action);
 
   [[nodiscard]] std::unexpected<Error> refuse(std::string reason, const std::string& why,
                                               std::map<std::string, std::string> metadata = {}) const;

@@ -163,7 +163,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
 
 }  // namespace
 
-Rewriter::Treated Rewriter::rename(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::rename(const Action& action, const ClassifiedAction& classified) {
   if (is_pre(classified)) {  // a column that this migration adds
     if (!apart_.contains(apart_key(action.object, action.part))) return std::nullopt;
     return refuse("SPLIT_REFUSED",
@@ -175,7 +175,7 @@ Rewriter::Treated Rewriter::rename(const Action& action, const ClassifiedAction&
   return action.part.empty() ? rename_table(action) : rename_column(action);
 }
 
-Rewriter::Treated Rewriter::rename_table(const Action& action) {
+Rewriter::Replacement Rewriter::rename_table(const Action& action) {
   if (!options_.bridge_renames) {
     return refuse("SPLIT_REFUSED",
                   "renames " + describe(action.object) + " to " + new_name_of(action) +
@@ -219,7 +219,7 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
   return pieces;
 }
 
-Rewriter::Treated Rewriter::rename_column(const Action& action) {
+Rewriter::Replacement Rewriter::rename_column(const Action& action) {
   const std::string renames = "renames " + described(action);
   if (!options_.bridge_renames) {
     return refuse(

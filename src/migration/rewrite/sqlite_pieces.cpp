@@ -8,7 +8,7 @@
 
 namespace syzygy::migration {
 
-Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::treat_in_sqlite(const Action& action, const ClassifiedAction& classified) {
   if (classified.use != Use::kInUse) return std::nullopt;
   if (action.is<op::DropColumn>()) return drop_column_in_sqlite(action);
   if (action.of_rebuild) return std::nullopt;
@@ -28,7 +28,7 @@ Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const Classifi
   return Pieces{std::move(same)};
 }
 
-Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
+Rewriter::Replacement Rewriter::add_column_in_sqlite(const Action& action) {
   const auto& added = action.get<op::AddColumn>();
   const std::string table = sql_name(action.object);
   const std::string column = sql_name(action.part);
@@ -51,11 +51,11 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
     return std::nullopt;
   }
   if (!is_sqlite_literal(expression)) {
-    return refuse("SPLIT_REFUSED", "adds " + described(action) + " with the default " + printable(expression) +
+    return refuse("SPLIT_REFUSED", "adds " + described(action) + " with the default " + ascii_excerpt(expression) +
                                        ", but SQLite accepts only a constant default when adding a column to a "
                                        "non-empty table. Recipe: ADD COLUMN " +
                                        column + " without a default and without NOT NULL; UPDATE " + table + " SET " +
-                                       column + " = " + printable(expression) + " WHERE " + column +
+                                       column + " = " + ascii_excerpt(expression) + " WHERE " + column +
                                        " IS NULL; and, if rows inserted by old code also need the default, rebuild the "
                                        "table with the DEFAULT in a pre_deploy migration");
   }
@@ -70,7 +70,7 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
   return Pieces{std::move(piece)};
 }
 
-Rewriter::Treated Rewriter::drop_column_in_sqlite(const Action& action) {
+Rewriter::Replacement Rewriter::drop_column_in_sqlite(const Action& action) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   if (known == nullptr || !known->not_null || known->has_default) return std::nullopt;
   return refuse("SPLIT_REFUSED",
@@ -81,7 +81,7 @@ Rewriter::Treated Rewriter::drop_column_in_sqlite(const Action& action) {
                     "with a DEFAULT; run this one after the deployment");
 }
 
-Rewriter::Treated Rewriter::rename_in_sqlite(const Action& action) {
+Rewriter::Replacement Rewriter::rename_in_sqlite(const Action& action) {
   const std::string why = ", but old code uses only the old name and new code only the new one. Recipe: ";
   if (action.part.empty()) {
     return refuse(

@@ -49,8 +49,8 @@ std::optional<std::string> Rewriter::written_check(const Action& action, const s
 }
 
 // The table is not rewritten, but may still be scanned.
-Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, const ClassifiedAction& classified,
-                                                        TypeWork work) {
+Rewriter::Replacement Rewriter::change_type_without_rewrite(const Action& action, const ClassifiedAction& classified,
+                                                            TypeWork work) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeChange change = type_change(schema_, known->type, action.get<op::AlterColumnType>().type);
   const bool has_stage = classified.classification.verdict != Verdict::kAmbiguous;
@@ -272,7 +272,7 @@ void Rewriter::note_swap(const Action& action, Stage stage) {
   }
 }
 
-Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeWork work = type_work(schema_, action, utc_);
   if (known != nullptr && !needs_copy(work, *known, action.get<op::AlterColumnType>()))

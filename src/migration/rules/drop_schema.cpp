@@ -9,7 +9,7 @@ void check_drop_schema(const Action& action, const Subject&, Report& report) {
   if (drops(action, ObjectKind::kDatabase))
     report.add("drops " + describe(action.object) + ", including all its contents");
   if (action.is<op::DropOwned>())
-    report.add("drops everything that " + shown(action.object.name) + " owns in this database");
+    report.add("drops everything that " + sanitize_line(action.object.name) + " owns in this database");
   if (drops(action, ObjectKind::kSchema)) {
     report.add("drops " + describe(action.object) + " while old code may still use its objects", {},
                When::kBeforeDeployment);

@@ -288,7 +288,7 @@ class File {
     auto ignore = read_ignore(comment);
     if (!ignore) return;
     for (const std::string& name : ignore->unknown) {
-      tell(kBadIgnore, *ignore, "ignores \"" + printable(name) + "\", which is not a known rule");
+      tell(kBadIgnore, *ignore, "ignores \"" + ascii_excerpt(name) + "\", which is not a known rule");
     }
     if (ignore->because.empty()) {
       return tell(kBadIgnore, *ignore, "this ignore has no effect without a reason; append: because REASON");
@@ -540,8 +540,8 @@ class File {
     finding.migration = position_;
     finding.file = migration_.up.path;
     finding.place = {migration_.up.first_line, 1};
-    finding.message = shown(message);
-    finding.safe = safe.empty() ? std::string(rule.safe) : shown_lines(safe);
+    finding.message = sanitize_line(message);
+    finding.safe = safe.empty() ? std::string(rule.safe) : sanitize_text(safe);
     return finding;
   }
 
@@ -653,7 +653,7 @@ void complete(std::deque<Finding>& findings, std::size_t first, const Drops& dro
     if (!finding.completion) continue;
     const std::string rest = finding.completion(LaterDrops(drops, finding.migration));
     if (rest.empty()) continue;
-    finding.message += shown(rest);
+    finding.message += sanitize_line(rest);
     finding.completion = nullptr;
   }
   findings.erase(std::remove_if(begin, findings.end(), [](const Finding& one) { return bool(one.completion); }),
@@ -678,7 +678,7 @@ std::optional<Finding> refused_file(const Error& error, const LintOptions& optio
   for (const std::string& prefix : {finding.file + ":" + line + ": ", finding.file + ": "}) {
     if (finding.message.starts_with(prefix)) finding.message.erase(0, prefix.size());
   }
-  finding.message = shown(finding.message);
+  finding.message = sanitize_line(finding.message);
   finding.safe = kUnreadable.safe;
   finding.fingerprint =
       sha256_hex(std::string(kUnreadable.id) + '\n' + released_wording(kUnreadable, error.message)).substr(0, 16);

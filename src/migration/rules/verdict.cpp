@@ -234,7 +234,7 @@ std::string consequences(const ByStage& outcomes, bool only_decisive) {
     std::size_t lines = 0;
     for (const Objection& one : objections) {
       if ((only_breaks && !breaks_release(one)) || ++lines > kLinesMax) continue;
-      text += with + shown(at(one.file, one.place) + ": " + one.problem);
+      text += with + sanitize_line(at(one.file, one.place) + ": " + one.problem);
       if (!one.question.empty()) text += ". " + one.question;
     }
     if (lines > kLinesMax) text += with + std::to_string(lines - kLinesMax) + " more";
@@ -345,14 +345,14 @@ std::string ignore_advice(const Objection& objection) {
 std::string if_not(const std::string& change) { return "If not, " + change + (change.ends_with(';') ? " " : ". "); }
 
 std::string describe(const Objection& objection) {
-  if (objection.fix.empty()) return shown(objection.problem);
+  if (objection.fix.empty()) return sanitize_line(objection.problem);
   const std::string question = objection.question.empty() ? "" : objection.question + " ";
   const std::optional<StepSource>& source = objection.source;
   const std::string& quoted = source && source->place ? source->statement : objection.statement;
-  return shown(at(objection.shown_file(), objection.shown_place()) + ": " + objection.problem + ". " + question +
-               objection.fix) +
-         (quoted.empty() ? "" : "\nThe statement: " + shown(quoted)) + objection.consequences +
-         (source ? "\nAfter you have changed " + shown(source->file) + ", run: " + source->split_command : "");
+  return sanitize_line(at(objection.shown_file(), objection.shown_place()) + ": " + objection.problem + ". " +
+                       question + objection.fix) +
+         (quoted.empty() ? "" : "\nThe statement: " + sanitize_line(quoted)) + objection.consequences +
+         (source ? "\nAfter you have changed " + sanitize_line(source->file) + ", run: " + source->split_command : "");
 }
 
 }  // namespace syzygy::migration

@@ -100,9 +100,10 @@ Result<std::string> journal_keeping(const Listing& listing, const Listing& merge
   const std::size_t at = before != nullptr ? find_entry(text, before->tag).end : text.find('[') + 1;
   if (entry.begin == std::string::npos || at == 0) {
     const std::string path = (listing.path / key).string();
-    return failure(ErrorCode::kFailedPrecondition, "MIGRATIONS_FORMAT",
-                   path + ": cannot add the entry of " + legible(tag) + " again; add it, and rerun this command",
-                   {{"journal", path}});
+    return failure(
+        ErrorCode::kFailedPrecondition, "MIGRATIONS_FORMAT",
+        path + ": cannot add the entry of " + escape_controls(tag) + " again; add it, and rerun this command",
+        {{"journal", path}});
   }
   const std::size_t indent = old.find_last_not_of(" \t\r\n", entry.begin - 1) + 1;
   const std::string added = old.substr(indent, entry.end - indent);

@@ -67,7 +67,7 @@ bool is_withdrawn(const Script& up) {
 
 std::string amendment_text(const Script& up) {
   return (is_withdrawn(up) ? "withdrawn" : "corrected") + std::string(kBeforeReason) +
-         legible(amendments_in(up).front().reason);
+         escape_controls(amendments_in(up).front().reason);
 }
 
 }  // namespace syzygy::migration

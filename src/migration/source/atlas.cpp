@@ -137,7 +137,7 @@ Result<Sums> verified(const Listing& listing) {
     if (i == wanted.of_files.size()) return refuse(1, sums.of_files[i].first + " is not listed here" + way_out);
     const auto& [name, hash] = wanted.of_files[i];
     if (i == sums.of_files.size() || sums.of_files[i].first > name) {
-      return refuse(i + 2, printable(name) + " is listed here but missing from the directory" + way_out + will_run);
+      return refuse(i + 2, ascii_excerpt(name) + " is listed here but missing from the directory" + way_out + will_run);
     }
     if (sums.of_files[i].first != name) return refuse(i + 2, sums.of_files[i].first + " is not listed here" + way_out);
     if (sums.of_files[i].second != hash) {
@@ -166,7 +166,7 @@ Result<bool> read_directives(const SourceFile& file) {
     const auto refuse = [&](const std::string& why) { return bad_line("MIGRATIONS_FORMAT", file, line, why); };
     if (name == "txmode") {
       if (value != "none" && value != "file") {
-        return refuse("-- atlas:txmode " + printable(value) + " is not supported; use none or file");
+        return refuse("-- atlas:txmode " + ascii_excerpt(value) + " is not supported; use none or file");
       }
       none = value == "none";
     } else if (name == "delimiter") {
@@ -177,7 +177,7 @@ Result<bool> read_directives(const SourceFile& file) {
       }
       const std::string_view left = trimmed(rest);
       if (!left.empty() && left != ";" && !left.starts_with("--")) {
-        return refuse("-- atlas:delimiter " + printable(value) +
+        return refuse("-- atlas:delimiter " + ascii_excerpt(value) +
                       " is not supported; end statements with semicolons, and put function bodies in dollar quotes");
       }
     } else if (name == "txtar") {

@@ -17,7 +17,7 @@ std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect,
         marker.by.push_back(tokens.name(i));
       } while (tokens[i + 1].text == "," && tokens.is_name(i + 2));
     } else {
-      return std::unexpected("-- syzygy:backfill does not accept \"" + printable(options.substr(tokens[i].offset)) +
+      return std::unexpected("-- syzygy:backfill does not accept \"" + ascii_excerpt(options.substr(tokens[i].offset)) +
                              "\"; its options are background and by=COLUMN,..., each at most once");
     }
   }

@@ -47,7 +47,7 @@ Result<bool> no_transaction(const SourceFile& file, const Line& line, std::strin
     } else if (option != "transaction:true") {
       return bad_line(
           "MIGRATIONS_BAD_MARKER", file, line.number,
-          "\"" + printable(option) + "\" is not a known dbmate option; use transaction:false or transaction:true");
+          "\"" + ascii_excerpt(option) + "\" is not a known dbmate option; use transaction:false or transaction:true");
     }
     options = trimmed(options.substr(end));
   }

@@ -177,7 +177,7 @@ Result<void> resolve_depends(std::vector<Migration>& migrations) {
     for (const StepId& id : *migration.depends) {
       const auto refuse_id = [&](const std::string& why) {
         return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_BAD_MARKER",
-                       migration.up.path + ": -- syzygy:depends names " + printable(id.value) + ", " + why,
+                       migration.up.path + ": -- syzygy:depends names " + ascii_excerpt(id.value) + ", " + why,
                        {{"path", migration.up.path}});
       };
       auto [found, end] = named.equal_range(id);

@@ -52,7 +52,7 @@ Result<std::vector<Migration>> read_drizzle(const Listing& listing, const Source
   std::map<std::string_view, std::size_t> places;
   for (const JournalEntry& entry : journal) {
     if (!places.emplace(entry.tag, places.size()).second) {
-      return bad_journal(listing, legible(entry.tag) + " is listed twice; remove one of its entries");
+      return bad_journal(listing, escape_controls(entry.tag) + " is listed twice; remove one of its entries");
     }
   }
   auto read = read_plain_files(
@@ -70,7 +70,7 @@ Result<std::vector<Migration>> read_drizzle(const Listing& listing, const Source
     const auto found = by_file.find(name);
     if (found == by_file.end()) {
       if (options.leave_out.contains((listing.path / name).string())) continue;
-      return bad_journal(listing, legible(name) +
+      return bad_journal(listing, escape_controls(name) +
                                       " is listed here but missing; restore the file, or remove its entry. Once "
                                       "restored, a pending migration will run");
     }

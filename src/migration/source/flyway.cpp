@@ -63,7 +63,7 @@ Result<void> skip_other_file(const Listing& listing, const SourceFile& file, con
     return bad_name(file,
                     "this is a callback of Flyway, and callbacks are not run by syzygy. Move its statements into a "
                     "migration or into your pipeline, then add this as the first line of syzygy.toml: exclude = [\"" +
-                        legible(name) + "\"]");
+                        escape_controls(name) + "\"]");
   }
   // It may be the Flyway file that is out of place, among the migrations of another format.
   const bool numbered = file.name.find_first_not_of("0123456789") != 0;
@@ -127,7 +127,7 @@ Result<Settings> read_settings(const Listing& listing, const SourceFile& file) {
       if (key == "placeholderReplacement") settings.fills_placeholders = value == "true";
     } else if (key != "encoding" || value != "utf-8") {
       return bad_line("MIGRATIONS_FORMAT", conf, line.number,
-                      "\"" + printable(text) +
+                      "\"" + ascii_excerpt(text) +
                           "\" is not a supported setting; syzygy supports executeInTransaction, "
                           "placeholderReplacement, shouldExecute, and encoding=UTF-8");
     }
@@ -182,13 +182,13 @@ Result<bool> should_execute(const Listing& listing, const SourceFile& file, cons
   const auto refuse = [&](const std::string& why) {
     const SourceFile conf{file.name + ".conf", listing.path / (file.name + ".conf"), {}, {}};
     return bad_line("MIGRATIONS_FORMAT", conf, settings->should_execute_line,
-                    "shouldExecute=" + legible(settings->should_execute) + " " + why);
+                    "shouldExecute=" + escape_controls(settings->should_execute) + " " + why);
   };
   FlywayPlaceholders placeholders = flyway.placeholders;
   placeholders.filled_in = true;
   const auto text = fill_flyway(settings->should_execute, placeholders);
   if (!text) {
-    return refuse("has the placeholder " + legible(text.error().what) + ", which " + text.error().why +
+    return refuse("has the placeholder " + escape_controls(text.error().what) + ", which " + text.error().why +
                   "; give it with --placeholder NAME=VALUE");
   }
   const std::string word = to_lower(trimmed(*text));
@@ -217,11 +217,11 @@ Result<std::string> filled(const SourceFile& file, const FlywaySettings& setting
   const bool changes = to_lower(name).starts_with(to_lower(built_in));
   return bad_line(
       "MIGRATIONS_FORMAT", file, static_cast<std::size_t>(line),
-      "\"" + legible(what) + "\" is a placeholder of Flyway that " + why +
+      "\"" + escape_controls(what) + "\" is a placeholder of Flyway that " + why +
           (changes ? " here, since it would differ from cluster to cluster; write it out"
                    : "; give it with --placeholder NAME=VALUE, as flyway.placeholders.NAME in flyway.conf, or as "
                      "FLYWAY_PLACEHOLDERS_NAME, or, if it is literal text, write placeholderReplacement=false into " +
-                         legible(base_name(file.name)) + ".conf"));
+                         escape_controls(base_name(file.name)) + ".conf"));
 }
 
 Result<Marked> read_one(const Listing& listing, const SourceFile& file, Dialect dialect, const FlywaySettings& flyway) {

@@ -39,12 +39,12 @@ Migration only_known(const SourceFile& file, const NumberedName& named, const Er
 
 void note_skipped(const SourceOptions& options, const std::filesystem::path& file, std::string_view why) {
   if (options.notes == nullptr) return;
-  options.notes->push_back(legible(file.string()) + " is skipped: " + std::string(why));
+  options.notes->push_back(escape_controls(file.string()) + " is skipped: " + std::string(why));
 }
 
 std::unexpected<Error> bad_name(const SourceFile& file, std::string why) {
   const std::string shown =
-      (file.path.parent_path() / printable(file.name.substr(file.name.rfind('/') + 1), kNameBytesMax)).string();
+      (file.path.parent_path() / ascii_excerpt(file.name.substr(file.name.rfind('/') + 1), kNameBytesMax)).string();
   return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_BAD_NAME", shown + ": " + std::move(why), {{"path", shown}});
 }
 
@@ -194,7 +194,7 @@ Result<const Format*> choose_format(const Listing& listing, const std::string& w
     append_item(known, ", ", format->name);
   }
   return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_FORMAT",
-                 "\"" + printable(wanted) + "\" is not a known migration format; use one of: " + known);
+                 "\"" + ascii_excerpt(wanted) + "\" is not a known migration format; use one of: " + known);
 }
 
 }  // namespace syzygy::migration

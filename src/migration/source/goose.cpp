@@ -83,7 +83,7 @@ class SectionReader {
     if (found == "envsub on" || found == "envsub off") return {};  // handled by fill_goose()
     if (up_line_ == 0)
       return bad(line.number,
-                 "-- +goose " + printable(found) + " appears before -- +goose Up; move it below that line");
+                 "-- +goose " + ascii_excerpt(found) + " appears before -- +goose Up; move it below that line");
     if (found == "down") {
       if (sections_.down_start) return bad(line.number, "a second -- +goose Down; keep only one of them");
       if (begin_line_ != 0) {
@@ -111,7 +111,7 @@ class SectionReader {
       begin_line_ = 0;
       return {};
     }
-    return bad(line.number, "\"+goose " + printable(found) +
+    return bad(line.number, "\"+goose " + ascii_excerpt(found) +
                                 "\" is not a known goose directive; use one of Up, Down, StatementBegin, StatementEnd, "
                                 "NO TRANSACTION and ENVSUB ON|OFF");
   }
@@ -133,7 +133,7 @@ Result<Migration> read_one(const SourceFile& file, const SourceOptions& options,
     const auto line =
         1 + std::count(file.text.begin(), file.text.begin() + static_cast<std::ptrdiff_t>(filled.error().offset), '\n');
     return bad_line("MIGRATIONS_FORMAT", file, static_cast<std::size_t>(line),
-                    "\"" + legible(filled.error().what) + "\" (-- +goose ENVSUB ON) " + filled.error().why);
+                    "\"" + escape_controls(filled.error().what) + "\" (-- +goose ENVSUB ON) " + filled.error().why);
   }
   auto written = read_filled(file, options.dialect, named);
   if (!written || *filled == file.text) return written;

@@ -113,7 +113,7 @@ class MarkerReader {
     if (const auto ours = almost_ours(words); ours && (ours->certain || !goes_on)) return almost(token.text, *ours);
     const auto foreign = foreign_directive(words);
     if (!foreign) return {};
-    const std::string shown = "\"" + legible(token.text.substr(0, 60)) + "\"";
+    const std::string shown = "\"" + escape_controls(token.text.substr(0, 60)) + "\"";
     if (foreign->only_a_heading) {
       if (in_statements_ && script_ == &marked_.up) {
         heading_ =
@@ -169,11 +169,11 @@ class MarkerReader {
       const auto ours = almost_ours(words);
       if (ours && (ours->certain || line.number == 1)) {
         return bad("a marker must be in a line comment of its own: -- " +
-                   (ours->meant.empty() ? "syzygy:..." : legible(ours->meant)) + ", not in /* */");
+                   (ours->meant.empty() ? "syzygy:..." : escape_controls(ours->meant)) + ", not in /* */");
       }
       const auto foreign = foreign_directive(words);
       if (foreign && !foreign->only_a_heading && foreign->tool != "Atlas") {
-        return bad("\"" + legible(words) + "\" is a directive of " + std::string(foreign->tool) +
+        return bad("\"" + escape_controls(words) + "\" is a directive of " + std::string(foreign->tool) +
                        ", which counts in a line comment only; write it there, or remove it",
                    "MIGRATIONS_FORMAT");
       }
@@ -183,9 +183,10 @@ class MarkerReader {
   }
 
   [[nodiscard]] std::unexpected<Error> almost(std::string_view comment, const AlmostOurs& ours) const {
-    const std::string shown = "\"" + legible(comment.substr(0, 60)) + "\"";
+    const std::string shown = "\"" + escape_controls(comment.substr(0, 60)) + "\"";
     if (!ours.meant.empty()) {
-      return bad(shown + " looks like a misspelled marker and would be ignored; write -- " + legible(ours.meant));
+      return bad(shown + " looks like a misspelled marker and would be ignored; write -- " +
+                 escape_controls(ours.meant));
     }
     return bad(shown + " begins with syzygy but is not a marker; " + std::string(kKnown) +
                ". If it is an ordinary comment, begin it with another word");
@@ -201,7 +202,7 @@ class MarkerReader {
       } else if (value == "post_deploy" || value == "post-deploy") {
         script_->stage = Stage::kPostDeploy;
       } else {
-        return bad("\"" + printable(value) +
+        return bad("\"" + ascii_excerpt(value) +
                    "\" is not a stage; write -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy");
       }
       script_->stage_line = line_;
@@ -246,8 +247,8 @@ class MarkerReader {
     // The linter reads these itself. A mistake in one is a finding, and does not block the migration.
     if (key == "ignore" || key == "ignore-file") return {};
     const auto almost = almost_ours("syzygy:" + std::string(key) + " " + std::string(value));
-    return bad("unknown marker \"syzygy:" + printable(key) + "\"; " +
-               (almost && !almost->meant.empty() ? "write -- " + legible(almost->meant) + "; " : "") +
+    return bad("unknown marker \"syzygy:" + ascii_excerpt(key) + "\"; " +
+               (almost && !almost->meant.empty() ? "write -- " + escape_controls(almost->meant) + "; " : "") +
                std::string(kKnown));
   }
 

@@ -56,7 +56,7 @@ Result<std::string> title_of(std::string_view name) {
   if (title.ends_with('_')) title.pop_back();
   if (!title.empty() && title.size() <= kTitleBytesMax) return title;
   return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_BAD_NAME",
-                 "\"" + printable(name) + "\" cannot name a migration; use 1 to " + std::to_string(kTitleBytesMax) +
+                 "\"" + ascii_excerpt(name) + "\" cannot name a migration; use 1 to " + std::to_string(kTitleBytesMax) +
                      " ASCII letters, digits and underscores, such as add_email");
 }
 

@@ -140,7 +140,7 @@ std::optional<Error> refuse_other_tool(const Listing& listing, const SourceOptio
   for (const auto& [name, unused] : listing.others) {
     const OtherTool* tool = tool_of(name);
     if (tool == nullptr) continue;
-    return refuse("this is a directory of " + std::string(tool->name) + " (" + legible(name) +
+    return refuse("this is a directory of " + std::string(tool->name) + " (" + escape_controls(name) +
                   "), whose migrations are " + std::string(tool->what) + ", and syzygy runs SQL. Let " +
                   std::string(tool->name) + " run them, under `syzygy exec`" +
                   (tool->way_out.empty() ? "" : "; or " + std::string(tool->way_out)));

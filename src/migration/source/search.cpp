@@ -109,7 +109,7 @@ Result<fs::path> search_migrations(const fs::path& root) {
   if (unrivalled && best.likelihood != Likelihood::kDoubtful) return best.path;
   std::string message = "cannot tell which directory has the project's migrations. These have numbered SQL files:";
   for (std::size_t i = 0; i < std::min(candidates.size(), kCandidatesListedMax); ++i) {
-    message += "\n  " + shown(candidates[i].path.string());
+    message += "\n  " + sanitize_line(candidates[i].path.string());
   }
   if (candidates.size() > kCandidatesListedMax) {
     message += "\n  and " + std::to_string(candidates.size() - kCandidatesListedMax) + " more";

@@ -81,7 +81,7 @@ class SectionReader {
       return {};
     }
     if (name != "Up" && name != "Down") {
-      return bad(line.number, "\"+migrate " + printable(name) +
+      return bad(line.number, "\"+migrate " + ascii_excerpt(name) +
                                   "\" is not a known sql-migrate directive; use one of Up, Down, StatementBegin and "
                                   "StatementEnd, in this spelling");
     }

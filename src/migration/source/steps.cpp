@@ -148,10 +148,10 @@ std::vector<OrphanedSteps> orphaned_steps(const Listing& listing, const SourceOp
   for (const auto& entry : listing.others) {
     const std::string path = (listing.path / entry.first).string();
     if (!is_steps_entry(entry) || owned.contains(path)) continue;
-    const std::string message = shown(path) +
+    const std::string message = sanitize_line(path) +
                                 ": the migration of this steps file is gone. If it was renamed, rename this file "
                                 "with it. Otherwise remove this file: rm " +
-                                for_shell(shown(path));
+                                for_shell(sanitize_line(path));
     orphans.push_back({source_of_steps(entry.second),
                        failure(ErrorCode::kFailedPrecondition, "STEPS_ORPHANED", message, {{"file", path}}).error()});
   }

@@ -123,20 +123,20 @@ Error steps_refusal(const StepsFile& file, std::string reason, const std::string
 }
 
 std::string undo_text(const Undo& undo) {
-  if (!undo.obstacle.empty()) return std::string(kIrreversibleMarker) + shown(undo.obstacle) + "\n";
+  if (!undo.obstacle.empty()) return std::string(kIrreversibleMarker) + sanitize_line(undo.obstacle) + "\n";
   return std::string(kUndoMarker) + (undo.in_use ? " " + std::string(kUndoInUse) : "") + "\n" + undo.sql;
 }
 
 // Prisma and Diesel give every file the same name.
 std::string name_for_reader(const std::filesystem::path& path) {
   const bool in_folder = path.filename() == "migration.sql" || path.filename() == "up.sql";
-  return shown((in_folder ? path.parent_path() : path).filename().string());
+  return sanitize_line((in_folder ? path.parent_path() : path).filename().string());
 }
 
 }  // namespace
 
 std::string StepsFile::split_command() const {
-  return "syzygy split " + for_shell(shown(original.up.path)) + shown(answers);
+  return "syzygy split " + for_shell(sanitize_line(original.up.path)) + sanitize_line(answers);
 }
 
 std::string steps_file_name(std::string_view migration_file, bool hidden) {
@@ -199,13 +199,13 @@ std::string steps_file_text(const Migration& original, const std::vector<Generat
     body += "\n" + std::string(kStepMarker) + number + "\n" + without_blank_end(steps[i].up.text) +
             undo_text(steps[i].undo);
   }
-  if (!answers.empty()) list += std::string(kStepsAnswers) + shown(answers) + "\n";
+  if (!answers.empty()) list += std::string(kStepsAnswers) + sanitize_line(answers) + "\n";
   return list + std::string(kStepsSource) + original.up.content.substr(0, kStepsSourceDigits) + std::string(kStepsSum) +
          sum_of_steps_file(list + body) + "\n" + body;
 }
 
 std::string edit_advice(const StepsFile& file) {
-  return "This file is generated. Make the change in " + shown(file.original.up.path) +
+  return "This file is generated. Make the change in " + sanitize_line(file.original.up.path) +
          ", and then run: " + file.split_command();
 }
 

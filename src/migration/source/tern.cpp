@@ -72,7 +72,7 @@ Result<Migration> read_one(const SourceFile& file, Dialect dialect, const Number
     const auto line =
         1 + std::count(file.text.begin(), file.text.begin() + static_cast<std::ptrdiff_t>(filled.error().offset), '\n');
     return bad_line("MIGRATIONS_FORMAT", file, static_cast<std::size_t>(line),
-                    "\"" + legible(filled.error().what) + "\" is a template that " + filled.error().why);
+                    "\"" + escape_controls(filled.error().what) + "\" is a template that " + filled.error().why);
   }
   if (*filled == file.text) return read_sections(file, dialect, named, cut_tern(file));
   SourceFile as_filled = file;

@@ -98,7 +98,7 @@ std::expected<BatchedStatement, std::string> read_batched(Dialect dialect, std::
   batched.references = references_of(dialect, statement);
   const SqlReferences& references = batched.references;
   if (std::ranges::find(references.read, batched.table) != references.read.end()) {
-    return NotBatched("it also reads " + legible(batched.table.name) +
+    return NotBatched("it also reads " + escape_controls(batched.table.name) +
                       " in a subquery or join, so each batch would see the changes of the earlier ones. Copy what it "
                       "reads to another table in an earlier migration");
   }

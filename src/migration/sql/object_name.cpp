@@ -65,7 +65,7 @@ std::string describe(const ObjectName& object) {
     if (!object.schema.empty()) (text += object.schema) += '.';
     text += object.name;
   }
-  return shown(text);
+  return sanitize_line(text);
 }
 
 std::string sql_name(std::string_view name) {

@@ -53,7 +53,7 @@ Parsed read_tree(const char* answer) {
 }
 
 std::unexpected<NotParsed> refusal(const std::string& text, const PgQueryError& error) {
-  const std::string message = shown(error.message != nullptr ? error.message : "syntax error");
+  const std::string message = sanitize_line(error.message != nullptr ? error.message : "syntax error");
   // The grammar has its own limited stack. Such nesting is valid SQL, but too deep to analyse.
   if (message.starts_with("memory exhausted") || message.starts_with("stack depth limit")) {
     return std::unexpected(too_deep());

@@ -217,8 +217,9 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
     if (token->text.starts_with('\\') && dialect == Dialect::kPostgres) {
       const auto end_of_word = std::min(text.find_first_of(" \t\r\n", token->offset), text.size());
       const std::string_view command = text.substr(token->offset, end_of_word - token->offset);
-      return refuse(place(), "SQL_SHELL_COMMAND",
-                    "\"" + shown(command.substr(0, 40)) + "\" is a psql command, not SQL; " + instead_of(command));
+      return refuse(
+          place(), "SQL_SHELL_COMMAND",
+          "\"" + sanitize_line(command.substr(0, 40)) + "\" is a psql command, not SQL; " + instead_of(command));
     }
     if (dialect == Dialect::kSqlite && !open && token->text == ".") {
       return refuse(place(), "SQL_SHELL_COMMAND",
@@ -281,7 +282,7 @@ std::string excerpt(Dialect dialect, std::string_view statement, std::size_t byt
     line.resize(character_start(line, bytes_max));
     line += "...";
   }
-  return shown(line);
+  return sanitize_line(line);
 }
 
 }  // namespace syzygy::migration

@@ -18,10 +18,10 @@ namespace syzygy::migration {
 namespace {
 
 // Quoted names in `why` can contain any character, so they are escaped.
-Classification pre(std::string_view why) { return {Verdict::kPreDeploy, shown(why)}; }
-Classification post(std::string_view why) { return {Verdict::kPostDeploy, shown(why)}; }
-Classification ambiguous(std::string_view why) { return {Verdict::kAmbiguous, shown(why)}; }
-Classification neutral(std::string_view why) { return {Verdict::kNeutral, shown(why)}; }
+Classification pre(std::string_view why) { return {Verdict::kPreDeploy, sanitize_line(why)}; }
+Classification post(std::string_view why) { return {Verdict::kPostDeploy, sanitize_line(why)}; }
+Classification ambiguous(std::string_view why) { return {Verdict::kAmbiguous, sanitize_line(why)}; }
+Classification neutral(std::string_view why) { return {Verdict::kNeutral, sanitize_line(why)}; }
 
 Classification nothing_noticed() { return neutral("has no effect on running code"); }
 

@@ -64,7 +64,9 @@ class ContextReader {
     changed_.insert(at.statement);
     return result_.classified[at.statement].actions[at.action];
   }
-  void settle(At at, Verdict verdict, const std::string& why) { edit(at).classification = {verdict, shown(why)}; }
+  void settle(At at, Verdict verdict, const std::string& why) {
+    edit(at).classification = {verdict, sanitize_line(why)};
+  }
   void settle_by_setting(At at, Stage stage, const std::string& what, const char* setting) {
     result_.by_setting = true;
     settle(at, verdict_of(stage), what + ", whose stage is set by " + setting);
@@ -207,7 +209,7 @@ std::string setting_for(const Analysis& statement, const ClassifiedStatement& cl
     if (one.classification.verdict != Verdict::kAmbiguous) continue;
     if (one.changes_rows) return "[stages] data";
     if (!is_unexplained_call(statement.actions[i], one)) break;
-    return "[stages.function] \"" + shown(function_key(statement.actions[i].object)) + "\"";
+    return "[stages.function] \"" + sanitize_line(function_key(statement.actions[i].object)) + "\"";
   }
   return {};
 }

@@ -48,9 +48,9 @@ void warn_of_unmatched_keys(std::string_view section, const std::map<std::string
         nearest = name_of(migration);
       }
     }
-    warnings.push_back("[stages." + std::string(section) + "] \"" + shown(key) +
+    warnings.push_back("[stages." + std::string(section) + "] \"" + sanitize_line(key) +
                        "\" in syzygy.toml matches no migration in this directory and has no effect" +
-                       (nearest.empty() ? "" : "; the closest is \"" + shown(nearest) + "\"") +
+                       (nearest.empty() ? "" : "; the closest is \"" + sanitize_line(nearest) + "\"") +
                        "; correct or remove the entry");
   }
 }

@@ -23,7 +23,7 @@ bool has_any(std::string_view text, auto is_strange) {
 
 }  // namespace
 
-std::string shown(std::string_view text) {
+std::string sanitize_line(std::string_view text) {
   // Fast path: printable ASCII.
   if (!has_any(text, [](char c) { return c < 0x20 || c >= 0x7F; })) return std::string(text);
   std::string out;
@@ -46,7 +46,7 @@ std::string shown(std::string_view text) {
   return out;
 }
 
-std::string shown_lines(std::string_view text) {
+std::string sanitize_text(std::string_view text) {
   const auto is_strange = [](char c) { return (c < 0x20 && c != '\n' && c != '\t') || c >= 0x7F; };
   if (!has_any(text, is_strange)) return std::string(text);
   std::string out;
@@ -54,7 +54,7 @@ std::string shown_lines(std::string_view text) {
   for (std::size_t begin = 0; begin <= text.size();) {
     std::size_t end = begin;
     while (end < text.size() && text[end] != '\n' && text[end] != '\t') ++end;
-    out += shown(text.substr(begin, end - begin));
+    out += sanitize_line(text.substr(begin, end - begin));
     if (end < text.size()) out.push_back(text[end]);
     begin = end + 1;
   }

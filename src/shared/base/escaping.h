@@ -1,6 +1,6 @@
 // escaping.h - sanitises external text, such as a name in a file or a parser's error, for use in messages.
 //
-// Unlike printable() (name.h), which is for arbitrary bytes, these functions keep non-ASCII letters.
+// Unlike ascii_excerpt() (name.h), which is for arbitrary bytes, these functions keep non-ASCII letters.
 #pragma once
 
 #include <string>
@@ -10,9 +10,9 @@ namespace syzygy {
 
 // Returns one line of valid UTF-8: control characters (C0, DEL, C1, U+2028/9) become spaces, and invalid bytes become
 // question marks.
-std::string shown(std::string_view text);
+std::string sanitize_line(std::string_view text);
 
-// Like shown(), but keeps line breaks and tabs. For multi-line text and terminal output.
-std::string shown_lines(std::string_view text);
+// Like sanitize_line(), but keeps line breaks and tabs. For multi-line text and terminal output.
+std::string sanitize_text(std::string_view text);
 
 }  // namespace syzygy

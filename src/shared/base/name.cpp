@@ -58,7 +58,7 @@ bool is_utf8(std::string_view bytes) {
   return true;
 }
 
-std::string legible(std::string_view bytes) {
+std::string escape_controls(std::string_view bytes) {
   std::string out;
   while (!bytes.empty()) {
     std::string_view rest = bytes;
@@ -81,7 +81,7 @@ std::string legible(std::string_view bytes) {
   return out;
 }
 
-std::string printable(std::string_view bytes, std::size_t bytes_max) {
+std::string ascii_excerpt(std::string_view bytes, std::size_t bytes_max) {
   std::string out;
   for (const char c : bytes.substr(0, bytes_max)) {
     const auto byte = static_cast<unsigned char>(c);
@@ -98,7 +98,7 @@ std::string printable(std::string_view bytes, std::size_t bytes_max) {
 Result<void> check_name(std::string_view what, std::string_view name) {
   const auto refuse = [&](const std::string& why) {
     return failure(ErrorCode::kInvalidArgument, "NAME_INVALID",
-                   "the " + std::string(what) + " name \"" + printable(name) + "\" " + why + "; use 1 to " +
+                   "the " + std::string(what) + " name \"" + ascii_excerpt(name) + "\" " + why + "; use 1 to " +
                        std::to_string(kNameBytesMax) + " bytes of printable UTF-8, such as eu-west",
                    {{"what", std::string(what)}});
   };

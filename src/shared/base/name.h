@@ -20,10 +20,10 @@ Result<void> check_name(std::string_view what, std::string_view name);
 bool is_utf8(std::string_view bytes);
 
 // Truncates to `bytes_max` bytes and escapes everything but printable ASCII as \xNN. Safe in a log line.
-std::string printable(std::string_view bytes, std::size_t bytes_max = 40);
+std::string ascii_excerpt(std::string_view bytes, std::size_t bytes_max = 40);
 
 // Keeps printable UTF-8 and turns line breaks and tabs into spaces. Escapes as \xNN invalid UTF-8 and anything that
 // could move a terminal's cursor or reorder its text.
-std::string legible(std::string_view bytes);
+std::string escape_controls(std::string_view bytes);
 
 }  // namespace syzygy

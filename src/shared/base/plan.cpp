@@ -78,12 +78,12 @@ Result<void> check_plan(const Plan& plan) {
   for (const Step& step : plan.steps) {
     SYZYGY_TRY(check_name("step", step.id.value));
     if (!seen.emplace(step.id, step.direction).second) {
-      return refuse("the plan contains step " + printable(step.id.value) + " twice");
+      return refuse("the plan contains step " + ascii_excerpt(step.id.value) + " twice");
     }
     const bool hex =
         step.content.size() == 64 && step.content.find_first_not_of("0123456789abcdef") == std::string::npos;
     if (!plan.opaque && !hex) {
-      return refuse("the content of step " + printable(step.id.value) +
+      return refuse("the content of step " + ascii_excerpt(step.id.value) +
                     " is not a SHA-256 in 64 lower-case hexadecimal digits");
     }
     if (plan.opaque && (step.content.empty() || step.content.size() > kNameBytesMax || !is_utf8(step.content))) {
@@ -91,7 +91,7 @@ Result<void> check_plan(const Plan& plan) {
     }
     if ((plan.stage == PlanStage::kPreDeploy && step.stage != Stage::kPreDeploy) ||
         (plan.stage == PlanStage::kPostDeploy && step.stage != Stage::kPostDeploy)) {
-      return refuse("step " + printable(step.id.value) + " is " +
+      return refuse("step " + ascii_excerpt(step.id.value) + " is " +
                     (step.stage == Stage::kUnknown ? "of unknown stage" : std::string(to_string(step.stage))) +
                     " in a plan of stage " + std::string(to_string(plan.stage)));
     }

@@ -33,7 +33,7 @@ namespace fs = std::filesystem;
 CheckProblem problem_of(const Error& error) {
   CheckProblem problem{error.reason,
                        metadata_of(error, "file").empty() ? metadata_of(error, "path") : metadata_of(error, "file"),
-                       "1", shown_lines(error.message)};
+                       "1", sanitize_text(error.message)};
   if (!metadata_of(error, "line").empty() && metadata_of(error, "line") != "0")
     problem.line = metadata_of(error, "line");
   return problem;
@@ -49,8 +49,8 @@ migration::Listing as_merged(const Config& config, migration::Listing listing, c
       const std::string path = (fs::path(config.dir) / name).string();
       if (is_sql_file(name)) {
         problems.push_back({"MERGED_CHANGED", path, "1",
-                            shown(path + ": " + base + " now has a migration with the same name; rebase on " + base +
-                                  " and renumber this one")});
+                            sanitize_line(path + ": " + base + " now has a migration with the same name; rebase on " +
+                                          base + " and renumber this one")});
       }
       continue;
     }
@@ -236,8 +236,8 @@ Result<std::string> find_directory(const Config& config) {
     if (root.empty()) continue;
     auto project = migration::detect_project(root, {}, source_options(config));
     if (!project && project.error().reason == "MIGRATIONS_WHICH") {
-      project.error().message +=
-          "\nName the directory, for example: syzygy check " + for_shell(shown(project.error().metadata.at("path")));
+      project.error().message += "\nName the directory, for example: syzygy check " +
+                                 for_shell(sanitize_line(project.error().metadata.at("path")));
     }
     if (!project) return std::unexpected(project.error());
     if (std::error_code error; fs::is_directory(project->directory, error)) return project->directory.string();
@@ -302,12 +302,13 @@ Attempt<void> check_existing_rows(const Context& context, Duration time_limit, C
     // The report already says why the directory cannot be planned.
     const int code = plan_exit_code(checks.error());
     if (code != kExitPlan || report.problems.empty()) return exit_with(code, checks.error());
-    context.reporter.warn("existing rows were not checked: " + shown(checks.error().message));
+    context.reporter.warn("existing rows were not checked: " + sanitize_line(checks.error().message));
     return {};
   }
   for (const rows::RowCheck& check : *checks) {
     if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
-    report.problems.push_back({"ROWS_VIOLATE", shown(check.file), std::to_string(check.line), row_check_text(check)});
+    report.problems.push_back(
+        {"ROWS_VIOLATE", sanitize_line(check.file), std::to_string(check.line), row_check_text(check)});
   }
   report.rows = std::move(*checks);
   return {};

@@ -71,7 +71,7 @@ class Git {
     const Output commit = (*this)({"rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"});
     if (commit.code != 0) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_REVISION",
-                     "unknown git revision \"" + printable(revision) +
+                     "unknown git revision \"" + ascii_excerpt(revision) +
                          "\"; fetch it first (a shallow checkout in CI may need fetch-depth: 0)");
     }
     const Output left = (*this)({"merge-base", first_line(commit.text), "HEAD"});
@@ -108,7 +108,7 @@ class Git {
       if (shown.code != 0) {
         return failure(
             ErrorCode::kFailedPrecondition, "GIT_FAILED",
-            "git show " + legible(object) + " failed in " + directory_ + "; run it manually to see the error");
+            "git show " + escape_controls(object) + " failed in " + directory_ + "; run it manually to see the error");
       }
       found.emplace(name, std::move(shown.text));
     }

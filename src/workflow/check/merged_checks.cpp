@@ -176,8 +176,8 @@ class MergedChecker {
 
   void add(std::string reason, const std::string& path, const std::string& what) {
     problems_.push_back(
-        {std::move(reason), shown(path), "1",
-         shown(path + ": this migration is already on " + base_) + ", and this branch " + shown_lines(what)});
+        {std::move(reason), sanitize_line(path), "1",
+         sanitize_line(path + ": this migration is already on " + base_) + ", and this branch " + sanitize_text(what)});
   }
 
   const Config& config_;

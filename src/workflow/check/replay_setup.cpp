@@ -17,7 +17,7 @@ namespace syzygy::workflow {
 Result<migration::PlannedStep> read_sql_file(const std::string& flag, const std::string& path) {
   const auto unreadable = [&](const std::string& why) {
     return failure(ErrorCode::kInvalidArgument, "SCHEMA_UNREADABLE",
-                   flag + " " + shown(path) + " " + why +
+                   flag + " " + sanitize_line(path) + " " + why +
                        ". Pass a file of SQL, such as the plain output of pg_dump --schema-only");
   };
   std::ifstream file(path, std::ios::binary);
@@ -53,7 +53,9 @@ schema::ReplayOptions replay_options(const Context& context, const ProjectFiles&
   options.scratch.url = context.config.scratch;
   options.scratch.schemas = files.project.schemas;
   options.scratch.quit = context.quit;
-  options.scratch.warn = [&reporter = context.reporter](const std::string& line) { reporter.warn(shown(line)); };
+  options.scratch.warn = [&reporter = context.reporter](const std::string& line) {
+    reporter.warn(sanitize_line(line));
+  };
   options.setup = files.setup;
   options.tool_table = history::new_table_for(files.project, files.directory, options.dialect, false);
   return options;

@@ -25,7 +25,7 @@ Result<SchemaFileState> schema_file_state(const Context& context, Replay replay)
 }
 
 std::string write_command(const Config& config) {
-  return "syzygy schema --write --schema-file " + for_shell(shown(config.schema_file)) +
+  return "syzygy schema --write --schema-file " + for_shell(sanitize_line(config.schema_file)) +
          command_flags(config).directory + (config.dialect == migration::Dialect::kSqlite ? " --dialect sqlite" : "");
 }
 
@@ -45,7 +45,8 @@ Result<std::string> schema_text(const Context& context, const schema::SchemaFile
   if (replay == Replay::kIfChanged && stamp.builds(file.text)) return file.text;
   const auto steps = SYZYGY_TRY(schema::pending_steps(files.directory, {}, replay_request(neutral)));
   schema::ReplayOptions options = replay_options(neutral, files);
-  options.scratch.version = {file.major, version == FileVersion::kRequired && file.major != 0 ? shown(file.path) : ""};
+  options.scratch.version = {file.major,
+                             version == FileVersion::kRequired && file.major != 0 ? sanitize_line(file.path) : ""};
   const auto description = SYZYGY_TRY(schema::describe_steps(steps, std::move(options)));
   std::string text = schema::to_text(description);
   if (!file.path.empty()) stamp.remember(text);
@@ -53,19 +54,19 @@ Result<std::string> schema_text(const Context& context, const schema::SchemaFile
 }
 
 void refresh_schema_file(const Context& context) {
-  const std::string path = shown(context.config.schema_file);
+  const std::string path = sanitize_line(context.config.schema_file);
   if (path.empty()) return;
   const auto state = schema_file_state(context, Replay::kIfChanged);
   const auto written = state ? schema::write_schema_file(state->file, state->current) : std::unexpected(state.error());
   if (!written) {
-    context.reporter.warn(path + " was not updated: " + shown(written.error().message));
+    context.reporter.warn(path + " was not updated: " + sanitize_line(written.error().message));
   } else if (*written) {
     context.reporter.info("updated " + path);
   }
 }
 
 Result<std::optional<CheckProblem>> check_schema_file(const Context& context) {
-  const std::string path = shown(context.config.schema_file);
+  const std::string path = sanitize_line(context.config.schema_file);
   if (path.empty()) return std::nullopt;
   const auto state = SYZYGY_TRY(schema_file_state(context, Replay::kAlways));
   const std::string& text = state.file.text;

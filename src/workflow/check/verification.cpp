@@ -42,7 +42,7 @@ Result<std::vector<std::string>> applied_for_verification(const Config& config, 
   if (!input.workload) return merged_ids(config.dir, input.files.directory);
   if (input.workload->history_known) return input.workload->applied;
   return failure(ErrorCode::kInvalidArgument, "HISTORY_UNKNOWN",
-                 shown(args.workload) +
+                 sanitize_line(args.workload) +
                      " does not list the applied migrations. Pass the id of the last one with --from, or --from zero "
                      "if none is applied");
 }
@@ -72,7 +72,7 @@ WorkloadResult workload_result(const verify::Verification& verification, const w
   for (const verify::Regression& one : verification.regressions) result.regressed.push_back(*one.statement);
   for (const verify::Unchecked& one : verification.unchecked) {
     result.unchecked_queries.push_back(
-        {*one.statement, shown(one.why), verify::reset_commands(workload, *one.statement)});
+        {*one.statement, sanitize_line(one.why), verify::reset_commands(workload, *one.statement)});
   }
   return result;
 }

@@ -26,7 +26,7 @@ constexpr Duration kActivityFlushMax{2'000};
 std::string activity_text(const std::string& text) {
   constexpr std::size_t kBytesMax = 4 * activity::kStatementBytesMax;
   const std::string head = text.substr(0, kBytesMax);
-  return is_utf8(head) ? head : legible(head);
+  return is_utf8(head) ? head : escape_controls(head);
 }
 
 google::protobuf::Duration activity_duration(Duration duration) {

@@ -25,7 +25,7 @@ Result<capture::CaptureOptions> capture_options(const Context& context, const Ca
     return failure(
         ErrorCode::kInvalidArgument, "MIGRATIONS_FORMAT",
         fmt::format("capture writes plain files, but {} is read as {}; give it a directory of its own with --dir",
-                    shown(config.dir), format->name));
+                    sanitize_line(config.dir), format->name));
   }
   ProjectFiles project;
   if (!config.setup_file.empty()) project.setup = SYZYGY_TRY(read_sql_file("--setup-file", config.setup_file));
@@ -52,7 +52,7 @@ void warn_of_unbound(const Context& context, const std::vector<capture::Captured
   context.reporter.warn(fmt::format(
       "found no file that is named after migration {}{}, so a change to its code goes unnoticed once it is merged. If "
       "there is one, set sources under [capture] in syzygy.toml, delete the new files and run syzygy capture again",
-      shown(first->tool_id), others == 0 ? "" : fmt::format(" (and {} more)", others)));
+      sanitize_line(first->tool_id), others == 0 ? "" : fmt::format(" (and {} more)", others)));
 }
 
 Result<BranchFiles> captured_branch(const Config& config, const CaptureRequest& args) {
@@ -107,7 +107,7 @@ Attempt<std::vector<capture::ChangedSource>> accept_changed(const Context& conte
   for (const std::string& id : args.accept) {
     if (id == "all" || std::ranges::any_of(changes, [&](const auto& change) { return names(id, change); })) continue;
     return exit_with(kExitUsage,
-                     "no captured file with the number " + shown(id) +
+                     "no captured file with the number " + sanitize_line(id) +
                          " has a changed source, so nothing was accepted; syzygy check lists those that have");
   }
   std::erase_if(changes, [&](const capture::ChangedSource& change) {

@@ -58,7 +58,7 @@ Result<migration::SplitOptions> split_options_of(const Config& config, const Spl
     const std::string expression = named ? given.substr(equals + 1) : given;
     if (expression.empty()) {
       return failure(ErrorCode::kInvalidArgument, "SPLIT_REFUSED",
-                     "--default " + printable(given) + " has no expression; for an empty string, use --default \"" +
+                     "--default " + ascii_excerpt(given) + " has no expression; for an empty string, use --default \"" +
                          (named ? name : std::string("COLUMN")) + "=''\"");
     }
     options.defaults[named ? name : ""] = expression;
@@ -154,8 +154,9 @@ class Splits {
     migrations = migration::as_written(std::move(migrations));
     migration::Migration* migration = migration_in(migrations, file);
     if (migration == nullptr) {
-      return exit_with(kExitPlan, printable(file.string(), 4096) + " is not a migration of directory " + config_.dir +
-                                      " (read in format " + std::string(format->name) + "); check --dir and --format");
+      return exit_with(kExitPlan, ascii_excerpt(file.string(), 4096) + " is not a migration of directory " +
+                                      config_.dir + " (read in format " + std::string(format->name) +
+                                      "); check --dir and --format");
     }
     if (keeps_steps(*migration)) return {};
     if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
@@ -328,9 +329,10 @@ Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const Spl
     return exit_with(kExitUsage,
                      fmt::format("{} migrations were added since {}, and split handles at most {} at once; pass the "
                                  "revision that the branch will be merged into, or one file",
-                                 files.size(), shown(args.since), kBranchMigrationsMax));
+                                 files.size(), sanitize_line(args.since), kBranchMigrationsMax));
   }
-  if (files.empty()) context.reporter.info("no migration without a stage marker was added since " + shown(args.since));
+  if (files.empty())
+    context.reporter.info("no migration without a stage marker was added since " + sanitize_line(args.since));
   return files;
 }
 

@@ -82,7 +82,7 @@ Result<void> run_split_guards(const Context& context, const migration::Migration
     if (!obstacle) return std::unexpected(db::to_error(obstacle.error(), *database, "check the preconditions"));
     if (obstacle->empty()) continue;
     const std::string found =
-        shown(original.up.path + ": the split would stop in " + database->describe() + ": " + *obstacle);
+        sanitize_line(original.up.path + ": the split would stop in " + database->describe() + ": " + *obstacle);
     if (block.is_settled) {
       return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
                      found + ". Remove the cause, or apply the statement unsplit during a maintenance window",

@@ -22,7 +22,7 @@ using migration::Amendment;
 using migration::Migration;
 
 std::unexpected<Error> cannot_amend(const Migration& merged, const std::string& why) {
-  return failure(ErrorCode::kFailedPrecondition, "WITHDRAW_REFUSED", shown(merged.up.path) + ": " + why,
+  return failure(ErrorCode::kFailedPrecondition, "WITHDRAW_REFUSED", sanitize_line(merged.up.path) + ": " + why,
                  {{"path", merged.up.path}});
 }
 
@@ -54,7 +54,7 @@ class Amender {
     const Migration* before = migration::find_migration(merged_.migrations, migration::migration_id(StepId{id}));
     if (before == nullptr) {
       return failure(ErrorCode::kFailedPrecondition, "STEP_UNKNOWN",
-                     shown(merged_.base + " has no migration " + id + " in " + config_.dir) +
+                     sanitize_line(merged_.base + " has no migration " + id + " in " + config_.dir) +
                          ". One that is not merged can simply be edited or deleted. If it was removed there already, "
                          "name an earlier revision with --base");
     }
@@ -156,7 +156,7 @@ class Amender {
     const std::string code =
         (std::filesystem::path(config_.tool.root) / captured.front().path).lexically_normal().string();
     if (!now.empty()) {
-      return cannot_amend(before, "its tool would still run " + shown(code) +
+      return cannot_amend(before, "its tool would still run " + sanitize_line(code) +
                                       ". Make that code do nothing in either direction, then rerun this command");
     }
     return cannot_amend(before,

@@ -45,8 +45,8 @@ Result<void> DefaultSchemaCheck::check(const migration::MigrationPlan& plan) con
   for (const migration::PlannedStep& step : plan.steps) {
     if (!files_.contains(step.file)) continue;
     return failure(ErrorCode::kFailedPrecondition, "DEFAULT_SCHEMA_DIFFERS",
-                   step.file + ": ${flyway:defaultSchema} would stand for " + legible(assumed_) +
-                       ", but this connection's default schema is " + legible(actual_) +
+                   step.file + ": ${flyway:defaultSchema} would stand for " + escape_controls(assumed_) +
+                       ", but this connection's default schema is " + escape_controls(actual_) +
                        ". Nothing was applied. Set flyway.defaultSchema in flyway.conf, or rerun this command with "
                        "--placeholder " +
                        migration::shell_argument(std::string(kSchemaPlaceholder) + "=" + actual_),

@@ -54,8 +54,8 @@ Result<void> record_split(const Context& context, Migrations& migrations, const 
   }
   // Last, because the old checksum is what tells the next run that this is not finished.
   SYZYGY_TRY(migrations.target().accept(original.first->id, original.first->up.content, run.who, reason));
-  context.reporter.info(
-      shown(original.first->id.value + " was split after this database applied it; recorded " + ids + " as applied"));
+  context.reporter.info(sanitize_line(original.first->id.value +
+                                      " was split after this database applied it; recorded " + ids + " as applied"));
   return {};
 }
 

@@ -147,7 +147,7 @@ migration::ProjectSchemas schemas_for(const Context& context, const migration::P
   if (!in_address || schemas.first.empty()) return schemas;
   if (*in_address != schemas.first) {
     context.reporter.info("using the search_path from --database or PGOPTIONS instead of the schema " +
-                          printable(schemas.first) + " from Flyway's settings");
+                          ascii_excerpt(schemas.first) + " from Flyway's settings");
   }
   schemas.first.clear();
   return schemas;

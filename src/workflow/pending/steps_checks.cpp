@@ -13,7 +13,7 @@ namespace syzygy::workflow {
 namespace {
 
 Error steps_fault(std::string reason, const std::string& path, const std::string& what) {
-  return failure(ErrorCode::kFailedPrecondition, std::move(reason), shown(path) + ": " + what, {{"file", path}})
+  return failure(ErrorCode::kFailedPrecondition, std::move(reason), sanitize_line(path) + ": " + what, {{"file", path}})
       .error();
 }
 
@@ -58,12 +58,12 @@ Result<std::map<std::string, migration::Severity>> chosen_severities(const Confi
     if (rule == nullptr) {
       return failure(
           ErrorCode::kInvalidArgument, "RULE_UNKNOWN",
-          "cannot set the severity of unknown rule \"" + printable(name) + "\"; syzygy explain lists the rules");
+          "cannot set the severity of unknown rule \"" + ascii_excerpt(name) + "\"; syzygy explain lists the rules");
     }
     if (!severity) {
       return failure(
           ErrorCode::kInvalidArgument, "SEVERITY_UNKNOWN",
-          "\"" + printable(level) + "\" is not a valid severity for " + name + "; use off, note, warning or error");
+          "\"" + ascii_excerpt(level) + "\" is not a valid severity for " + name + "; use off, note, warning or error");
     }
     chosen[std::string(rule->id)] = *severity;
     return {};

@@ -229,7 +229,7 @@ Result<std::vector<std::string>> steps_in(std::string_view text) {
     if (word.empty() || word.find_first_of(" \t") != std::string_view::npos) {
       return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
                      "line " + std::to_string(number) + " of --steps-file is not a migration name: \"" +
-                         shown(word.substr(0, 80)) +
+                         sanitize_line(word.substr(0, 80)) +
                          "\"; list one migration per line, or use the output of manage.py migrate --plan or "
                          "showmigrations --plan");
     }

@@ -46,7 +46,7 @@ std::string advice_for_lacking(const Config& config, const v1::Compatibility& an
   std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
   if (answer.release().empty()) return advice;
   return advice + ". If it does not break this release, declare that: " +
-         presence_command(config, {"compatible", legible(answer.release()), "--applied"});
+         presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});
 }
 
 std::string compatibility_advice(const Config& config, const v1::Compatibility& answer) {
@@ -104,7 +104,7 @@ v1::Compatibility compatibility_with_history(const Context& context, const v1::M
 }
 
 std::string compatibility_text(const Config& config, const v1::Compatibility& answer) {
-  return legible(answer.text()) + compatibility_advice(config, answer);
+  return escape_controls(answer.text()) + compatibility_advice(config, answer);
 }
 
 }  // namespace syzygy::workflow

@@ -28,7 +28,7 @@ Attempt<void> report_image(const Context& context, const WaitOptions& args, cons
     return exit_with(kExitPlan, compatibility_text(context.config, answer));
   }
   if (lacks) context.reporter.warn(compatibility_text(context.config, answer));
-  if (exit_code(answer) == kExitGate) return skip_image_check(args, legible(answer.text()) + kCheckDirectly);
+  if (exit_code(answer) == kExitGate) return skip_image_check(args, escape_controls(answer.text()) + kCheckDirectly);
   return {};
 }
 

@@ -23,8 +23,9 @@ constexpr Duration kStartRecordMax{2'000};
 constexpr Duration kStartConfirmedWithin{1'000};
 
 std::string missing_steps_text(const std::vector<std::string>& steps) {
-  if (steps.size() == 1) return "migration " + legible(steps.front()) + " is not applied";
-  return "migration " + legible(steps.front()) + " and " + std::to_string(steps.size() - 1) + " more are not applied";
+  if (steps.size() == 1) return "migration " + escape_controls(steps.front()) + " is not applied";
+  return "migration " + escape_controls(steps.front()) + " and " + std::to_string(steps.size() - 1) +
+         " more are not applied";
 }
 
 }  // namespace
@@ -60,7 +61,7 @@ Attempt<void> StartCheck::await_migrations() {
       return exit_with(
           kExitNoQuorum,
           "not starting the command: timed out after " + duration_text(config_.timeout) + " (--timeout); " +
-              last_.text + ". Run syzygy migrate --pre-deploy for release " + legible(config_.release) +
+              last_.text + ". Run syzygy migrate --pre-deploy for release " + escape_controls(config_.release) +
               ", or check why it failed: " + migration::suggest(migration::suggested::kStatus, command_flags(config_)));
     }
     context_.reporter.set_status("waiting to start: " + last_.text);
@@ -158,7 +159,7 @@ StartCheck::Verdict StartCheck::unanswered(const Error& error) {
   unanswered_since_.reset();
   if (error.reason != "TARGET_UNKNOWN") return {Verdict::Kind::kUnknown, error_text(config_, error)};
   return {reader_ ? Verdict::Kind::kUnmigrated : Verdict::Kind::kUnknown,
-          "no syzygy migrate has run for target " + legible(config_.target)};
+          "no syzygy migrate has run for target " + escape_controls(config_.target)};
 }
 
 StartCheck::Verdict StartCheck::verdict_of(const v1::Compatibility& answer) const {
@@ -166,13 +167,13 @@ StartCheck::Verdict StartCheck::verdict_of(const v1::Compatibility& answer) cons
     case v1::Compatibility::KIND_COMPATIBLE:
       return {Verdict::Kind::kCompatible, ""};
     case v1::Compatibility::KIND_NEEDS_PENDING:
-      return {Verdict::Kind::kPending, legible(answer.text())};
+      return {Verdict::Kind::kPending, escape_controls(answer.text())};
     case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
     case v1::Compatibility::KIND_LACKS_APPLIED:
       return {answer.unfinished() ? Verdict::Kind::kContested : Verdict::Kind::kIncompatible,
               compatibility_text(config_, answer)};
     default:
-      return {Verdict::Kind::kUnknown, legible(answer.text()) + (reader_ ? "" : ", and --dir is not set")};
+      return {Verdict::Kind::kUnknown, escape_controls(answer.text()) + (reader_ ? "" : ", and --dir is not set")};
   }
 }
 

@@ -35,16 +35,16 @@ double chance_of_wait() {
 }
 
 std::string steps_text(const std::vector<std::string>& steps) {
-  std::string text = legible(steps.front());
-  if (steps.size() == 2) text += " and " + legible(steps.back());
-  if (steps.size() > 2) text += fmt::format(" and {} more, up to {}", steps.size() - 1, legible(steps.back()));
+  std::string text = escape_controls(steps.front());
+  if (steps.size() == 2) text += " and " + escape_controls(steps.back());
+  if (steps.size() > 2) text += fmt::format(" and {} more, up to {}", steps.size() - 1, escape_controls(steps.back()));
   return text;
 }
 
 std::string applied_text(const Outstanding& outstanding, bool waited) {
   std::string text = waited ? "the migrations are applied" : "nothing to wait for: the migrations are applied";
   if (outstanding.newer.empty()) return text;
-  return text + "; the database is newer than this image: it has " + legible(outstanding.newer) +
+  return text + "; the database is newer than this image: it has " + escape_controls(outstanding.newer) +
          ", which this image does not contain";
 }
 

@@ -98,7 +98,7 @@ class Doctor {
     const auto complete = command_completer(config_);
     std::string next;
     for (const v1::NextCommand& command : cause.next()) {
-      append_item(next, "\n  or: ", complete(command) + "   # " + legible(command.does()));
+      append_item(next, "\n  or: ", complete(command) + "   # " + escape_controls(command.does()));
     }
     if (next.empty()) next = "syzygy status --target " + for_shell(name) + daemon_flags(config_);
     bad("target " + name, cause_text(plain, complete), next);
@@ -110,15 +110,15 @@ class Doctor {
     const std::string inspect = "syzygy presence --target " + for_shell(target.name()) + daemon_flags(config_);
     for (const v1::Running& running : target.running()) {
       if (!running.has_incompatible()) continue;
-      bad(legible("release " + running.release() + " in " + running.party()),
-          legible(running.incompatible().text() + "; it is running against target " + target.name()),
+      bad(escape_controls("release " + running.release() + " in " + running.party()),
+          escape_controls(running.incompatible().text() + "; it is running against target " + target.name()),
           inspect + "   # then replace those instances with a compatible release");
     }
     for (const v1::Region& region : target.regions()) {
       const auto matches = [&](const v1::Excuse& exempt) { return exempt.party() == region.party(); };
       if (!region.rejected() || std::ranges::any_of(target.exempt(), matches)) continue;
-      bad("sidecars in " + legible(region.party()),
-          "the daemon is rejecting their reports for target " + legible(target.name()) +
+      bad("sidecars in " + escape_controls(region.party()),
+          "the daemon is rejecting their reports for target " + escape_controls(target.name()) +
               ", so the release gate stays closed",
           inspect + "   # then check the sidecars' token and the daemon's log");
     }

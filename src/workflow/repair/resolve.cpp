@@ -117,8 +117,8 @@ Result<void> check_not_of_django(const history::Snapshot& snapshot, const Step& 
   const bool names_app = id.contains('.') && id.find_first_of("0123456789") != 0;
   if (!names_app || std::ranges::count(snapshot.foreign, "Django", &history::ForeignHistory::tool) == 0) return {};
   return failure(ErrorCode::kInvalidArgument, "DJANGO_STEP",
-                 shown(id) + " must also be recorded in Django's history; instead, run: python manage.py " +
-                     "syzygyresolve " + for_shell(shown(id)) + " --as succeeded");
+                 sanitize_line(id) + " must also be recorded in Django's history; instead, run: python manage.py " +
+                     "syzygyresolve " + for_shell(sanitize_line(id)) + " --as succeeded");
 }
 
 // The operator has verified that the interrupted step is complete. If later steps never began, the round becomes

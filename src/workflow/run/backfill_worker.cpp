@@ -162,7 +162,7 @@ Result<Backfills> read_backfills(const Config& config, applier::Target& target, 
   std::erase_if(backfills, [&](const auto& one) { return !same_id(one.step.id, StepId{step}); });
   if (!backfills.empty()) return backfills;
   return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
-                 target.describe() + " has no backfill " + printable(step) + ". To list the backfills, run: " +
+                 target.describe() + " has no backfill " + ascii_excerpt(step) + ". To list the backfills, run: " +
                      migration::suggest(migration::suggested::kBackfillStatus, command_flags(config)));
 }
 

@@ -202,11 +202,11 @@ struct RoundLoop {
     for (const auto& event : changed.events) {
       if (!event.round_id().empty() && event.round_id() != changed.round.value) continue;
       if (event.kind() == v1::EVENT_KIND_ROUND_MOVED && event.state_to() == v1::ROUND_STATE_DISSOLVED)
-        own.dissolve_reason = legible(event.text());
+        own.dissolve_reason = escape_controls(event.text());
       // A successor is usually elected in the same revision, so no view shows this state.
       if (event.kind() == v1::EVENT_KIND_ROUND_MOVED && event.state_from() == v1::ROUND_STATE_APPLYING &&
           event.state_to() == v1::ROUND_STATE_RECOVERING) {
-        reporter.info("the applier was lost: " + legible(event.text()));
+        reporter.info("the applier was lost: " + escape_controls(event.text()));
       }
       if (event.kind() == v1::EVENT_KIND_PARTY_REPLACED || event.kind() == v1::EVENT_KIND_SEVERED ||
           event.kind() == v1::EVENT_KIND_APPLIER_DECLINED || event.kind() == v1::EVENT_KIND_PARTY_VISITED) {
@@ -243,7 +243,7 @@ struct RoundLoop {
       // The full message explains how to retry, which this client does itself. Older daemons send no summary.
       const auto summary = lost.why.metadata.find("summary");
       const std::string problem = summary != lost.why.metadata.end()
-                                      ? legible(summary->second)
+                                      ? escape_controls(summary->second)
                                       : lost.why.message.substr(0, lost.why.message.rfind(", so it is not known"));
       return reporter.warn("the daemon is up, but " + problem + "; this command resumes when the store recovers");
     }
@@ -260,7 +260,7 @@ struct RoundLoop {
     reporter.warn("another process was elected to replace this one; waiting for its outcome");
   }
   void on(const happening::Severed& severed) const {
-    reporter.warn("the round was aborted: " + legible(severed.reason) + "; any running step is being stopped");
+    reporter.warn("the round was aborted: " + escape_controls(severed.reason) + "; any running step is being stopped");
   }
   void on(const happening::StopWanted&) const { reporter.info("stopping"); }
   void on(const happening::RereadFailed& failed) const {
@@ -354,8 +354,9 @@ struct RoundLoop {
     ended->message = error_text(config, refused.error);
     const auto& metadata = refused.error.metadata;
     if (refused.error.reason == "TARGET_MISMATCH" && metadata.contains("bound") && metadata.contains("presented")) {
-      ended->message = "the target " + config.target + " is bound to the database " + legible(metadata.at("bound")) +
-                       ", and this is " + legible(metadata.at("presented")) +
+      ended->message = "the target " + config.target + " is bound to the database " +
+                       escape_controls(metadata.at("bound")) + ", and this is " +
+                       escape_controls(metadata.at("presented")) +
                        ". Use a different --target for this database. If it replaces the other one (after a restore, "
                        "clone or move), run: " +
                        rebind_command(config, "the database was replaced");

@@ -116,8 +116,8 @@ bool NativeRunner::defers_for_running_release() {
     const v1::Gate& gate = round.gate();
     if (!gate.shut() || gate.holds().empty() || std::ranges::none_of(round.members(), is_own)) continue;
     if (std::exchange(lacked_, gate.step()) == gate.step() || !migrations_.defer_from(StepId{lacked_})) return false;
-    context_.reporter.info("deferring migration " + legible(lacked_) + ", which the running release " +
-                           legible(gate.holds(0).release()) + " lacks");
+    context_.reporter.info("deferring migration " + escape_controls(lacked_) + ", which the running release " +
+                           escape_controls(gate.holds(0).release()) + " lacks");
     shortened_ = true;
     return true;
   }

@@ -40,11 +40,11 @@ bool is_latest_pipeline(const Config& config, const v1::Region* region) {
 }
 
 std::string superseded_text(const Config& config, const v1::Region& region) {
-  const std::string name = legible(config.party);
+  const std::string name = escape_controls(config.party);
   return "the latest pipeline in " + name + " was for " +
-         (region.release().empty() ? "another release" : legible(region.release())) + ", and no instance of " +
-         legible(config.release) + " is running there.\nTo deploy " + legible(config.release) + " in " + name +
-         ", run its whole pipeline, which begins with: " +
+         (region.release().empty() ? "another release" : escape_controls(region.release())) + ", and no instance of " +
+         escape_controls(config.release) + " is running there.\nTo deploy " + escape_controls(config.release) + " in " +
+         name + ", run its whole pipeline, which begins with: " +
          migration::suggest(migration::suggested::kMigrate, command_flags(config), {"--pre-deploy"});
 }
 
@@ -53,8 +53,8 @@ bool is_barred(const v1::Region& region, const std::string& release) {
 }
 
 std::string barred_text(const Config& config) {
-  const std::string region = legible(config.party);
-  const std::string release = legible(config.release);
+  const std::string region = escape_controls(config.party);
+  const std::string release = escape_controls(config.release);
   return "a later pipeline ended the vote of " + region + " for " + release +
          ", and the release last seen running there lacks its migrations.\nIf " + region + " has deployed " + release +
          " again, rerun this command once an instance of " + release + " has started there.";
@@ -110,13 +110,14 @@ std::optional<MissingVote> vote_of_idle_region(const v1::Target& target, const v
   const bool is_unvoted = !release.empty() && release != region.vote_release();
   if (!is_awaited && !is_unvoted) return std::nullopt;
   if (is_barred(region, release)) {
-    return MissingVote{release, "was last seen running a release that lacks the migrations of " + legible(release) +
-                                    ". Once an instance of " + legible(release) + " has started there, run"};
+    return MissingVote{release, "was last seen running a release that lacks the migrations of " +
+                                    escape_controls(release) + ". Once an instance of " + escape_controls(release) +
+                                    " has started there, run"};
   }
   const bool is_known = is_unvoted || (!release.empty() && !has_current_vote(target, region));
   return MissingVote{is_known ? release : "RELEASE",
                      "has no running instance, so only its pipeline votes. Once it has deployed " +
-                         (is_known ? legible(release) : "the pending migrations") + ", run"};
+                         (is_known ? escape_controls(release) : "the pending migrations") + ", run"};
 }
 
 // Whether an instance in `party` lacks the first migration that is pending.
@@ -134,8 +135,8 @@ std::optional<MissingVote> vote_of_live_region(const v1::Target& target, const v
       (live.front() == region.vote_release() && has_current_vote(target, region))) {
     return std::nullopt;
   }
-  return MissingVote{
-      live.front(), "is running " + legible(live.front()) + ", but has no vote for it. If its pipeline has ended, run"};
+  return MissingVote{live.front(), "is running " + escape_controls(live.front()) +
+                                       ", but has no vote for it. If its pipeline has ended, run"};
 }
 
 }  // namespace
@@ -149,8 +150,8 @@ Rollout rollout_of(const Config& config, bool deployed, const v1::Target& target
   if (deployed && !config.release.empty()) {
     return {true, is_latest_pipeline(config, known) ? "" : superseded_text(config, *known)};
   }
-  const std::string region = legible(config.party);
-  const std::string release = legible(config.release);
+  const std::string region = escape_controls(config.party);
+  const std::string release = escape_controls(config.release);
   const std::string later = ".\nA later run votes once " + region + " is running " + release;
   if (!live.empty()) return {true, region + " is running " + joined(live) + ", not " + release + later + "."};
   return {true, "no instance in " + region + " is reporting" + later + " under syzygy run or a sidecar. If " + region +
@@ -221,7 +222,7 @@ std::string missing_votes_advice(const Config& config, const v1::Target& target)
     there.release = missing->release;
     std::vector<std::string> arguments{"--post-deploy"};
     if (is_idle) arguments.emplace_back("--deployed");
-    text += "  " + legible(region.party()) + " " + missing->condition + " in that release's checkout:\n    " +
+    text += "  " + escape_controls(region.party()) + " " + missing->condition + " in that release's checkout:\n    " +
             migration::suggest(migration::suggested::kMigrate, command_flags(there), arguments) + "\n";
   }
   return text;

@@ -39,8 +39,8 @@ std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOp
   if (!found || found->plan_error) return plan_failure(found ? *found->plan_error : found.error());
   if (args.checks_pending && !found->pending.empty()) {
     return Ended{kExitPlan, Outcome::kNotDeployable,
-                 pending_count_text(found->pending) + ", because syzygy.toml sets to = \"" + legible(config.to) +
-                     "\". Remove that key, or pass --to to stop there on purpose"};
+                 pending_count_text(found->pending) + ", because syzygy.toml sets to = \"" +
+                     escape_controls(config.to) + "\". Remove that key, or pass --to to stop there on purpose"};
   }
   if (!args.checks_compatibility || !found->manifest || !found->applied) return std::nullopt;
   const v1::Compatibility answer =
@@ -146,7 +146,8 @@ void record_pipeline(const Context& context, Client& client, const Ended& ended)
   const auto answer = client.join(request, context.within(kRecordPipelineWithin));
   if (answer) return;
   context.reporter.warn(
-      "could not tell the daemon that " + legible(config.party) + " is deploying " + legible(config.release) +
+      "could not tell the daemon that " + escape_controls(config.party) + " is deploying " +
+      escape_controls(config.release) +
       ", so --post-deploy may vote only once an instance is running: " + error_text(config, answer.error()));
 }
 
@@ -176,7 +177,7 @@ void end_vote_after_refusal(const Context& context, Client& client, const Migrat
   if (!seen || std::ranges::none_of(seen->target().regions(), has_voted)) return;
   if (const auto narrowed = narrow_vote(context, client, migrations); !narrowed) {
     context.reporter.warn(
-        "could not end the vote of " + legible(config.party) +
+        "could not end the vote of " + escape_controls(config.party) +
         " for the migrations that this release lacks, so they may still run: " + error_text(config, narrowed.error()));
   }
 }
@@ -244,7 +245,7 @@ Ended pending_end(const Config& config, const v1::Round& round) {
   ended.round_id = round.id();
   ended.plan_hash = round.plan_hash();
   for (const v1::Step& step : round.plan().steps()) ended.pending.push_back(step.id());
-  ended.message = "voted" + (config.release.empty() ? "" : " for " + legible(config.release)) + "; " +
+  ended.message = "voted" + (config.release.empty() ? "" : " for " + escape_controls(config.release)) + "; " +
                   pending_count_text(ended.pending) + "\n" + waiting_reason(config, round);
   if (round.state() == v1::ROUND_STATE_GATHERING) {
     ended.message += std::string("\nA later run of this command, in any region, applies ") +

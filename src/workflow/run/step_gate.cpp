@@ -22,7 +22,7 @@ constexpr std::size_t kAfterBackfillsMax = 256;  // the daemon remembers no more
 
 GateAnswer stopped_by_daemon(const Session& session, const RoundId& id, const v1::BeginStepResponse& answer) {
   if (const v1::Round* round = find_round(answer.target(), id); round != nullptr && stopped_between_steps(*round)) {
-    return RunStopped{answer.notice().empty() ? "the release gate has closed" : legible(answer.notice())};
+    return RunStopped{answer.notice().empty() ? "the release gate has closed" : escape_controls(answer.notice())};
   }
   if (session.must_stop() == Session::MustStop::kSevered) return StepInterrupted{};
   // The lease has expired, or the store was restored. The daemon elects again.
@@ -67,7 +67,7 @@ GateAnswer ask_gate(const Context& context, Session& session, const RoundId& rou
       return RunUnasked{answer.error()};
     }
     const std::string line = "waiting to start the next migration: " +
-                             (answer ? legible(answer->notice()) : "the daemon is not responding; retrying");
+                             (answer ? escape_controls(answer->notice()) : "the daemon is not responding; retrying");
     if (std::exchange(last_line, line) != line) context.reporter.info(line);
     static_cast<void>(db::pause(kGateAskedAgain, context.quit));
   }

@@ -21,7 +21,8 @@ std::string rate_and_estimate(const history::BackfillRecord& backfill) {
 }
 
 std::string by_operator(const history::BackfillRecord& backfill) {
-  return " by " + shown(backfill.changed_by) + (backfill.reason.empty() ? "" : " (" + shown(backfill.reason) + ")");
+  return " by " + sanitize_line(backfill.changed_by) +
+         (backfill.reason.empty() ? "" : " (" + sanitize_line(backfill.reason) + ")");
 }
 
 }  // namespace
@@ -33,7 +34,8 @@ std::string backfill_progress(const history::BackfillRecord& backfill) {
 }
 
 std::string backfill_line(const history::BackfillRecord& backfill) {
-  return shown(backfill.step.id.value + (backfill.name.empty() ? "" : "_" + backfill.name) + " on " + backfill.table) +
+  return sanitize_line(backfill.step.id.value + (backfill.name.empty() ? "" : "_" + backfill.name) + " on " +
+                       backfill.table) +
          ": " + backfill_progress(backfill);
 }
 
@@ -44,7 +46,8 @@ std::string progress_bar(const history::BackfillRecord& backfill) {
   const std::string rest = state == BackfillState::kRunning     ? rate_and_estimate(backfill)
                            : state == BackfillState::kThrottled ? ", " + backfill.throttle.detail
                                                                 : ", " + std::string(to_string(state));
-  return shown(fmt::format("{} [{:-<{}}] {:.1f}%{}", backfill.step.id.value, filled, kWidth, backfill.percent(), rest));
+  return sanitize_line(
+      fmt::format("{} [{:-<{}}] {:.1f}%{}", backfill.step.id.value, filled, kWidth, backfill.percent(), rest));
 }
 
 std::string backfill_cause(const history::BackfillRecord& backfill, const migration::CommandFlags& flags) {
@@ -56,13 +59,13 @@ std::string backfill_cause(const history::BackfillRecord& backfill, const migrat
     case BackfillState::kQueued:
       return "No worker is running. " + start;
     case BackfillState::kThrottled:
-      return "Waiting: " + shown(backfill.throttle.detail);
+      return "Waiting: " + sanitize_line(backfill.throttle.detail);
     case BackfillState::kPaused:
       if (!backfill.edit_accepted) return "Paused" + by_operator(backfill) + ". To continue, run: " + resume;
       return "Paused" + by_operator(backfill) +
              " until the next syzygy migrate brings the edited statement. To continue with the old one, run: " + resume;
     case BackfillState::kFailed:
-      return "The last batch failed, and must be fixed first: " + shown(backfill.error) + "\n" + start;
+      return "The last batch failed, and must be fixed first: " + sanitize_line(backfill.error) + "\n" + start;
     case BackfillState::kCancelled:
       return "Cancelled" + by_operator(backfill) + ". Remove its file, replace its statement, or run: " + resume;
     case BackfillState::kRunning:

@@ -13,7 +13,7 @@ namespace syzygy::workflow {
 namespace {
 
 // Escapes text from other processes before it reaches the terminal.
-std::string safe(const std::string& text) { return legible(text); }
+std::string safe(const std::string& text) { return escape_controls(text); }
 
 std::vector<std::string> counted(const v1::Round& round) {
   std::vector<std::string> names;
@@ -27,7 +27,7 @@ template <class Names>
 std::string listed(const Names& names) {
   std::string text;
   for (int i = 0; i < names.size(); ++i)
-    text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + legible(names[i]);
+    text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + escape_controls(names[i]);
   return text;
 }
 
@@ -216,13 +216,13 @@ std::string outcome_text(const v1::Round& round) {
   std::string_view message = outcome.message();
   for (const char* joint = ": "; !message.empty(); joint = "\n") {
     const std::string_view one = message.substr(0, message.find('\n'));
-    line += joint + legible(one);
+    line += joint + escape_controls(one);
     message.remove_prefix(std::min(message.size(), one.size() + 1));
   }
   return line;
 }
 
-std::string outcome_line(const v1::Round& round) { return legible(outcome_text(round)); }
+std::string outcome_line(const v1::Round& round) { return escape_controls(outcome_text(round)); }
 
 std::string count_text(std::size_t steps, bool reverted) {
   return fmt::format("{} {}", steps, reverted ? "reverted" : "applied");
@@ -301,7 +301,7 @@ std::string votes_text(const v1::Round& round) {
   std::string text = fmt::format("{} of {}", std::min(round.present(), needed), needed);
   if (!here.empty()) text += ": " + listed(here) + (here.size() == 1 ? " has" : " have") + " voted";
   if (round.present() >= needed && round.missing().empty()) {
-    return text + (round.waits_for().empty() ? "" : "; " + legible(round.waits_for()));
+    return text + (round.waits_for().empty() ? "" : "; " + escape_controls(round.waits_for()));
   }
   const auto& missing = round.missing().empty() ? round.cause().missing() : round.missing();
   const auto lacks = needed - std::min(needed, round.present());
@@ -311,11 +311,11 @@ std::string votes_text(const v1::Round& round) {
 }
 
 VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release) {
-  const std::string stale = "the previous vote of " + legible(party);
+  const std::string stale = "the previous vote of " + escape_controls(party);
   for (const v1::Region& region : view.regions()) {
     if (region.party() != party || !region.has_voted_at()) continue;
     if (region.vote_release() != release) return {"; a later vote has replaced this one", ""};
-    return {release.empty() ? "; voted" : "; voted for release " + legible(release), ""};
+    return {release.empty() ? "; voted" : "; voted for release " + escape_controls(release), ""};
   }
   const auto is_own_vote = [&](const v1::Member& member) { return member.party() == party && member.absent(); };
   for (const v1::Round& round : view.rounds()) {

@@ -87,7 +87,7 @@ std::string migration_summary(migration::Dialect dialect, const migration::Migra
   if (text.ends_with('.')) text.pop_back();
   if (text.empty()) return {};
   text.front() = to_lower(text.front());
-  text = legible(text);
+  text = escape_controls(text);
   if (text.size() <= kNameBytesMax) return text;
   constexpr std::string_view kCut = " ...";
   const std::size_t space = text.rfind(' ', kNameBytesMax - kCut.size());

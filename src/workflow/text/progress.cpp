@@ -57,7 +57,7 @@ v1::StepProgress to_proto(const std::string& step, std::size_t index, const appl
   if (message.kind() != v1::StepProgress::KIND_LOCK_WAIT) return message;
   if (progress.blocker) {
     message.mutable_blocker()->set_pid(progress.blocker->pid);
-    message.mutable_blocker()->set_holder(legible(progress.blocker->session));
+    message.mutable_blocker()->set_holder(escape_controls(progress.blocker->session));
   }
   message.set_attempt(static_cast<std::uint32_t>(std::max(progress.attempt, 0)));
   if (progress.retry_in.count() > 0) *message.mutable_retry_in() = duration_to_proto(progress.retry_in);

@@ -51,7 +51,7 @@ std::string reconnect_text(const migration::PlannedStep& step) {
       retyped.columns.empty()
           ? " recreated " + join_text(retyped.recreated, ", ") + ". If a result type has changed, statements"
           : " changed the type of " + join_text(retyped.columns, ", ") + ". Statements";
-  return shown(step.step.id.value + change) +
+  return sanitize_line(step.step.id.value + change) +
          " that were prepared with the old type fail until their connections are replaced: run RECONNECT on "
          "PgBouncer, and then reconnect the application's pools, because a driver may keep the old type too";
 }

@@ -48,7 +48,7 @@ std::string missing_party_text(const Config& config) {
 }
 
 std::string unlisted_text(const Config& config) {
-  return "region " + legible(config.party) + " is not one of the regions (" + joined(config.regions) +
+  return "region " + escape_controls(config.party) + " is not one of the regions (" + joined(config.regions) +
          "). Correct --region or SYZYGY_REGION, which SYZYGY_PARTY overrides. For a new region, add it to regions in "
          "syzygy.toml, or set SYZYGY_REGIONS to the whole list";
 }

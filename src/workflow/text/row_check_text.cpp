@@ -19,8 +19,8 @@ std::string row_verdict(const rows::RowCheck& check) {
 }  // namespace
 
 std::string row_check_text(const rows::RowCheck& check) {
-  return shown(fmt::format("{}:{}: {}: {}", check.file, check.line, check.subject, row_verdict(check))) +
-         (check.query.empty() ? "" : "\n  " + shown(check.query));
+  return sanitize_line(fmt::format("{}:{}: {}: {}", check.file, check.line, check.subject, row_verdict(check))) +
+         (check.query.empty() ? "" : "\n  " + sanitize_line(check.query));
 }
 
 }  // namespace syzygy::workflow

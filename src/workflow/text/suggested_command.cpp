@@ -14,7 +14,7 @@ namespace syzygy::workflow {
 namespace {
 
 std::string database(const std::string& url) {
-  if (!url.empty() && address::redacted(url) == url) return " --database " + for_shell(legible(url));
+  if (!url.empty() && address::redacted(url) == url) return " --database " + for_shell(escape_controls(url));
   const char* known = std::getenv("SYZYGY_DATABASE");
   return known != nullptr && url == trim(known) ? "" : " --database URL";
 }
@@ -26,7 +26,7 @@ std::string password_command(const std::string& command) {
 }
 
 std::string flag_text(const char* name, const std::string& value, const std::string& usual) {
-  return value == usual ? "" : std::string(" ") + name + " " + for_shell(legible(value));
+  return value == usual ? "" : std::string(" ") + name + " " + for_shell(escape_controls(value));
 }
 
 std::string database_flags(const Config& config) {
@@ -71,13 +71,13 @@ std::string daemon_flags(const Config& config) {
 
 std::string error_text(const Config& config, const Error& error) {
   if (error.reason == "TARGET_UNKNOWN") {
-    return "target " + legible(config.target) + " not found: no " + party_term(config) +
+    return "target " + escape_controls(config.target) + " not found: no " + party_term(config) +
            " has joined it and it has no settings. List the known targets with: " +
            migration::suggest(migration::suggested::kTargetList, command_flags(config));
   }
   if (error.reason != "UNAUTHENTICATED" || config.token_file.empty())
     return complete_daemon_text(config, in_region_terms(config, error.message));
-  return "the daemon rejected the token in " + legible(config.token_file) +
+  return "the daemon rejected the token in " + escape_controls(config.token_file) +
          ": it is invalid or revoked. Pass a valid token with --token-file";
 }
 
@@ -94,7 +94,7 @@ migration::CommandFlags command_flags(const Config& config) {
 
 std::string complete_command(const v1::NextCommand& next, const Config& config) {
   const auto& words = next.arguments();
-  if (words.empty()) return complete_daemon_command(config, legible(next.command()));
+  if (words.empty()) return complete_daemon_command(config, escape_controls(next.command()));
   std::string text = "syzygy";
   for (int i = 0; i < words.size(); ++i) {
     if (words[i] == "--database" && i + 1 < words.size() && words[i + 1] == "URL" && !config.database.empty()) {
@@ -122,7 +122,7 @@ Config config_to_apply(Config config, const v1::Target& target, const std::strin
 }
 
 std::string rebind_command(const Config& config, const std::string& reason) {
-  return "syzygy target rebind " + for_shell(legible(config.target)) + connection_flags(config) + " --reason " +
+  return "syzygy target rebind " + for_shell(escape_controls(config.target)) + connection_flags(config) + " --reason " +
          for_shell(reason);
 }
 

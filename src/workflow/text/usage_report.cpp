@@ -15,7 +15,7 @@ using ObstacleKind = workload::Obstacle::Kind;
 
 std::string removed_objects(const workload::StepRemovals& step) {
   const std::size_t others = step.removals.size() - 1;
-  return legible(step.removals.front().description) + (others == 0 ? "" : fmt::format(" and {} more", others));
+  return escape_controls(step.removals.front().description) + (others == 0 ? "" : fmt::format(" and {} more", others));
 }
 
 std::string shortened_statement(const workload::Use& use) {
@@ -84,7 +84,8 @@ std::string hold_line(const workload::HeldStep& held, Duration window) {
   const std::string step = held.step.id.value + (held.step.name.empty() ? "" : "_" + held.step.name);
   const std::string start = step + " is held by --unused-for " + duration_text(window) + ": ";
   if (held.verdict.obstacles.empty()) return start + "watching " + removed_objects(held.step);
-  if (is_certain_use(held.verdict)) return start + legible(held.verdict.obstacles.front().use.object) + " is in use";
+  if (is_certain_use(held.verdict))
+    return start + escape_controls(held.verdict.obstacles.front().use.object) + " is in use";
   return start + "the usage of " + removed_objects(held.step) + " is unknown";
 }
 
@@ -97,7 +98,7 @@ std::string hold_details(const workload::HeldStep& held) {
   std::string lines;
   const std::size_t listed = std::min(verdict.obstacles.size(), activity::kEvidenceMax);
   for (std::size_t i = 0; i < listed; ++i) {
-    lines += (i == 0 ? "detail: " : "\ndetail: ") + legible(obstacle_text(verdict.obstacles[i]));
+    lines += (i == 0 ? "detail: " : "\ndetail: ") + escape_controls(obstacle_text(verdict.obstacles[i]));
   }
   const std::size_t omitted = verdict.obstacles.size() - listed;
   return omitted == 0 ? lines : lines + fmt::format("\ndetail: and {} more", omitted);
@@ -121,9 +122,9 @@ activity::Hold hold_activity(const workload::HeldStep& held, Duration window) {
     const workload::Use& use = obstacle.use;
     hold.evidence.push_back(
         {.kind = evidence_kind(obstacle.kind),
-         .object = use.object.empty() ? removed_objects(held.step) : legible(use.object),
-         .statement = legible(shortened_statement(use)),
-         .role = legible(use.role),
+         .object = use.object.empty() ? removed_objects(held.step) : escape_controls(use.object),
+         .statement = escape_controls(shortened_statement(use)),
+         .role = escape_controls(use.role),
          .calls = use.calls,
          .server = obstacle.kind == ObstacleKind::kUnnamedReplica ? "a standby without --replica" : obstacle.server});
   }

@@ -123,12 +123,13 @@ class UnknownCalls final : public grpc::CallbackGenericService {
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* call) override {
     const std::string version(kVersion);
     auto* refusal = new Refusal;
-    refusal->Finish(to_status({ErrorCode::kUnimplemented,
-                               "CALL_UNKNOWN",
-                               "This is syzygyd " + version + ", which does not support the call " +
-                                   printable(call->method(), 200) + ": it is older than the client. Upgrade syzygyd.",
-                               {{"version", version}},
-                               std::nullopt}));
+    refusal->Finish(
+        to_status({ErrorCode::kUnimplemented,
+                   "CALL_UNKNOWN",
+                   "This is syzygyd " + version + ", which does not support the call " +
+                       ascii_excerpt(call->method(), 200) + ": it is older than the client. Upgrade syzygyd.",
+                   {{"version", version}},
+                   std::nullopt}));
     return refusal;
   }
 };

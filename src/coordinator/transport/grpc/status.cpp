@@ -49,7 +49,7 @@ grpc::StatusCode to_grpc(ErrorCode code) {
 
 // Truncates at a character boundary and always returns valid UTF-8, which Protobuf requires of string fields.
 std::string cut(const std::string& text, std::size_t bytes_max) {
-  if (!is_utf8(text)) return printable(text, bytes_max / 4);
+  if (!is_utf8(text)) return ascii_excerpt(text, bytes_max / 4);
   if (text.size() <= bytes_max) return text;
   return std::string(whole_characters(text, bytes_max - 3)) + "...";
 }

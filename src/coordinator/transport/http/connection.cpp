@@ -283,7 +283,7 @@ bool Connection::on_head() {
     refuse(plain_problem(415, "CONTENT_TYPE_UNSUPPORTED",
                          fmt::format("The body must be JSON, but its Content-Type is \"{}\". Send "
                                      "\"Content-Type: application/json\".",
-                                     printable(head.content_type, 100))),
+                                     ascii_excerpt(head.content_type, 100))),
            head.has_body);
     return false;
   }

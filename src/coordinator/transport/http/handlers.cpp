@@ -50,7 +50,7 @@ Result<Duration> wait_of(const Match& match) {
     return std::unexpected(
         invalid("DURATION_INVALID",
                 fmt::format("\"{}\" is not a valid wait. Use a duration such as 30s, 500ms or 2m (capped at {} s).",
-                            printable(*text), api::kWaitMax.count() / 1'000),
+                            ascii_excerpt(*text), api::kWaitMax.count() / 1'000),
                 "wait"));
   }
   return *wait;
@@ -61,10 +61,10 @@ Result<std::uint64_t> number_of(const Match& match, std::string_view key) {
   if (!text || text->empty()) return 0;
   const auto number = parse_number(*text);
   if (!number) {
-    return std::unexpected(
-        invalid("NUMBER_INVALID",
-                fmt::format("\"{}\" is not a valid value for {}. Use a non-negative integer.", printable(*text), key),
-                std::string(key)));
+    return std::unexpected(invalid(
+        "NUMBER_INVALID",
+        fmt::format("\"{}\" is not a valid value for {}. Use a non-negative integer.", ascii_excerpt(*text), key),
+        std::string(key)));
   }
   return *number;
 }
@@ -371,7 +371,7 @@ struct Handlers::Impl {
   void ready(const Ticket& ticket) {
     const engine::Health health = service.health();
     if (health.ready) {
-      std::string text = fmt::format("ready: {}\n", printable(health.store, 500));
+      std::string text = fmt::format("ready: {}\n", ascii_excerpt(health.store, 500));
       if (health.frozen_targets > 0) {
         fmt::format_to(std::back_inserter(text), "frozen targets: {} (see the log)\n", health.frozen_targets);
       }

@@ -43,8 +43,8 @@ std::optional<Problem> refuse_origin(std::string_view host_header, std::string_v
                      fmt::format("The host name \"{}\" is not allowed. To prevent DNS rebinding, a loopback daemon "
                                  "without a token accepts only localhost, 127.0.0.1 and [::1]. Use one of those, "
                                  "configure a token, or add the name with --allow-host.",
-                                 printable(host_header, 200)),
-                     {{"host", printable(host_header, 200)}},
+                                 ascii_excerpt(host_header, 200)),
+                     {{"host", ascii_excerpt(host_header, 200)}},
                      {},
                      {}};
     }
@@ -59,8 +59,8 @@ std::optional<Problem> refuse_origin(std::string_view host_header, std::string_v
               "The request comes from a web page of another origin ({}). Only this daemon's own "
               "dashboard may call it from a browser. If this is the dashboard behind a reverse proxy, make the proxy "
               "forward the browser's Host header instead of \"{}\" (nginx: proxy_set_header Host $http_host;).",
-              printable(origin, 200), printable(host_header, 200)),
-          {{"origin", printable(origin, 200)}},
+              ascii_excerpt(origin, 200), ascii_excerpt(host_header, 200)),
+          {{"origin", ascii_excerpt(origin, 200)}},
           {},
           {}};
     }

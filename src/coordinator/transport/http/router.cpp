@@ -122,8 +122,8 @@ std::optional<Problem> read_query(std::string_view text, Match& match) {
           400,
           "QUERY_UNKNOWN",
           fmt::format("{} has no query parameter \"{}\"{}. Remove or correct the parameter.", match.route->pattern,
-                      printable(*key), list.empty() ? "; it takes none" : "; it takes " + list),
-          {{"parameter", printable(*key)}},
+                      ascii_excerpt(*key), list.empty() ? "; it takes none" : "; it takes " + list),
+          {{"parameter", ascii_excerpt(*key)}},
           {},
           {}};
     }
@@ -191,16 +191,16 @@ std::expected<Match, Problem> match(std::string_view method, std::string_view ta
     return std::unexpected(
         Problem{405,
                 "METHOD_NOT_ALLOWED",
-                fmt::format("{} does not support {}. Use {}.", printable(path, 200), printable(method), allow),
-                {{"method", printable(method)}},
+                fmt::format("{} does not support {}. Use {}.", ascii_excerpt(path, 200), ascii_excerpt(method), allow),
+                {{"method", ascii_excerpt(method)}},
                 {},
                 allow});
   }
   return std::unexpected(
       Problem{404,
               "ROUTE_UNKNOWN",
-              fmt::format("The path {} was not found. /openapi.yaml lists every path.", printable(path, 200)),
-              {{"path", printable(path, 200)}},
+              fmt::format("The path {} was not found. /openapi.yaml lists every path.", ascii_excerpt(path, 200)),
+              {{"path", ascii_excerpt(path, 200)}},
               {},
               {}});
 }

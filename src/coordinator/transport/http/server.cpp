@@ -50,8 +50,8 @@ Result<Socket> listen_on(const transport::Address& address, const std::string& t
     return failure(
         ErrorCode::kInvalidArgument, "ADDRESS_INVALID",
         fmt::format("Cannot listen on {}: the host name cannot be resolved ({}). Check the name, or use an IP address.",
-                    printable(text, 200), gai_strerror(failed)),
-        {{"address", printable(text, 200)}});
+                    ascii_excerpt(text, 200), gai_strerror(failed)),
+        {{"address", ascii_excerpt(text, 200)}});
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
   int error = 0;
@@ -68,10 +68,10 @@ Result<Socket> listen_on(const transport::Address& address, const std::string& t
   }
   const bool in_use = error == EADDRINUSE;
   return failure(ErrorCode::kUnavailable, in_use ? "ADDRESS_IN_USE" : "LISTEN_FAILED",
-                 fmt::format("Cannot listen on {}: {}. {}", printable(text, 200), std::strerror(error),
+                 fmt::format("Cannot listen on {}: {}. {}", ascii_excerpt(text, 200), std::strerror(error),
                              in_use ? "Is another syzygyd running? Choose another address with --http."
                                     : "Choose another address with --http."),
-                 {{"address", printable(text, 200)}});
+                 {{"address", ascii_excerpt(text, 200)}});
 }
 
 class ServerImpl final : public Server {

@@ -14,8 +14,8 @@ Result<Address> parse_address(std::string_view text) {
     return failure(
         ErrorCode::kInvalidArgument, "ADDRESS_INVALID",
         fmt::format("\"{}\" is not a valid listen address. Use host:port, for example 127.0.0.1:7411 or [::1]:7411.",
-                    printable(text, 200)),
-        {{"address", printable(text, 200)}});
+                    ascii_excerpt(text, 200)),
+        {{"address", ascii_excerpt(text, 200)}});
   };
   const std::size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return bad();

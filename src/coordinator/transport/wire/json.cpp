@@ -28,7 +28,7 @@ Result<void> from_json(std::string_view json, google::protobuf::Message* message
   const auto status =
       google::protobuf::util::JsonStringToMessage(google::protobuf::StringPiece(json.data(), json.size()), message);
   // The parser's message quotes the place, with a line and a caret: one line is enough, and safe to log.
-  if (!status.ok()) return refuse(printable(status.message().as_string(), 300));
+  if (!status.ok()) return refuse(ascii_excerpt(status.message().as_string(), 300));
   return {};
 }
 

@@ -118,7 +118,7 @@ Result<round::Quorum> quorum_of(const v1::Quorum& message, const std::string& fi
   for (const std::string& party : message.roster()) {
     if (!quorum.roster.insert(PartyName(party)).second) {
       return invalid(field + ".roster",
-                     fmt::format("it names a party twice (\"{}\"); list each party once", printable(party)));
+                     fmt::format("it names a party twice (\"{}\"); list each party once", ascii_excerpt(party)));
     }
   }
   quorum.parties = message.parties();

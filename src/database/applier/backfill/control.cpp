@@ -13,7 +13,7 @@ Result<std::vector<history::BackfillRecord>> BackfillController::backfills() {
 }
 
 Result<void> BackfillController::control_backfill(const StepId& id, const BackfillDecision& decision) {
-  const auto found = session_.with_retries<bool>("change backfill " + printable(id.value), [&]() -> db::Sql<bool> {
+  const auto found = session_.with_retries<bool>("change backfill " + ascii_excerpt(id.value), [&]() -> db::Sql<bool> {
     const auto exists = backfills_.exists();
     if (!exists || !*exists) return exists;
     auto seen = SYZYGY_TRY(backfills_.incomplete(id));
@@ -42,7 +42,7 @@ Result<void> BackfillController::control_backfill(const StepId& id, const Backfi
   if (!found) return std::unexpected(found.error());
   if (*found) return {};
   return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
-                 db_.describe() + " has no incomplete backfill " + printable(id.value) +
+                 db_.describe() + " has no incomplete backfill " + ascii_excerpt(id.value) +
                      ". To list the backfills, run: " +
                      migration::suggest(migration::suggested::kBackfillStatus, options_.command_flags));
 }

@@ -184,7 +184,7 @@ db::Sql<void> measure_backfill(db::Backfilling& db, const migration::BatchedStat
 }
 
 std::string batched_text(const migration::BatchedStatement& statement) {
-  return (statement.deletes ? "deleting from " : "filling ") + shown(statement.table_sql);
+  return (statement.deletes ? "deleting from " : "filling ") + sanitize_line(statement.table_sql);
 }
 
 std::unique_ptr<BackfillCursor> key_cursor(db::Driver& db, const history::BackfillTable& table,

@@ -95,7 +95,7 @@ BackfillLoop::Turn BackfillLoop::turn() {
     record_.throttle = SYZYGY_TRY(signals_.read());
     signals_valid_.emplace(signals_.interval());
     if (!record_.throttle.warning.empty())
-      runner_.reporter().warn_once(context_.progress, shown(record_.throttle.warning));
+      runner_.reporter().warn_once(context_.progress, sanitize_line(record_.throttle.warning));
   }
   if (before != record_.throttle.by || db::since(committed_) >= kHeartbeatEvery) SYZYGY_TRY(commit(nullptr));
   if (!paused && record_.throttle.by == activity::Throttle::kNone) return run_batch();
@@ -196,7 +196,7 @@ void BackfillLoop::announce() {
   if (!reason.empty() && (kind != reason_reported_ || reason_fresh_->over())) {
     reason_reported_ = kind;
     reason_fresh_.emplace(kReportIntervalMax);
-    line = "waiting: " + shown(reason);
+    line = "waiting: " + sanitize_line(reason);
   }
   if (!line.empty() || !shown_ || shown_->over()) {
     shown_.emplace(kShowEvery);

@@ -15,8 +15,8 @@ namespace {
 Error coordinated_error(const std::string& place, const history::Coordinated& by) {
   return {ErrorCode::kFailedPrecondition,
           "COORDINATED",
-          place + " is coordinated by a daemon (application " + legible(by.application) +
-              (by.target.empty() ? "" : ", target " + legible(by.target)) +
+          place + " is coordinated by a daemon (application " + escape_controls(by.application) +
+              (by.target.empty() ? "" : ", target " + escape_controls(by.target)) +
               "), so a local run is refused. Nothing was applied. Point --database or DATABASE_URL at a development "
               "database, or migrate this one through its daemon.",
           {{"application", by.application}, {"target", by.target}},

@@ -117,8 +117,8 @@ void BackfillRun::report_state(std::string line) const {
 }
 
 void BackfillRun::warn(const std::string& text, CodedMessage coded) const {
-  report(context_.progress, Progress::Kind::kNotice, shown("warning: the backfill of " + record_.table + " " + text),
-         std::move(coded));
+  report(context_.progress, Progress::Kind::kNotice,
+         sanitize_line("warning: the backfill of " + record_.table + " " + text), std::move(coded));
 }
 
 void BackfillRun::warn_of_triggers(const std::string& triggers) const {

@@ -41,7 +41,7 @@ ApplyResult ToolOperation::run_marked(StepGuard guard, std::size_t) {
   const std::string exit = "the migration tool exited with code " + std::to_string(*code);
   if (!lists_step(*snapshot, context.run.directory, context.step.step.id)) {
     if (*code > kSignalExitBase && *code <= kSignalExitBase + kSignalMax) return killed(exit, *code);
-    return failed(guard, exit + ", and has not recorded " + legible(context.step.tool_id) + " in this database",
+    return failed(guard, exit + ", and has not recorded " + escape_controls(context.step.tool_id) + " in this database",
                   CodedMessage{"TOOL_STEP_NOT_RECORDED", {{"exit_code", std::to_string(*code)}}}, true);
   }
   if (*code != 0) report(context.progress, Progress::Kind::kWarning, exit + " after it had recorded the migration");
@@ -55,8 +55,8 @@ Result<int> ToolOperation::run_tool() {
   const char* options = std::getenv("PGOPTIONS");
   auto environment =
       SYZYGY_TRY(ToolSessions(step_runner_.session()).exec_environment(context.run, options == nullptr ? "" : options));
-  report(context.progress, Progress::Kind::kNotice, "running " + legible(context.step.tool_id) + " through its tool",
-         CodedMessage{"TOOL_STEP_RUNNING"});
+  report(context.progress, Progress::Kind::kNotice,
+         "running " + escape_controls(context.step.tool_id) + " through its tool", CodedMessage{"TOOL_STEP_RUNNING"});
   return run({context.step.tool_id, std::move(environment), [this] { return may_continue(); }});
 }
 

@@ -47,7 +47,8 @@ std::expected<std::vector<std::string>, std::string> resolve_host(const std::str
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (const int error = ::getaddrinfo(host.c_str(), nullptr, &hints, &found); error != 0) {
-    return std::unexpected("could not resolve the host " + printable(host, 200) + " (" + ::gai_strerror(error) + ")");
+    return std::unexpected("could not resolve the host " + ascii_excerpt(host, 200) + " (" + ::gai_strerror(error) +
+                           ")");
   }
   std::vector<std::string> numeric;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
@@ -187,9 +188,9 @@ Result<PostgresAddress> read_postgres_url(const std::string& url, Duration conne
   const std::string database = !read.database.empty() ? read.database
                                : !read.user.empty()   ? read.user
                                                       : "(the default database)";
-  address.place = "PostgreSQL " + printable(database, 100) + " at " +
-                  (read.host.empty() ? "the local socket" : printable(read.host, 200)) +
-                  (read.port.empty() ? "" : ":" + printable(read.port));
+  address.place = "PostgreSQL " + ascii_excerpt(database, 100) + " at " +
+                  (read.host.empty() ? "the local socket" : ascii_excerpt(read.host, 200)) +
+                  (read.port.empty() ? "" : ":" + ascii_excerpt(read.port));
   // Keepalives detect a vanished server within half a minute instead of two hours.
   const std::pair<const char*, const char*> unless_given[] = {
       {"application_name", "syzygy"}, {"keepalives_idle", "10"},     {"keepalives_interval", "5"},

@@ -87,7 +87,7 @@ class Diagnostics {
 
   static std::string listed(const Rows& rows) {
     std::string list;
-    for (const Row& row : rows) append_item(list, ", ", printable(row[0], 100));
+    for (const Row& row : rows) append_item(list, ", ", ascii_excerpt(row[0], 100));
     return list;
   }
 
@@ -176,7 +176,7 @@ where used >= 0.5 order by used desc, 1 limit 20)sql");
                                                    "without blocking, and widens the sequence"
                                              : sequence + (row[6] == "t" ? " AS bigint" : "") +
                                                    (row[2].starts_with('-') ? " NO MINVALUE" : " NO MAXVALUE");
-      found("sequence " + printable(row[0], 200), false,
+      found("sequence " + ascii_excerpt(row[0], 200), false,
             "it has used " + row[1] + "% of its range, and inserts fail after " + row[2], next);
     }
   }

@@ -185,11 +185,11 @@ void append_holders(const Rows& rows, std::vector<LockHolder>& holders) {
     if (!seen.insert(row[0]).second) continue;
     LockHolder holder;
     holder.transaction = row[0];
-    holder.table = printable(row[5], 130);
+    holder.table = ascii_excerpt(row[5], 130);
     const bool autovacuum = row[7] == "t";
     holder.cancellable = autovacuum && row[8] != "t";
     if (row[1] == "0") {
-      holder.blocker.session = "the prepared transaction " + printable(row[6], 200) +
+      holder.blocker.session = "the prepared transaction " + ascii_excerpt(row[6], 200) +
                                (row[4].empty() ? "" : " (for " + row[4] + " s)") +
                                ", which needs COMMIT PREPARED or ROLLBACK PREPARED";
     } else if (autovacuum) {
@@ -216,7 +216,7 @@ bool conflict_in_pg_locks(std::string_view one, std::string_view other) {
 Blocker postgres_blocker(const Row& row) {
   Blocker blocker;
   blocker.pid = std::atoi(row[0].c_str());
-  blocker.session = "session " + row[0] + " (" + (row[1].empty() ? "no application_name" : printable(row[1], 63)) +
+  blocker.session = "session " + row[0] + " (" + (row[1].empty() ? "no application_name" : ascii_excerpt(row[1], 63)) +
                     (row[2].empty() ? "" : ", " + row[2]) + (row[3].empty() ? "" : ", for " + row[3] + " s") + ")";
   return blocker;
 }

@@ -88,7 +88,7 @@ class SqliteDriver final : public Driver {
   SqliteDriver(address::Sqlite address, TargetOptions options)
       : address_(std::move(address)), path_(address_.path), options_(std::move(options)) {}
 
-  [[nodiscard]] std::string describe() const override { return "SQLite " + printable(path_, 200); }
+  [[nodiscard]] std::string describe() const override { return "SQLite " + ascii_excerpt(path_, 200); }
 
   Backfilling& backfilling() override { return backfilling_; }
   [[nodiscard]] bool has_single_writer() const override { return true; }
@@ -101,7 +101,7 @@ class SqliteDriver final : public Driver {
       const auto directory = directory_of(path_);
       if (!std::filesystem::is_directory(directory, error)) {
         return failure(ErrorCode::kUnavailable, "DATABASE_UNREACHABLE",
-                       describe() + ": the directory " + printable(directory.string(), 200) +
+                       describe() + ": the directory " + ascii_excerpt(directory.string(), 200) +
                            " does not exist. Create it, or check the path in --database.");
       }
       SYZYGY_TRY(refuse_another_file());
@@ -273,12 +273,12 @@ class SqliteDriver final : public Driver {
     auto shared = SYZYGY_TRY(taken(probe.take(lock_path(), StepLock::kShared, false)));
     Blocker blocker;
     blocker.break_glass = !shared;
-    blocker.session = "a process that holds the lock on " + printable(lock_path(), 200);
+    blocker.session = "a process that holds the lock on " + ascii_excerpt(lock_path(), 200);
     return blocker;
   }
   Sql<std::optional<Blocker>> writer() override {
     Blocker blocker;
-    blocker.session = "a process that is writing to " + printable(path_, 200);
+    blocker.session = "a process that is writing to " + ascii_excerpt(path_, 200);
     return blocker;
   }
 
@@ -395,7 +395,7 @@ class SqliteDriver final : public Driver {
     // In /, both are the same path, where another process may have just created the file.
     const bool another = std::filesystem::absolute(here, error).lexically_normal() != path_;
     if (address_.three_slashes && another && !here.starts_with('/') && std::filesystem::is_regular_file(here, error)) {
-      return refuse(", but " + printable(here, 200) + " exists in this directory. Pass --database sqlite:" + here +
+      return refuse(", but " + ascii_excerpt(here, 200) + " exists in this directory. Pass --database sqlite:" + here +
                     " to use it, or sqlite:" + path_ + " to create a new file.");
     }
     return {};
@@ -414,7 +414,7 @@ class SqliteDriver final : public Driver {
     if (result) return *result;
     return std::unexpected(
         SqlError{SqlError::Kind::kPermissionDenied,
-                 "the lock file " + printable(lock_path(), 200) + ": " + std::strerror(result.error()), "", 0});
+                 "the lock file " + ascii_excerpt(lock_path(), 200) + ": " + std::strerror(result.error()), "", 0});
   }
 
   // SQLite's busy timeout slows to ten attempts a second, and so misses the short gaps of a busy writer.
