@@ -2,7 +2,7 @@
 # Parsing of flags, syzygy.toml and the lint baseline. Does not depend on gRPC or a database.
 syzygy_library(syzygy_cli_settings
   config/command_line.cpp config/configuration.cpp config/flags.cpp config/flags_of_files.cpp config/flags_of_operators.cpp config/flags_of_runs.cpp
-  config/flags_of_backfills.cpp config/flags_of_local.cpp config/flags_of_schemas.cpp
+  config/flags_of_backfills.cpp config/flags_of_dropped.cpp config/flags_of_local.cpp config/flags_of_schemas.cpp
   lint/baseline.cpp config/deployment.cpp config/help.cpp config/project_root.cpp)
 target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE syzygy_address syzygy_commit CLI11::CLI11 tomlplusplus::tomlplusplus)
 
@@ -12,7 +12,7 @@ syzygy_library(syzygy_cli
   commands/drift.cpp commands/exec.cpp commands/explain.cpp commands/guard.cpp commands/history.cpp commands/init.cpp commands/lint.cpp commands/list.cpp
   commands/migrate.cpp commands/new.cpp commands/operator.cpp commands/plan.cpp commands/presence.cpp commands/redo.cpp commands/run.cpp commands/schema.cpp
   commands/sidecar.cpp commands/split.cpp commands/status.cpp commands/target_command.cpp commands/verify.cpp commands/vote.cpp commands/wait.cpp
-  commands/withdraw.cpp commands/workload.cpp
+  commands/dropped.cpp commands/withdraw.cpp commands/workload.cpp
   lint/output.cpp lint/report.cpp
   output/activity_report.cpp output/check_report.cpp output/drift_report.cpp output/gate_report.cpp output/json.cpp output/line_diff.cpp
   output/progress_reporter.cpp output/result.cpp output/row_report.cpp output/target_report.cpp

@@ -10,10 +10,11 @@ syzygy_library(syzygy_workflow
   pending/release_verdict.cpp pending/steps_checks.cpp
   release/awaited.cpp release/compatibility.cpp release/deploy_check.cpp release/image_check.cpp release/manifest.cpp release/release_reader.cpp
   release/start_check.cpp release/wait.cpp
-  repair/doctor.cpp repair/history_edits.cpp repair/resolve.cpp
+  repair/doctor.cpp repair/dropped.cpp repair/history_edits.cpp repair/resolve.cpp
   run/backfill_wait.cpp run/backfill_worker.cpp run/child.cpp run/direct.cpp run/driver.cpp run/exec.cpp run/filtered_rows.cpp run/migrate.cpp
+  run/dropped_data.cpp
   run/native_runner.cpp run/region_vote.cpp run/regional.cpp run/run_end.cpp run/step_gate.cpp run/take_back.cpp run/tool_history.cpp run/usage_veto.cpp
   text/backfill_report.cpp text/daemon_text.cpp text/messages.cpp text/migration_summary.cpp text/progress.cpp text/region_terms.cpp text/row_check_text.cpp
   text/reconnect_text.cpp text/suggested_command.cpp text/usage_report.cpp)
 target_link_libraries(syzygy_workflow PUBLIC syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules syzygy_applier
-  syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_capture fmt::fmt PRIVATE syzygy_round Boost::url PkgConfig::PQ)
+  syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_capture fmt::fmt PRIVATE syzygy_round Boost::url PkgConfig::PQ)

@@ -63,6 +63,11 @@ struct Config {
   std::uint64_t max_wal_rate = 0;
   std::string pause_when;
 
+  // Copies of dropped data; see KeepOptions in db/options.h.
+  Duration keep_dropped{0};  // 0: none are kept
+  std::uint64_t keep_dropped_limit = std::uint64_t{1} << 30;
+  std::vector<std::string> discard_dropped;
+
   // The migrations, and which of them to plan.
   std::string dir;
   std::vector<std::string> left_out;  // top-level `exclude` in syzygy.toml: files that every command ignores
@@ -147,6 +152,15 @@ struct AbandonOptions {
   std::string migration;
   bool ignore_gate = false;
   bool by_hand = false;
+};
+
+struct DroppedOptions {
+  std::string name;
+  std::string as;
+  bool into_existing = false;
+  bool allow_triggers = false;
+  bool same_key = false;
+  bool dry_run = false;
 };
 
 struct LintRequest {

@@ -2,7 +2,7 @@
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
 base <- migration <- db <- history <- applier <- workflow <- client/cli;  db <- {workload, scratch} <- verify <- workflow
-{applier, scratch} <- schema <- capture <- workflow;  db <- rows <- workflow;  {round, client/cpp} <- workflow
+{applier, scratch} <- schema <- capture <- workflow;  db <- {rows, dropped} <- workflow;  {round, client/cpp} <- workflow
 access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 src/workflow never prints, and only main.cpp and the commands themselves include client/cli/commands.
@@ -18,7 +18,7 @@ import unittest
 ROOT = pathlib.Path(sys.argv.pop(1) if len(sys.argv) > 1 else pathlib.Path(__file__).parents[2])
 
 # What works on the application's database, and what that is built on.
-DATABASE = {"applier", "workload", "verify", "capture", "scratch", "schema", "rows", "history", "db", "migration", "address", "base"}
+DATABASE = {"applier", "workload", "verify", "capture", "scratch", "schema", "rows", "dropped", "history", "db", "migration", "address", "base"}
 
 # What the files of a folder may include: folders of the tree, by the first part of the path in the #include. `syzygy` is
 # what is generated from proto/.
@@ -35,6 +35,7 @@ MAY_INCLUDE = {
     "src/database/workload": {"workload", "db", "migration", "base"},
     "src/database/scratch": {"scratch", "db", "migration", "address", "base"},
     "src/database/rows": {"rows", "db", "migration", "base"},
+    "src/database/dropped": {"dropped", "db", "migration", "address", "base"},
     "src/database/verify": {"verify", "scratch", "workload", "db", "migration", "base"},
     "src/database/schema": {"schema", "scratch", "applier", "history", "db", "migration", "address", "base"},
     "src/database/capture": {"capture", "schema", "scratch", "history", "db", "migration", "address", "base"},
@@ -125,6 +126,7 @@ PROGRAMS = {
         "src/database/capture",
         "src/database/schema",
         "src/database/rows",
+        "src/database/dropped",
         "src/workflow",
         "client",
     ),

@@ -42,6 +42,7 @@ Exit run_command(const Context&, const ExplainArgs& args);
 Exit run_command(const Context& context, const DoctorArgs& args);
 Exit run_command(const Context& context, const AuditArgs& args);
 Exit run_command(const Context& context, const BackfillArgs& args);
+Exit run_command(const Context& context, const DroppedArgs& args);
 
 // For `plan` and `migrate --plan`. `where` describes what the plan is for, such as "postgresql://db/orders".
 int show_plan(const Context& context, const std::string& where, const migration::MigrationPlan& plan);

@@ -97,6 +97,8 @@ struct BackfillArgs : workflow::WorkerOptions {
   bool edited = false;  // of resume
 };
 
+using DroppedArgs = workflow::DroppedOptions;
+
 struct GuardArgs {
   std::string mode = "reject";  // or "require"
   std::vector<std::string> allow_roles;
@@ -182,10 +184,10 @@ struct CaptureArgs : workflow::CaptureRequest {
 };
 
 // The alternative identifies the command.
-using Arguments =
-    std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs,
-                 SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs, SeverArgs, LeaveArgs,
-                 ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs,
-                 CanDeployArgs, BackfillArgs, RunArgs, SchemaArgs, DriftArgs, CaptureArgs, WithdrawArgs, AbandonArgs>;
+using Arguments = std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs,
+                               PresenceArgs, SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs,
+                               SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs,
+                               ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs, BackfillArgs, RunArgs,
+                               SchemaArgs, DriftArgs, CaptureArgs, WithdrawArgs, AbandonArgs, DroppedArgs>;
 
 }  // namespace syzygy::cli

@@ -195,6 +195,8 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     flags.accept_config(config);
     // `regions` describes the project, so every command reads it. Those that it changes most list it in their help.
     if (!flags.has("--regions")) flags.list("--regions", s.regions, "")->group("");
+    // So does `keep_dropped`, which decides whether a message mentions the copies.
+    if (!flags.has("--keep-dropped")) flags.duration("--keep-dropped", s.keep_dropped, "")->group("");
   }
 
   if (auto ends = read_arguments(app, argc, argv)) return std::move(*ends);

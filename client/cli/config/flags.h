@@ -139,8 +139,10 @@ std::string resolve_local(const Flags& flags, Settings& s, const Arguments& argu
                           const std::function<const char*(const std::string&)>& environment);
 
 void declare_backfill(CLI::App& app, Commands& commands, Settings& s);  // for declare_operators()
+void declare_dropped(CLI::App& app, Commands& commands, Settings& s);   // likewise
 
 void add_backfill_limits(Flags& flags, Settings& s);
+void add_keep_dropped(Flags& flags, Settings& s);
 void add_daemon(Flags& flags, Settings& s);
 void add_output(Flags& flags, Settings& s);
 void add_target(Flags& flags, Settings& s);

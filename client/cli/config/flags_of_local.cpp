@@ -9,7 +9,8 @@ namespace {
 // application happens to set would change what the command does.
 bool reads_database_url(const Settings& s) {
   if (s.command == "history") return !s.subcommand.empty() || s.target.empty();
-  return s.local || s.command == "list" || s.command == "abandon" || s.command == "backfill" || s.command == "drift";
+  return s.local || s.command == "list" || s.command == "abandon" || s.command == "backfill" || s.command == "drift" ||
+         s.command == "dropped";
 }
 
 // A project that lists its regions has chosen DATABASE_URL for its deployments too, unless it passes --database "".
@@ -119,6 +120,7 @@ Without --database, DATABASE_URL is used. Exit codes: 0 success; 2 usage; 65 inv
   commands.arguments_of<RedoArgs>("redo");
   CLI::App* redo = add_project("redo", "Revert the last migration of a development database, and apply it again");
   add_filtered_rows(commands.flags.at("redo"), s);
+  add_keep_dropped(commands.flags.at("redo"), s);
   add_schema_file(commands.flags.at("redo"), s);
   redo->footer(R"(Example:
   syzygy redo --database sqlite:app.db --dir migrations
@@ -134,6 +136,7 @@ Exit codes: 0 success; 2 usage; 65 no down migration, or invalid migrations; 66 
   abandon->add_flag("--ignore-gate", abandonment.ignore_gate, "No release that has the migration is running");
   abandon->add_flag("--by-hand", abandonment.by_hand, "The steps were undone by hand: only record that");
   add_filtered_rows(abandon_flags, s);
+  add_keep_dropped(abandon_flags, s);
   add_target(abandon_flags, s);
   add_actor(abandon_flags, s);
   abandon->footer(R"(Example:

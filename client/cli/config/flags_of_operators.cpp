@@ -207,6 +207,7 @@ void declare_doctor(CLI::App& app, Commands& commands, Settings& s) {
   add_database(*flags, s);
   add_replicas(*flags, s);
   add_directory(*flags, s);
+  add_keep_dropped(*flags, s);
   add_daemon(*flags, s);
   add_output(*flags, s);
 }
@@ -244,6 +245,7 @@ void declare_operators(CLI::App& app, Commands& commands, Settings& s) {
   declare_target(app, commands, s);
   declare_history(app, commands, s);
   declare_backfill(app, commands, s);
+  declare_dropped(app, commands, s);
   declare_guard(app, commands, s);
   declare_workload(app, commands, s);
   declare_sever(app, commands, s);

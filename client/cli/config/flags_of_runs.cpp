@@ -33,6 +33,7 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
       flags->yes("--plan,--dry-run", args.plan_only, "Print the plan (order, stages, hash) without applying it"));
   add_range(*flags, s);
   add_filtered_rows(*flags, s);
+  add_keep_dropped(*flags, s);
   add_schema_file(*flags, s);
   const Flags::Group locks(*flags, "Locks and timeouts");
   flags->duration("--lock-timeout", s.lock_timeout,

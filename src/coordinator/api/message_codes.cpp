@@ -37,6 +37,8 @@ constexpr Sentence kSentences[] = {
     {"STEP_LOCK_HELD", "another run holds the step lock"},
     {"TRANSACTION_CONTROL", "transaction control is not allowed in a transactional migration"},
     {"TRANSACTION_ENDED", "the migration ended its own transaction, or ran CLOSE ALL"},
+    {"COPY_FAILED", "could not keep a copy[ of {object}][: {cause}][: {error}]"},
+    {"DROP_UNDECLARED", "the migration drops {objects}, which its text does not show, and its pre-deploy stage was only inferred"},
     {"BACKFILL_REFUSED", "the backfill cannot run; see the applier's output"},
     // A run has ended
     {"APPLY_TIMEOUT", "stopped after --apply-timeout {limit}, rolled back"},
@@ -154,7 +156,8 @@ constexpr Rule kRules[] = {
     {"statement", as_statement}, {"count", as_number},         {"position", as_number},    {"percent", as_number},
     {"attempt", as_number},      {"token", as_number},         {"exit_code", as_number},   {"attempts", as_attempts},
     {"sessions", as_sessions},   {"timeout", as_milliseconds}, {"delay", as_milliseconds}, {"limit", as_duration},
-    {"elapsed", as_duration},    {"waited", as_duration},      {"remaining", as_duration},
+    {"elapsed", as_duration},    {"waited", as_duration},      {"remaining", as_duration}, {"object", as_name},
+    {"objects", as_name},
 };
 
 // By the value of `leftover`: what a failed step has left in the database.

@@ -15,6 +15,7 @@
 #include "applier/history/editor.h"
 #include "applier/history/local_steps.h"
 #include "applier/setup.h"
+#include "applier/steps/keeping_operation.h"
 #include "applier/steps/operation.h"
 #include "applier/tool_sessions.h"
 
@@ -109,6 +110,11 @@ class GuardedTarget final : public Target {
   Result<std::vector<history::BackfillRecord>> backfills() override { return backfill_controller_.backfills(); }
   Result<void> control_backfill(const StepId& id, const BackfillDecision& decision) override {
     return backfill_controller_.control_backfill(id, decision);
+  }
+
+  bool had_copies() override { return session_.db().keeping() != nullptr && session_.db().keeping()->had_copies(); }
+  Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step) override {
+    return applier::foresee_copies(session_, step);
   }
 
   Result<db::DdlGuard> ddl_guard() override { return ddl_guard_.ddl_guard(); }

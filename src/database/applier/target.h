@@ -129,6 +129,7 @@ struct StepFailed {
   std::string message;      // for display: what happened, where, what remains, and what to do
   std::string report;       // if `unfinished`: the message for the daemon, without options.command_flags
   CodedMessage coded;       // `cause` for the daemon
+  std::string unkept = {};  // as in db::SqlError
 };
 // The connection was lost, and the step's outcome is unknown. Call settle().
 struct Lost {
@@ -141,12 +142,27 @@ struct Cancelled {
 };
 using ApplyResult = std::variant<Applied, Changed, FencedOut, StepFailed, Lost, Cancelled>;
 
+enum class KeepMode : std::uint8_t {
+  kOff,
+  kCopy,   // what the step destroys is copied first
+  kErase,  // the migration wants no copy to exist
+};
+
 struct ApplyOptions {
   bool last = false;  // writes SUCCEEDED for the round, in the step's own transaction
   // The plan's step before this one. If a failover has lost it, the result is Changed. Each step checks one
   // predecessor, which has checked its own.
   std::optional<Step> predecessor = std::nullopt;
   bool allows_filtered_rows = false;  // otherwise a statement fails if row-level security would filter its rows
+  KeepMode keep = KeepMode::kOff;
+  // Asked after copying, which may have taken long, with no transaction open. If false, the result is Cancelled.
+  std::function<bool()> may_start = {};
+};
+
+struct CopyWarning {
+  std::string text;
+  std::string advice;
+  bool is_certain = false;  // otherwise it rests on an estimate
 };
 
 // The outcome of a step after Lost. The fence row and the step lock could be taken again, so the old session has ended.
@@ -335,6 +351,11 @@ class Target : public StepTarget {
   // after a lost connection, batches may have been committed.
   virtual Result<BackfillEnd> work_on_backfill(const BackfillWork& work, const OnProgress& progress,
                                                std::stop_token stop) = 0;
+
+  // Whether the database may have copies of dropped data from earlier runs. Costs no round trip.
+  virtual bool had_copies() = 0;
+  // Why the step could not keep its copies if it ran now. Only reads.
+  virtual Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step) = 0;
 
   // Environment for a wrapped tool: the names of round and token, and the session settings (not through a pooler, which
   // would refuse them). `pgoptions` is the value that the environment has now.

@@ -2,8 +2,9 @@ set(package ${CMAKE_SOURCE_DIR}/client/python/syzygy_client)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/shared_sql_files.cpp)
 add_custom_command(OUTPUT ${embedded}
   COMMAND ${CMAKE_COMMAND} -D OUT=${embedded} -D HEADER=db/shared_sql.h -D NAMESPACE=syzygy::db
-    "-DFILES=kLedgerSql=${package}/ledger.sql;kLocksSql=${package}/locks.sql" -P ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
-  DEPENDS ${package}/ledger.sql ${package}/locks.sql ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
+    "-DFILES=kLedgerSql=${package}/ledger.sql;kLocksSql=${package}/locks.sql;kDroppedSql=${package}/dropped.sql"
+    -P ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
+  DEPENDS ${package}/ledger.sql ${package}/locks.sql ${package}/dropped.sql ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
   VERBATIM)
 add_custom_target(shared_sql_files DEPENDS ${embedded})
 add_dependencies(generated shared_sql_files)
@@ -15,8 +16,8 @@ syzygy_library(syzygy_db_postgres
   postgres/advice.cpp postgres/split_support.cpp postgres/backfilling.cpp postgres/connect.cpp postgres/ddl_guard.cpp postgres/doctor.cpp postgres/driver.cpp postgres/estimate.cpp
   postgres/legacy_swap.cpp postgres/locks.cpp postgres/message.cpp postgres/password_command.cpp postgres/recovery.cpp postgres/session.cpp
   postgres/transactions.cpp postgres/visibility.cpp postgres/watch.cpp postgres/dependency_graph.cpp postgres/create_database.cpp postgres/dependents.cpp
-  postgres/error_class.cpp postgres/row_guard.cpp)
-target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt PkgConfig::PQ Threads::Threads)
+  postgres/error_class.cpp postgres/row_guard.cpp postgres/keeping.cpp)
+target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt Boost::json PkgConfig::PQ Threads::Threads)
 
 syzygy_library(syzygy_db_sqlite sqlite/backfilling.cpp sqlite/driver.cpp)
 target_link_libraries(syzygy_db_sqlite PUBLIC syzygy_db PRIVATE syzygy_address SQLite::SQLite3)

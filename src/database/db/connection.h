@@ -52,6 +52,7 @@ struct SqlError {
   std::optional<Origin> origin = std::nullopt;  // set if the statement was not the one of the call that failed
   CodedMessage coded = {};                      // set if `message` is Syzygy's own, and the other parties may see it
   bool rows_filtered = false;                   // refused, because row-level security would have filtered its rows
+  std::string unkept = {};                      // what Keeping::check_losses() has found
 };
 
 template <class T>

@@ -97,6 +97,7 @@ class StepLocking {
 // The errors that callers treat specially, whatever codes a database has for them.
 enum class ErrorClass : std::uint8_t {
   kOther,
+  kCopyTooLarge,  // see Keeping::take_copy()
   kDeadlock,
   kDuplicateObject,  // a table, column, schema, function or other object exists already
   kInsufficientPrivilege,
@@ -108,6 +109,7 @@ enum class ErrorClass : std::uint8_t {
 };
 
 class Backfilling;   // backfilling.h
+class Keeping;       // keeping.h
 class SplitSupport;  // split_support.h
 
 class Driver : public Connection, public SqlSyntax, public Catalog, public StepLocking {
@@ -120,6 +122,7 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   virtual DdlGuarding* ddl_guarding() { return nullptr; }
   virtual Replication* replication() { return nullptr; }
   virtual SplitSupport* split_support() { return nullptr; }
+  virtual Keeping* keeping() { return nullptr; }
 
   // Whether a write transaction excludes every other one. Writers then poll for the lock instead of queueing for it.
   [[nodiscard]] virtual bool has_single_writer() const { return false; }

@@ -34,6 +34,13 @@ struct BackfillOptions {
   std::string pause_when = {};       // a query
 };
 
+// Copies of the data that steps destroy; see keeping.h.
+struct KeepOptions {
+  Duration time{0};
+  std::uint64_t bytes_max = 0;            // of each copy
+  std::vector<std::string> discard = {};  // the objects that get none: "users.fax"
+};
+
 // Asks the directory's own tool to run one migration.
 struct ToolRun {
   std::string id;                                                // the tool's
@@ -77,6 +84,7 @@ struct TargetOptions {
   // A shell command that prints PostgreSQL's password. It is run for each new connection, and overrides the URL's.
   std::string password_command = {};
   BackfillOptions backfill = {};
+  KeepOptions keep = {};
   migration::CommandFlags command_flags = {};  // for the commands that messages suggest
   std::optional<NewTable> new_table = std::nullopt;
   std::optional<migration::ToolTable> captured_table = std::nullopt;  // that the directory's records name

@@ -22,15 +22,27 @@ void read_statements(std::string_view file, NamedStatements& statements) {
   }
 }
 
-}  // namespace
-
-const std::string& shared_sql(const std::string& name) {
+const NamedStatements& all_statements() {
   static const NamedStatements kAll = [] {
     NamedStatements statements;
-    for (const std::string_view file : {kLedgerSql, kLocksSql}) read_statements(file, statements);
+    for (const std::string_view file : {kLedgerSql, kLocksSql, kDroppedSql}) read_statements(file, statements);
     return statements;
   }();
-  return kAll.at(name);
+  return kAll;
+}
+
+}  // namespace
+
+const std::string& shared_sql(const std::string& name) { return all_statements().at(name); }
+
+std::string expanded_sql(const std::string& name) {
+  std::string sql = shared_sql(name);
+  for (std::size_t open = sql.find('{'); open != std::string::npos; open = sql.find('{', open + 1)) {
+    const std::size_t length = sql.find('}', open) - open - 1;
+    const auto part = all_statements().find(sql.substr(open + 1, length));
+    if (part != all_statements().end()) sql.replace(open, length + 2, " " + part->second);
+  }
+  return sql;
 }
 
 }  // namespace syzygy::db

@@ -7,10 +7,13 @@
 
 namespace syzygy::db {
 
-extern const std::string_view kLedgerSql;  // ledger.sql, which also describes the format
-extern const std::string_view kLocksSql;   // locks.sql
+extern const std::string_view kLedgerSql;   // ledger.sql, which also describes the format
+extern const std::string_view kLocksSql;    // locks.sql
+extern const std::string_view kDroppedSql;  // dropped.sql
 
-// The statement of that name in either file, without comments. REQUIRES: it exists.
+// The statement of that name in one of the files, without comments. REQUIRES: it exists.
 const std::string& shared_sql(const std::string& name);
+// The same, with each {name} in it replaced by the statement of that name, if there is one.
+std::string expanded_sql(const std::string& name);
 
 }  // namespace syzygy::db

@@ -18,7 +18,7 @@ const std::string_view kCatalogScope = R"sql(
 with dependents as (select classid, objid from pg_depend
   where deptype = 'e' or (deptype = 'i' and classid in ('pg_proc'::regclass, 'pg_cast'::regclass))),
 schemas as (select * from pg_namespace
-  where nspname !~ '^pg_' and nspname not in ('information_schema', 'syzygy', 'syzygy_target')),
+  where nspname !~ '^pg_' and nspname not in ('information_schema', 'syzygy', 'syzygy_target', 'syzygy_dropped')),
 relations as not materialized (select * from pg_class where relnamespace = any (array(select oid from schemas))
   and oid not in (select objid from dependents where classid = 'pg_class'::regclass)),
 routines as not materialized (select * from pg_proc where pronamespace = any (array(select oid from schemas))

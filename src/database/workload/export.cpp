@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "db/postgres/message.h"
 #include "workload/mentions.h"
 #include "workload/scrub.h"
 #include "workload/statistics.h"
@@ -48,7 +47,6 @@ void add_period(const StatisticsReading& reading, Workload& workload) {
 }
 
 bool is_of_application(const std::string& text, const SystemNames& system) {
-  if (text.starts_with(db::kOwnBlockStart)) return false;
   const Mentions mentions = mentions_of(text);
   return !mentions.internal && !system.cover(mentions);
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "db/postgres/message.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/graph/code.h"
 #include "migration/sql/postgres/tree.h"
@@ -243,7 +244,8 @@ Mentions mentions_of(std::string_view statement) {
   } else {
     graph::add_words(statement, is_block(statement) ? graph::kStringDepthMax : 0, mentions);
   }
-  mentions.internal = mentions.internal || mentions.schemas.contains(std::string(kOwnSchema));
+  mentions.internal =
+      mentions.internal || mentions.schemas.contains(std::string(kOwnSchema)) || statement.contains(db::kOwnMark);
   return mentions;
 }
 

@@ -33,6 +33,8 @@ inline constexpr Command kBackfillResume{"backfill resume", kTarget | kDatabase 
 inline constexpr Command kBackfillRun{"backfill run", kTarget | kDatabase | kDirectory | kDaemon};
 inline constexpr Command kBackfillStatus{"backfill status", kTarget | kDatabase | kDaemon};
 inline constexpr Command kDoctor{"doctor", kDaemon};
+inline constexpr Command kDroppedPurge{"dropped purge", kDatabase};
+inline constexpr Command kDroppedRestore{"dropped restore", kDatabase};
 inline constexpr Command kGuardInstall{"guard install", kDatabase};
 inline constexpr Command kHistory{"history", kDatabase};
 inline constexpr Command kHistoryAccept{"history accept", kTarget | kDatabase | kDirectory | kReason};

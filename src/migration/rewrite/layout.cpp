@@ -155,15 +155,19 @@ class Layout {
     const bool down_apart = migration_.down && migration_.down->path != migration_.up.path;
     const bool by_author = origin_of(dialect_, migration_.up.text) == FileOrigin::kAuthor;
     const std::string lineage = by_author ? lineage_comment(migration_.up.content, numbers) : "";
-    constexpr std::string_view kAllowFiltered = "-- syzygy:allow-filtered-rows";
-    const bool allows_filtered = dialect_ == Dialect::kPostgres && allows_filtered_rows(migration_.up);
+    std::vector<std::string> inherited;  // the markers that every part needs
+    if (dialect_ == Dialect::kPostgres && allows_filtered_rows(migration_.up))
+      inherited.emplace_back("-- syzygy:allow-filtered-rows");
+    if (dialect_ == Dialect::kPostgres && forbids_copies(migration_.up)) inherited.emplace_back("-- syzygy:no-copy");
     std::vector<std::string> earlier;
     for (std::size_t i = 0; i < parts_.size(); ++i) {
       const SplitPart& part = parts_[i];
       const std::string title = file_name_for(part.purposes);
       const std::string name = i == 0 ? up->name : renamed(up->name, numbers[i], title);
       std::string header = header_of(part, split_, i == 0 ? lineage : "") + depends_marker(migration_, earlier);
-      if (allows_filtered && !part.up.contains(kAllowFiltered)) header += std::string(kAllowFiltered) + "\n";
+      for (const std::string& marker : inherited) {
+        if (!part.up.contains(marker)) header += marker + "\n";
+      }
       add(name, up_text(part, header, !down_apart && migration_.down.has_value()), i == 0 ? up : nullptr, *up);
       if (&format_ == &kFlyway) add_settings(*up, name, part.no_transaction);
       if (down_apart) {

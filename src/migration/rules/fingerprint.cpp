@@ -146,6 +146,7 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
      "\" is no directive of sql-migrate that is known; known are "},
     {"-- syzygy:backfill [background], ", ""},
     {"-- syzygy:allow-filtered-rows, ", ""},
+    {"-- syzygy:no-copy, ", ""},
     {"the markers are: -- syzygy:stage", "known are: -- syzygy:stage"},
     {" precedes statements that look like a down migration, but they would run as part of the up migration. Mark them "
      "as this directory's format requires (-- syzygy:down in plain files), or reword the comment",

@@ -26,10 +26,12 @@ std::vector<std::string_view> words(std::string_view text) {
 
 constexpr std::string_view kPrefix = "syzygy:";
 constexpr std::string_view kAllowFilteredRows = "allow-filtered-rows";
+constexpr std::string_view kNoCopy = "no-copy";
 
 constexpr std::string_view kKnown =
     "the markers are: -- syzygy:stage pre_deploy|post_deploy, -- syzygy:no-transaction, -- syzygy:depends ID ...|none, "
-    "-- syzygy:backfill [background], -- syzygy:allow-filtered-rows, -- syzygy:down, -- syzygy:ignore RULE because "
+    "-- syzygy:backfill [background], -- syzygy:allow-filtered-rows, -- syzygy:no-copy, -- syzygy:down, -- "
+    "syzygy:ignore RULE because "
     "REASON, -- syzygy:ignore-file RULE "
     "because REASON";
 
@@ -213,8 +215,8 @@ class MarkerReader {
       script_->no_transaction = true;
       return {};
     }
-    if (key == kAllowFilteredRows) {  // read by allows_filtered_rows()
-      if (!value.empty()) return bad("-- syzygy:allow-filtered-rows takes no value; remove the text after it");
+    if (key == kAllowFilteredRows || key == kNoCopy) {  // read by has_marker()
+      if (!value.empty()) return bad("-- syzygy:" + std::string(key) + " takes no value; remove the text after it");
       return {};
     }
     if (key == "backfill") {
@@ -304,6 +306,16 @@ class MarkerReader {
   std::optional<Error> heading_;  // "-- Down" was read, and is an error if a statement follows
 };
 
+bool has_marker(const Script& script, std::string_view key) {
+  if (!script.text.contains(key)) return false;
+  Lexer lexer(Dialect::kPostgres, script.text);
+  while (const auto token = lexer.next()) {
+    const std::string_view body = token->kind == LexemeKind::kLineComment ? trimmed(token->text.substr(2)) : "";
+    if (body.starts_with(kPrefix) && trimmed(body.substr(kPrefix.size())) == key) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<Marked> read_markers(Dialect dialect, std::string_view text, std::string_view path,
@@ -311,15 +323,8 @@ Result<Marked> read_markers(Dialect dialect, std::string_view text, std::string_
   return MarkerReader(dialect, text, path, options).read();
 }
 
-bool allows_filtered_rows(const Script& script) {
-  if (!script.text.contains(kAllowFilteredRows)) return false;
-  Lexer lexer(Dialect::kPostgres, script.text);
-  while (const auto token = lexer.next()) {
-    const std::string_view body = token->kind == LexemeKind::kLineComment ? trimmed(token->text.substr(2)) : "";
-    if (body.starts_with(kPrefix) && trimmed(body.substr(kPrefix.size())) == kAllowFilteredRows) return true;
-  }
-  return false;
-}
+bool allows_filtered_rows(const Script& script) { return has_marker(script, kAllowFilteredRows); }
+bool forbids_copies(const Script& script) { return has_marker(script, kNoCopy); }
 
 Marked or_cannot_run(Result<Marked> read, std::string_view path) {
   if (read) return std::move(*read);

@@ -37,6 +37,8 @@ Result<Marked> read_markers(Dialect dialect, std::string_view text, std::string_
 
 // Whether a PostgreSQL script has -- syzygy:allow-filtered-rows.
 bool allows_filtered_rows(const Script& script);
+// The same for -- syzygy:no-copy.
+bool forbids_copies(const Script& script);
 
 // The result, or on error a script that carries the error in `cannot_run`.
 Marked or_cannot_run(Result<Marked> read, std::string_view path);

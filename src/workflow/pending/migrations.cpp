@@ -50,6 +50,7 @@ db::TargetOptions target_options(const Context& context, Reach reach) {
   options.backfill.max_lag = config.max_lag;
   options.backfill.max_wal_rate = config.max_wal_rate;
   options.backfill.pause_when = config.pause_when;
+  options.keep = {config.keep_dropped, config.keep_dropped_limit, config.discard_dropped};
   options.replicas = config.replicas;
   options.password_command = config.password_command;
   options.quit = context.quit;
@@ -310,6 +311,13 @@ Result<history::Snapshot> Migrations::read_history() {
 Result<CurrentPlan> Migrations::read_plan() {
   auto snapshot = SYZYGY_TRY(target_->snapshot());
   return plan_for(std::move(snapshot));
+}
+
+Result<CurrentPlan> Migrations::read_remaining_plan() {
+  auto snapshot = SYZYGY_TRY(read_history());
+  auto plan = SYZYGY_TRY(migration::make_plan(directory_, applied_steps_for(directory_, snapshot, *target_),
+                                              migration::for_both_stages(request_)));
+  return CurrentPlan{std::move(snapshot), std::move(plan)};
 }
 
 Result<CurrentPlan> Migrations::read_plan_to_apply() {

@@ -41,8 +41,10 @@ class Migrations {
   Result<history::Snapshot> read_history();
   // The same, and computes the plan.
   Result<CurrentPlan> read_plan();
-  // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
-  // that would overtake a pre-deploy migration.
+  // The same with every pending step, whatever its stage and whatever it waits for.
+  Result<CurrentPlan> read_remaining_plan();
+  // As read_plan(), for a process that may apply: creates Syzygy's tables if they are missing, and refuses a
+  // post-deploy plan that would overtake a pre-deploy migration.
   Result<CurrentPlan> read_plan_to_apply();
   [[nodiscard]] std::optional<Error> refuses_other_schema(const history::Snapshot& snapshot) const {
     return applier::refuses_other_schema(target_->describe(), options_, snapshot);

@@ -44,6 +44,7 @@ std::string advice_for_lacking(const Config& config, const v1::Compatibility& an
            presence_command(config, {"gate", "--pause"});
   }
   std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
+  if (config.keep_dropped.count() > 0) advice += ". If it has dropped data, syzygy dropped restore brings that back";
   if (answer.release().empty()) return advice;
   return advice + ". If it does not break this release, declare that: " +
          presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});

@@ -12,6 +12,8 @@
 #include "client/cpp/probe.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/repair/dropped.h"
+#include "workflow/run/dropped_data.h"
 #include "workflow/run/tool_history.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/suggested_command.h"
@@ -52,6 +54,7 @@ class Doctor {
     if (answers && config_.target.empty()) check_targets();
     if (answers && !config_.target.empty()) check_target();
     if (!config_.database.empty()) check_database();
+    if (!config_.database.empty()) check_copies();
     if (!config_.dir.empty()) check_directory();
     return {std::move(findings_), std::move(skipped_)};
   }
@@ -357,6 +360,19 @@ class Doctor {
     }
   }
 
+  void check_copies() {
+    CopyFindings found = diagnose_copies(context_);
+    std::ranges::move(found.findings, std::back_inserter(findings_));
+    for (const db::Finding& caution : found.cautions) skipped(caution.name, caution.cause, caution.next);
+  }
+
+  void check_pending_copies(Migrations& migrations) {
+    for (const applier::CopyWarning& warning : foresee_copies(config_, migrations)) {
+      if (warning.is_certain) bad("pending copy", warning.text, warning.advice);
+      if (!warning.is_certain) skipped("size of a pending copy", warning.text, warning.advice);
+    }
+  }
+
   void check_directory() {
     const auto directory = migration::read_directory(config_.dir, source_options(config_));
     if (!directory) return bad("migrations", directory.error().message, "ls -l " + for_shell(config_.dir));
@@ -383,6 +399,7 @@ class Doctor {
       return bad("history", "the directory disagrees with the history in the database: " + current.error().message,
                  migration::suggest(migration::suggested::kHistory, command_flags(config_)));
     }
+    check_pending_copies(*opened);
     const std::string more = join_text(current->plan.not_in_directory, ", ", &StepId::value);
     if (!more.empty()) {
       return bad("history", "applied, but not in this directory: " + more + " (is this an older image?)",

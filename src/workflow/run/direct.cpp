@@ -12,6 +12,7 @@
 #include "workflow/pending/local_database.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/run/backfill_wait.h"
+#include "workflow/run/dropped_data.h"
 #include "workflow/run/filtered_rows.h"
 #include "workflow/run/tool_history.h"
 #include "workflow/text/messages.h"
@@ -196,6 +197,7 @@ class DirectRun {
     request.plan = plan->plan.steps;
     request.pending = plan->steps;
     request.allow_filtered_rows = steps_allowing_filtered_rows(config_, migrations_.directory(), *plan);
+    request.keep = keep_modes(config_, migrations_.directory(), *plan, started.snapshot);
     request.settle_max = database_wait_limit(config_);
     const bool has_clients = may_have_prepared_statements(config_, *plan);
     const applier::RunSummary summary = applier::apply_steps(
@@ -277,7 +279,9 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
     SYZYGY_TRY(admit_release(context, migrations.directory(), *plan));
     return plan;
   };
-  return run_direct(context, migrations, args, planner);
+  auto ended = SYZYGY_TRY(run_direct(context, migrations, args, planner));
+  attend_to_copies(context, migrations, ended, nullptr);
+  return ended;
 }
 
 }  // namespace syzygy::workflow

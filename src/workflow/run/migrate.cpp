@@ -4,6 +4,7 @@
 
 #include "workflow/run/backfill_wait.h"
 #include "workflow/run/driver.h"
+#include "workflow/run/dropped_data.h"
 #include "workflow/run/native_runner.h"
 #include "workflow/run/region_vote.h"
 #include "workflow/run/regional.h"
@@ -112,22 +113,20 @@ void apply_before_refusal(const Context& context, const MigrateOptions& args, co
 }
 
 Ended coordinate(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
-                 Migrations migrations) {
+                 Migrations& migrations) {
   NativeRunner runner(context, args, std::move(migrations));
   Ended ended = apply_plan(context, client, runner);
   apply_before_refusal(context, args, client, runner, ended);
   end_vote_after_refusal(context, *client, runner.migrations(), ended);
   check_deployable(context, args, *client, runner.migrations().directory(), ended);
   record_pipeline(context, *client, ended);
+  migrations = std::move(runner.migrations());
   return ended;
 }
 
-}  // namespace
-
-Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
-                      Migrations migrations) {
-  if (!args.checks_rollout) return coordinate(context, args, client, std::move(migrations));
-  // Votes only if the region runs this release, or has deployed it.
+// Votes only if the region runs this release, or has deployed it.
+Ended coordinate_rollout(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
+                         Migrations& migrations) {
   const auto target = read_target(context, *client);
   if (!target) return target.error();
   std::expected<Rollout, Ended> rollout = rollout_of(context.config, args.deployed, *target);
@@ -142,7 +141,17 @@ Ended run_coordinated(const Context& context, const MigrateOptions& args, const 
   }
   Config config = context.config;
   if (!args.unattended_given) config.unattended = rollout->has_reports;
-  return coordinate(context.with(config), args, client, std::move(migrations));
+  return coordinate(context.with(config), args, client, migrations);
+}
+
+}  // namespace
+
+Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
+                      Migrations migrations) {
+  Ended ended = args.checks_rollout ? coordinate_rollout(context, args, client, migrations)
+                                    : coordinate(context, args, client, migrations);
+  attend_to_copies(context, migrations, ended, client.get());
+  return ended;
 }
 
 }  // namespace syzygy::workflow

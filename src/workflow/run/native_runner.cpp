@@ -13,6 +13,7 @@
 #include "workflow/pending/release_verdict.h"
 #include "workflow/release/manifest.h"
 #include "workflow/run/cancellation.h"
+#include "workflow/run/dropped_data.h"
 #include "workflow/run/filtered_rows.h"
 #include "workflow/run/region_vote.h"
 #include "workflow/run/run_end.h"
@@ -196,6 +197,7 @@ Claimed NativeRunner::confirm(const happening::Elected& elected, const Plan& pla
       applier::compare(plan, round, claim.snapshot, claim.previous), plan, *current, elected.round.recovery());
   first_deployment_ = applier::is_first_deployment(*current);
   allow_filtered_rows_ = steps_allowing_filtered_rows(context_.config, migrations_.directory(), *current);
+  keep_ = keep_modes(context_.config, migrations_.directory(), *current, claim.snapshot);
   has_clients_ = may_have_prepared_statements(context_.config, *current);
   steps_ = std::move(current->steps);
   empty_database_ = claim.snapshot.is_of_empty_database();
@@ -262,6 +264,7 @@ applier::RunRequest NativeRunner::run_request(const v1::Round& round, const Plan
   request.from = from_step;
   request.pending = steps_;
   request.allow_filtered_rows = allow_filtered_rows_;
+  request.keep = keep_;
   request.settle_max = database_wait_limit(context_.config);
   return request;
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -98,6 +99,7 @@ class NativeRunner : public Runner {
   bool has_clients_ = false;  // see reporting_observer()
   std::vector<migration::PlannedStep> steps_;
   std::set<StepId> allow_filtered_rows_;
+  std::map<StepId, applier::KeepMode> keep_;
   std::optional<Error> disqualification_;
 
   // From the runs.

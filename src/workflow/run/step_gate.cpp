@@ -112,22 +112,24 @@ applier::ApplyResult GatedTarget::apply_step(const history::RunInfo& run, const 
   if (!must_ask(index)) return target_.apply_step(run, step, options, progress, stop);
   asked_ = true;
   const StepStart start{index, step.backfill.has_value(), backfills_before(step)};
-  for (;;) {
+  StepAllowed allowed;
+  applier::ApplyOptions gated = options;
+  gated.may_start = [&] {
     GateAnswer answer = ask_gate(context_, session_, run.round, start, stop);
-    if (auto* end = std::get_if<RunEnd>(&answer)) {
-      end_ = std::move(*end);
-      return applier::Changed{};
-    }
-    const auto* allowed = std::get_if<StepAllowed>(&answer);
-    if (allowed == nullptr) return applier::Cancelled{};
-
+    if (auto* end = std::get_if<RunEnd>(&answer)) end_ = std::move(*end);
+    if (const auto* given = std::get_if<StepAllowed>(&answer)) allowed = *given;
+    return std::holds_alternative<StepAllowed>(answer);
+  };
+  for (;;) {
     std::stop_source yield;
     const std::stop_callback forward(stop, [&] { yield.request_stop(); });
     const auto watch = [&](const applier::Progress& event) {
       if (progress) progress(event);
-      if (can_yield(step, event) && has_closed(run.round, *allowed)) yield.request_stop();
+      if (can_yield(step, event) && has_closed(run.round, allowed)) yield.request_stop();
     };
-    applier::ApplyResult result = target_.apply_step(run, step, options, watch, yield.get_token());
+    applier::ApplyResult result = applier::Cancelled{};
+    if (gated.may_start()) result = target_.apply_step(run, step, gated, watch, yield.get_token());
+    if (end_) return applier::Changed{};
     const bool yielded = yield.stop_requested() && !stop.stop_requested();
     if (!yielded || !std::holds_alternative<applier::Cancelled>(result)) return result;
   }

@@ -28,8 +28,9 @@ using GateAnswer = std::variant<StepAllowed, StepInterrupted, RunEnd>;
 GateAnswer ask_gate(const Context& context, Session& session, const RoundId& round, const StepStart& step,
                     const std::stop_token& stop = {});
 
-// A target on which a gated step starts only if the gate allows it. If the gate closes later, a backfill stops after
-// its current batch, and a transactional step while it waits for its locks. The references must outlive it.
+// A target on which a gated step starts only if the gate allows it, before and after its copies are taken. If the gate
+// closes later, a backfill stops after its current batch, and a transactional step while it waits for its locks. The
+// references must outlive it.
 class GatedTarget final : public applier::StepTarget {
  public:
   GatedTarget(applier::StepTarget& target, const Context& context, Session& session, std::span<const Step> plan,

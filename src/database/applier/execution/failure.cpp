@@ -145,6 +145,7 @@ ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left)
   failed.cause = error.message;
   failed.sql_state = error.state;
   failed.coded = coded_cause(error);
+  failed.unkept = error.unkept;
   failed.nothing_left = nothing_left;
   failed.unfinished = left == Leftover::kUnknownPart || left == Leftover::kCannotResume;
   // The database's message comes first, because users recognise it and search for it.

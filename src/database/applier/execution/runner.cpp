@@ -104,6 +104,7 @@ db::Sql<void> StepRunner::require_pending() {
   requires_pending_ = true;
   auto done = db_.require(ledger_.is_pending(context_.step.step));
   if (done && context_.options.predecessor) done = db_.require(ledger_.is_done(*context_.options.predecessor));
+  if (done && kept_.is_whole) done = db_.require(*kept_.is_whole);
   return done;
 }
 

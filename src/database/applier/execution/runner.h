@@ -50,6 +50,12 @@ struct TransactionSpec {
   std::vector<db::Submitted> prelude = {};
 };
 
+// The copies that have been taken for a step.
+struct KeptData {
+  std::optional<db::Query> is_whole;
+  std::optional<std::string> covered;  // set if the server is to check that the step destroys no more
+};
+
 // The contents of a transaction. It is called once per attempt.
 using TransactionBody = std::function<db::Sql<void>(const db::RunOptions& waits)>;
 
@@ -85,7 +91,7 @@ class StepRunner {
   db::Sql<ApplyResult> explain_unmet(StepGuard guard);
 
   // ---- inside a TransactionBody
-  // The step is not in the history, and its predecessor is. Deferred.
+  // The step is not in the history, its predecessor is, and its copies exist. Deferred.
   db::Sql<void> require_pending();
   // Makes the later transactions of this step fail if the server has been restarted or replaced meanwhile.
   db::Sql<void> pin_server();
@@ -97,6 +103,9 @@ class StepRunner {
 
   // Makes the later transactions of this step fail if the server has lost the progress that `reached` describes.
   void pin_progress(db::Query reached) { reached_ = std::move(reached); }
+
+  void rely_on(KeptData kept) { kept_ = std::move(kept); }
+  [[nodiscard]] const KeptData& kept() const { return kept_; }
 
  private:
   // `context` is context_, possibly without its stop token and its reports.
@@ -112,6 +121,7 @@ class StepRunner {
   FailureExplainer failures_{services_.session, services_.tool_history, context_};
   std::optional<db::Query> same_server_;
   std::optional<db::Query> reached_;
+  KeptData kept_;
   // Of the last attempt:
   bool requires_pending_ = false;
   std::optional<db::Query> proof_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "applier/repeat.h"
+#include "applier/steps/keeping_operation.h"
 #include "applier/steps/keyed_backfill.h"
 #include "applier/steps/legacy_swap.h"
 #include "applier/steps/non_transactional.h"
@@ -43,9 +44,7 @@ std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
   return nullptr;
 }
 
-}  // namespace
-
-std::unique_ptr<Operation> make_operation(StepRunner& runner) {
+std::unique_ptr<Operation> operation_by_kind(StepRunner& runner) {
   const migration::PlannedStep& step = runner.context().step;
   db::Driver& db = runner.session().db();
   if (!step.tool_id.empty()) return std::make_unique<ToolOperation>(runner);
@@ -53,6 +52,13 @@ std::unique_ptr<Operation> make_operation(StepRunner& runner) {
   if (db.split_support() == nullptr) return as_written(runner);
   if (auto generated = step.step.atomic ? nullptr : generated_operation(runner)) return generated;
   return std::make_unique<LegacySwapOperation>(runner, as_written(runner));
+}
+
+}  // namespace
+
+std::unique_ptr<Operation> make_operation(StepRunner& runner) {
+  if (runner.context().options.keep == KeepMode::kOff) return operation_by_kind(runner);
+  return std::make_unique<KeepingOperation>(runner, operation_by_kind);
 }
 
 }  // namespace syzygy::applier

@@ -5,6 +5,7 @@
 #include "applier/repeat.h"
 #include "applier/statements.h"
 #include "applier/steps/statement_sender.h"
+#include "db/keeping.h"
 
 namespace syzygy::applier {
 
@@ -13,11 +14,13 @@ ApplyResult TransactionalOperation::apply() {
   LockWaiter waiter = runner_.lock_waiter(lock_request(step_, 0, step_.statements.size()));
   waiter.allow_reconnect();
   auto started = db::Steady::now();
+  const std::optional<std::string>& covered = runner_.kept().covered;
   const TransactionBody body = [&](const db::RunOptions& waits) {
     started = db::Steady::now();
     auto done = runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = db_.open_step();
+    if (done && covered) done = db_.keeping()->watch_losses();
     if (done) done = StatementSender(runner_).submit_statements(0, step_.statements.size(), waiter, waits);
     // Deferred triggers are the file's own work: they run with its role and search_path, which end before the COMMIT.
     if (done) done = db_.close_step(changes_session(step_));
@@ -25,6 +28,7 @@ ApplyResult TransactionalOperation::apply() {
       done = db_.reset_session();
       if (done) done = db_.send();
     }
+    if (done && covered) done = db_.keeping()->check_losses(*covered);
     return done ? runner_.write_done(db::since(started), waits) : done;
   };
   auto ended = runner_.in_transaction({.kill_points = {"target_step_before_commit", "target_step_after_commit"},

@@ -14,6 +14,7 @@
 #include "db/postgres/dependency_graph.h"
 #include "db/postgres/doctor.h"
 #include "db/postgres/error_class.h"
+#include "db/postgres/keeping.h"
 #include "db/postgres/locks.h"
 #include "db/postgres/recovery.h"
 #include "db/postgres/split_support.h"
@@ -30,7 +31,8 @@ constexpr std::string_view kStandby =
     "postgresql://user@host1,host2/database?target_session_attrs=read-write";
 
 constexpr const char* kDatabaseQuery =
-    "select datname, oid, pg_catalog.pg_is_in_recovery() from pg_catalog.pg_database "
+    "select datname, oid, pg_catalog.pg_is_in_recovery(), pg_catalog.to_regnamespace('syzygy_dropped') is not null "
+    "from pg_catalog.pg_database "
     "where datname = pg_catalog.current_database()";
 // Some hosted servers deny this query. The ID in the fence row then identifies the database.
 constexpr const char* kSystemQuery = "select system_identifier from pg_catalog.pg_control_system()";
@@ -66,6 +68,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   DdlGuarding* ddl_guarding() override { return this; }
   Replication* replication() override { return this; }
   SplitSupport* split_support() override { return &split_support_; }
+  Keeping* keeping() override { return &keeping_; }
 
   [[nodiscard]] ErrorClass classify(std::string_view state) const override { return classify_sqlstate(state); }
   [[nodiscard]] SqlError lock_timeout_error(std::string message) const override {
@@ -218,7 +221,8 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         "from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = c.relnamespace "
         "join pg_catalog.pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped "
         "where c.relkind in ('r', 'p') and not c.relispartition and n.nspname !~ '^pg_' "
-        "and n.nspname not in ('information_schema', $1) and (n.nspname = any (pg_catalog.current_schemas(false)) or "
+        "and n.nspname not in ('information_schema', 'syzygy_dropped', $1) and (n.nspname = any "
+        "(pg_catalog.current_schemas(false)) or "
         "(n.nspname, c.relname) = ('hdb_catalog', 'hdb_version') or "
         "n.oid in (select relnamespace from pg_catalog.pg_class where relkind in ('r', 'p') group by relnamespace "
         "having pg_catalog.count(*) <= 2)) and c.oid in (select attrelid from pg_catalog.pg_attribute where "
@@ -228,18 +232,19 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   Sql<std::vector<migration::ExistingObject>> existing_objects() override {
-    auto rows = SYZYGY_TRY(query(
-        "select n.nspname, o.name, n.nspname = any (pg_catalog.current_schemas(false)) from ("
-        "select relnamespace as place, relname as name, oid, 'pg_catalog.pg_class'::pg_catalog.regclass as list "
-        "from pg_catalog.pg_class where relkind in ('r', 'p', 'v', 'm', 'f', 'S') "
-        "union all select typnamespace, typname, oid, 'pg_catalog.pg_type'::pg_catalog.regclass "
-        "from pg_catalog.pg_type where typtype in ('e', 'd', 'r') "
-        "union all select pronamespace, proname, oid, 'pg_catalog.pg_proc'::pg_catalog.regclass "
-        "from pg_catalog.pg_proc) o join pg_catalog.pg_namespace n on n.oid = o.place "
-        "where n.nspname <> 'information_schema' and n.nspname not like 'pg\\_%' "
-        "and n.nspname not in ('syzygy', 'syzygy_target', $1) and not exists (select 1 from pg_catalog.pg_depend d "
-        "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')",
-        {options_.schema}));
+    auto rows = SYZYGY_TRY(
+        query("select n.nspname, o.name, n.nspname = any (pg_catalog.current_schemas(false)) from ("
+              "select relnamespace as place, relname as name, oid, 'pg_catalog.pg_class'::pg_catalog.regclass as list "
+              "from pg_catalog.pg_class where relkind in ('r', 'p', 'v', 'm', 'f', 'S') "
+              "union all select typnamespace, typname, oid, 'pg_catalog.pg_type'::pg_catalog.regclass "
+              "from pg_catalog.pg_type where typtype in ('e', 'd', 'r') "
+              "union all select pronamespace, proname, oid, 'pg_catalog.pg_proc'::pg_catalog.regclass "
+              "from pg_catalog.pg_proc) o join pg_catalog.pg_namespace n on n.oid = o.place "
+              "where n.nspname <> 'information_schema' and n.nspname not like 'pg\\_%' "
+              "and n.nspname not in ('syzygy', 'syzygy_target', 'syzygy_dropped', $1) and not exists (select 1 from "
+              "pg_catalog.pg_depend d "
+              "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')",
+              {options_.schema}));
     std::vector<migration::ExistingObject> objects;
     objects.reserve(rows.size());
     for (const Row& row : rows) objects.push_back({row[0], row[1], row[2] == "t"});
@@ -353,6 +358,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     found_ = choose_schema(answers[0]);
     identity_ = identity_from(answers[1], answers.size() > 2 ? &answers[2] : nullptr);
     visibility_.forget();
+    keeping_.on_connected(answers[1][0][3] == "t");
   }
 
   [[nodiscard]] Query own_tables() const {
@@ -398,6 +404,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   PostgresLocks locks_{*this};
   PostgresRecovery recovery_{*this};
   PostgresSplitSupport split_support_{*this};
+  PostgresKeeping keeping_{*this, options_};
   PostgresVisibility visibility_{*this, options_.schemas};
 };
 

@@ -21,6 +21,7 @@ ErrorClass classify_sqlstate(std::string_view state) {
       {"42P07", ErrorClass::kDuplicateObject},  // duplicate_table
       {"57014", ErrorClass::kQueryCanceled},
       {"P0001", ErrorClass::kRaised},
+      {"SY003", ErrorClass::kCopyTooLarge},
   });
   for (const auto& [prefix, error_class] : kClasses) {
     if (state.starts_with(prefix)) return error_class;

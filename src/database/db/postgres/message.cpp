@@ -50,7 +50,7 @@ std::string with_literals(const Query& query) {
   return text;
 }
 
-std::string as_do_block(std::string_view block) { return std::string(kOwnBlockStart) + quoted_literal(block); }
+std::string as_do_block(std::string_view block) { return "do " + std::string(kOwnMark) + " " + quoted_literal(block); }
 
 void PostgresMessage::add(std::string_view sql, const Origin& origin) {
   if (!empty()) body_ += "\n;\n";  // the previous statement may end in a line comment

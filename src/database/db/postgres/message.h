@@ -16,8 +16,8 @@ namespace syzygy::db {
 // The query with its parameters replaced by literals. A $1 inside quotes stays as it is.
 std::string with_literals(const Query& query);
 
-// How Syzygy's own blocks begin, which tells them from the application's in pg_stat_statements.
-inline constexpr std::string_view kOwnBlockStart = "do /* syzygy */ ";
+// Tells Syzygy's own statements from the application's in pg_stat_statements.
+inline constexpr std::string_view kOwnMark = "/* syzygy */";
 
 // A DO statement that runs the PL/pgSQL block.
 std::string as_do_block(std::string_view block);

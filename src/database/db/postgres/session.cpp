@@ -310,6 +310,7 @@ void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
   // Its SQLSTATE is that of any missing privilege, and its message is translated.
   exchange.error->rows_filtered = field(result, PG_DIAG_SOURCE_FUNCTION) == "check_enable_rls" ||
                                   field(result, PG_DIAG_CONSTRAINT_NAME) == kRowGuardName;
+  if (state == kStateUnkept) exchange.error->unkept = field(result, PG_DIAG_MESSAGE_DETAIL);
   exchange.replies.primary = one_line(address::without(field(result, PG_DIAG_MESSAGE_PRIMARY), secrets_));
   exchange.replies.position = std::strtoul(field(result, PG_DIAG_STATEMENT_POSITION).c_str(), nullptr, 10);
   const std::size_t context = exchange.error->message.rfind("CONTEXT: ");

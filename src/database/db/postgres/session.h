@@ -27,6 +27,7 @@ namespace syzygy::db {
 // The SQLSTATEs that Syzygy's own PL/pgSQL raises.
 inline constexpr std::string_view kStateProgress = "SY000";  // a notice, sent only to flush the server's output
 inline constexpr std::string_view kStateWarning = "SY001";   // a notice for on_warning
+inline constexpr std::string_view kStateUnkept = "SY002";    // an error whose detail is SqlError::unkept
 // The constraint that an error names to set SqlError::rows_filtered.
 inline constexpr std::string_view kRowGuardName = "syzygy_row_guard";
 

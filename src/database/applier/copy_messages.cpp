@@ -1,0 +1,56 @@
+#include "applier/copy_messages.h"
+
+#include <algorithm>
+
+#include "base/byte_size.h"
+#include "base/join.h"
+#include "base/name.h"
+#include "base/shell.h"
+#include "migration/source/step_identity.h"
+
+namespace syzygy::applier {
+namespace {
+
+CopyProblem with_remedy(std::string cause, const db::PlannedCopy& copy) {
+  return {std::move(cause), "Migrate as another role, or have an administrator run: " + escape_controls(copy.remedy) +
+                                ";" + advice_to_discard(copy)};
+}
+
+}  // namespace
+
+std::optional<CopyProblem> obstacle_of(const db::PlannedCopy& copy) {
+  switch (copy.obstacle) {
+    case db::PlannedCopy::Obstacle::kPrivilege:
+      return with_remedy("this role may not read the table", copy);
+    case db::PlannedCopy::Obstacle::kRowSecurity:
+      return with_remedy("row-level security would hide rows from the copy", copy);
+    case db::PlannedCopy::Obstacle::kSchema:
+      return with_remedy("this role may not create tables in the schema " + std::string(db::kDroppedSchema), copy);
+    case db::PlannedCopy::Obstacle::kNone:
+      break;
+  }
+  return std::nullopt;
+}
+
+CopyProblem too_large(const db::PlannedCopy& copy, const db::KeepOptions& options) {
+  const std::string estimate = copy.bytes > options.bytes_max ? " (about " + readable_size(copy.bytes) + ")" : "";
+  return {"the copy" + estimate + " would exceed the limit of " + readable_size(options.bytes_max),
+          "If the server has room for it, raise the limit, for example with --keep-dropped-limit " +
+              std::to_string((2 * std::max(copy.bytes, options.bytes_max) >> 30) + 1) + "GB." +
+              advice_to_discard(copy)};
+}
+
+std::string advice_to_discard(const db::PlannedCopy& copy) {
+  return " To go on without this copy, pass --discard-dropped " +
+         for_shell(escape_controls(join_text(copy.objects, ",")));
+}
+
+std::string advice_on_undeclared(const StepId& step, const std::vector<std::string>& objects) {
+  return "Its stage was inferred as pre-deploy, but the running release may still use " +
+         std::string(objects.size() == 1 ? "that" : "those") +
+         ". To run it after the deployment, add this to syzygy.toml in every region, or give it pre_deploy there if no "
+         "release is affected:\n[stages.override]\n\"" +
+         migration::migration_id(step).value + "\" = \"post_deploy\"";
+}
+
+}  // namespace syzygy::applier

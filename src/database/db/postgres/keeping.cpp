@@ -1,0 +1,142 @@
+#include "db/postgres/keeping.h"
+
+#include <boost/json.hpp>
+#include <chrono>
+#include <utility>
+
+#include "db/postgres/message.h"
+#include "db/shared_sql.h"
+
+namespace syzygy::db {
+namespace {
+
+namespace json = boost::json;
+
+// Names have the database's encoding, which may be SQL_ASCII.
+json::value parsed(const std::string& text) {
+  json::parse_options options;
+  options.allow_invalid_utf8 = true;
+  json::error_code ignored;
+  return json::parse(text, ignored, {}, options);
+}
+
+const char* word_for(Loss::Kind kind) {
+  switch (kind) {
+    case Loss::Kind::kDrop:
+      return "drop";
+    case Loss::Kind::kTruncate:
+      return "truncate";
+    case Loss::Kind::kConvert:
+      return "convert";
+    case Loss::Kind::kRewrite:
+      return "rewrite";
+    case Loss::Kind::kRekey:
+      break;
+  }
+  return "rekey";
+}
+
+json::object json_of(const Loss& loss) {
+  using migration::ObjectKind;
+  const ObjectKind kind = loss.object.kind;
+  json::object one{{"kind", word_for(loss.kind)}, {"name", loss.object.name}};
+  if (kind == ObjectKind::kType || kind == ObjectKind::kDomain) one["class"] = "type";
+  if (kind == ObjectKind::kSchema) one["class"] = "schema";
+  if (kind == ObjectKind::kExtension) one["class"] = "extension";
+  if (!loss.object.schema.empty()) one["schema"] = loss.object.schema;
+  if (loss.search_path) one["path"] = json::value_from(*loss.search_path);
+  if (!loss.part.empty()) one["part"] = loss.part;
+  if (!loss.casts.empty()) one["types"] = json::value_from(loss.casts);
+  one["only"] = loss.only;
+  one["cascade"] = loss.cascade;
+  return one;
+}
+
+PlannedCopy planned_copy_of(const json::object& copy) {
+  using Obstacle = PlannedCopy::Obstacle;
+  const auto text = [&](const char* key) { return json::value_to<std::string>(copy.at(key)); };
+  PlannedCopy planned{.objects = json::value_to<std::vector<std::string>>(copy.at("objects")),
+                      .bytes = json::value_to<std::uint64_t>(copy.at("bytes")),
+                      .remedy = {},
+                      .request = json::serialize(copy)};
+  const std::string schema(kDroppedSchema);
+  if (const json::value& obstacle = copy.at("obstacle"); obstacle == "privilege") {
+    planned.obstacle = Obstacle::kPrivilege;
+    planned.remedy = "GRANT SELECT ON " + text("table") + " TO " + text("role");
+  } else if (obstacle == "row security") {
+    planned.obstacle = Obstacle::kRowSecurity;
+    planned.remedy = "ALTER ROLE " + text("role") + " BYPASSRLS";
+  } else if (obstacle == "schema") {
+    planned.obstacle = Obstacle::kSchema;
+    planned.remedy = copy.at("has_schema").as_bool() ? "GRANT CREATE ON SCHEMA " + schema + " TO " + text("role")
+                                                     : "CREATE SCHEMA " + schema + " AUTHORIZATION " + text("role");
+  }
+  return planned;
+}
+
+}  // namespace
+
+Sql<void> set_request(Connection& db, const std::string& json) {
+  return db.write({"select pg_catalog.set_config('syzygy.request', $1, true)", {json}});
+}
+
+std::string request_of(const std::string& application) {
+  return json::serialize(json::object{{"application", application}});
+}
+
+std::string shared_block(const std::string& name) { return as_do_block(expanded_sql(name)); }
+
+Sql<void> PostgresKeeping::prepare() { return db_.write({expanded_sql("copy settings")}); }
+
+Sql<CopyPlan> PostgresKeeping::plan_copies(const std::vector<Loss>& losses, const std::string& unkept) {
+  json::array listed;
+  for (const Loss& loss : losses) listed.push_back(json_of(loss));
+  const json::object request{{"losses", std::move(listed)},
+                             {"found", parsed(unkept.empty() ? "[]" : unkept)},
+                             {"discard", json::value_from(options_.keep.discard)}};
+  const auto rows = SYZYGY_TRY(db_.query(expanded_sql("plan copies"), {json::serialize(request)}));
+  const json::value answer = parsed(rows.front().front());
+  CopyPlan plan{.copies = {},
+                .covered = json::serialize(answer.at("covered")),
+                .undeclared = json::value_to<std::vector<std::string>>(answer.at("undeclared"))};
+  for (const json::value& copy : answer.at("copies").as_array())
+    plan.copies.push_back(planned_copy_of(copy.as_object()));
+  return plan;
+}
+
+Sql<std::optional<TakenCopy>> PostgresKeeping::take_copy(const PlannedCopy& copy, const Step& step,
+                                                         const RunOptions& options) {
+  json::object request = parsed(copy.request).as_object();
+  request["application"] = options_.application;
+  request["migration"] = step.id.value;
+  request["direction"] = step.direction == Direction::kUp ? "up" : "down";
+  request["seconds"] = std::chrono::ceil<std::chrono::seconds>(options_.keep.time).count();
+  request["limit"] = options_.keep.bytes_max;
+  SYZYGY_TRY(set_request(db_, json::serialize(request)));
+  SYZYGY_TRY(db_.run(shared_block("take copy"), options));
+  const auto rows = SYZYGY_TRY(db_.query(kBlockResultQuery));
+  const json::value taken = parsed(rows.front().front());
+  if (taken.as_object().empty()) return std::nullopt;
+  return TakenCopy{json::value_to<std::string>(taken.at("name")), json::value_to<std::uint64_t>(taken.at("rows")),
+                   json::value_to<std::string>(taken.at("expires_at"))};
+}
+
+Sql<void> PostgresKeeping::remove_unused_copies() {
+  SYZYGY_TRY(set_request(db_, request_of(options_.application)));
+  return db_.write({shared_block("remove unused copies")});
+}
+
+Query PostgresKeeping::are_whole(const std::vector<TakenCopy>& copies) const {
+  json::array names;
+  for (const TakenCopy& copy : copies) names.emplace_back(copy.name);
+  return {expanded_sql("copies are whole"), {json::serialize(names)}};
+}
+
+Sql<void> PostgresKeeping::watch_losses() { return db_.write({expanded_sql("watch losses")}); }
+
+Sql<void> PostgresKeeping::check_losses(const std::string& covered) {
+  SYZYGY_TRY(set_request(db_, covered));
+  return db_.write({shared_block("check losses")});
+}
+
+}  // namespace syzygy::db

@@ -1,0 +1,138 @@
+#include "dropped/copies.h"
+
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <cstdlib>
+
+#include "db/postgres/keeping.h"
+#include "db/postgres/message.h"
+#include "db/quote.h"
+#include "db/shared_sql.h"
+
+namespace syzygy::dropped {
+namespace {
+
+// A copy always had rows. The size of an unlogged table is 0 on a standby, which does not make it lost.
+constexpr std::string_view kListQuery = R"sql(select /* syzygy */ kept.relname, kept.oid, description, c.relfilenode,
+  pg_table_size(kept.oid), pg_relation_size(kept.oid) = 0 and not pg_is_in_recovery(), {intact}
+from {copies} kept join pg_class c on c.oid = kept.oid order by description -> 'copied_at', kept.oid)sql";
+
+constexpr const char* kDumpersQuery = R"sql(with /* syzygy */ tables as materialized (
+  select c.oid, c.relnamespace, c.relowner, c.relrowsecurity, c.relforcerowsecurity, n.nspname = 'syzygy_dropped' as is_copy
+  from pg_class c join pg_namespace n on n.oid = c.relnamespace
+  where c.relkind in ('r', 'p') and n.nspname !~ '^pg_' and n.nspname not in ('information_schema', 'syzygy', 'syzygy_target'))
+select r.rolname from pg_roles r cross join lateral (
+  select bool_and(may_dump) filter (where not is_copy), bool_and(may_dump) filter (where is_copy) from tables t cross join lateral (
+    select has_schema_privilege(r.oid, relnamespace, 'usage') and has_table_privilege(r.oid, t.oid, 'select')
+      and (not relrowsecurity or r.rolbypassrls or (pg_has_role(r.oid, relowner, 'usage') and not relforcerowsecurity))) one (may_dump)
+  ) every (table_of_application, copy)
+where r.rolcanlogin and not r.rolsuper and table_of_application and not copy order by 1)sql";
+
+std::string description_sql(const Copy& copy) {
+  return fmt::format("pg_catalog.substr(pg_catalog.obj_description({}::regclass, 'pg_class'), {})::jsonb",
+                     db::quoted_literal(copy.sql()), kDescriptionPrefix.size() + 1);
+}
+
+Result<std::string> query_for_application(CopySession& session, std::string_view doing,
+                                          const std::vector<std::string>& statements) {
+  std::string answer;
+  SYZYGY_TRY(session.write(doing, [&]() -> db::Sql<void> {
+    SYZYGY_TRY(db::set_request(session.db(), db::request_of(session.options().application)));
+    for (const std::string& statement : statements) {
+      const auto rows = SYZYGY_TRY(session.db().query(statement));
+      if (!rows.empty()) answer = rows.front().front();
+    }
+    return {};
+  }));
+  return answer;
+}
+
+}  // namespace
+
+Result<std::vector<Copy>> list_copies(CopySession& session) {
+  const auto rows = SYZYGY_TRY(
+      session.read("list the copies", fmt::format(kListQuery, fmt::arg("copies", db::expanded_sql("copies")),
+                                                  fmt::arg("intact", db::expanded_sql("original is intact")))));
+  std::vector<Copy> copies;
+  for (const db::Row& row : rows) {
+    std::optional<Copy> copy = read_description(row[2], row[1]);
+    if (!copy) continue;
+    copy->name = row[0];
+    copy->storage = row[3];
+    copy->bytes = std::strtoull(row[4].c_str(), nullptr, 10);
+    if (row[6] == "t" && copy->state == Copy::State::kKept) copy->state = Copy::State::kUnused;
+    if (row[5] == "t" && copy->state != Copy::State::kUnused) copy->state = Copy::State::kLost;
+    copies.push_back(std::move(*copy));
+  }
+  return copies;
+}
+
+Result<void> purge(CopySession& session, const Copy& copy) {
+  return session.write("remove the copy", [&]() -> db::Sql<void> {
+    SYZYGY_TRY(hold_copy(session, copy));
+    SYZYGY_TRY(session.execute("drop table " + copy.sql()));
+    return drop_staging(session, copy);
+  });
+}
+
+Result<bool> has_expired_copies(CopySession& session) {
+  const std::string query = "select /* syzygy */ exists " + db::expanded_sql("expired copies");
+  const auto answer = SYZYGY_TRY(query_for_application(session, "list the copies", {query}));
+  return answer == "t";
+}
+
+Result<std::vector<std::string>> remove_expired_copies(CopySession& session) {
+  const auto answer = SYZYGY_TRY(query_for_application(
+      session, "remove the expired copies", {db::shared_block("remove expired copies"), db::kBlockResultQuery}));
+  return boost::json::value_to<std::vector<std::string>>(boost::json::parse(answer));
+}
+
+Result<std::vector<std::string>> roles_that_cannot_dump(CopySession& session) {
+  const auto rows = SYZYGY_TRY(session.read("read the privileges", kDumpersQuery));
+  std::vector<std::string> roles;
+  roles.reserve(rows.size());
+  for (const db::Row& row : rows) roles.push_back(row[0]);
+  return roles;
+}
+
+db::Sql<void> hold_copy(CopySession& session, const Copy& copy) {
+  SYZYGY_TRY(session.execute("lock table " + copy.sql() + " in share update exclusive mode"));
+  return session.db().require(
+      {description_sql(copy) + " -> 'restore' is not distinct from " +
+       (copy.restore ? db::quoted_literal(to_json(*copy.restore)) + "::jsonb" : std::string("null"))});
+}
+
+db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::optional<RestoreMark>& mark,
+                         bool is_complete) {
+  const std::string change =
+      mark ? "{\"restore\": " + to_json(*mark) + "}" : std::string(is_complete ? R"({"restored": true})" : "{}");
+  return session.execute(db::as_do_block(fmt::format(
+      "begin execute pg_catalog.format('comment on table %s is %L', {}, {} || ({} - 'restore' || {})::text); end",
+      db::quoted_literal(copy.sql()), db::quoted_literal(kDescriptionPrefix), description_sql(copy),
+      db::quoted_literal(change))));
+}
+
+db::Sql<void> drop_staging(CopySession& session, const Copy& copy) {
+  if (!copy.restore || copy.restore->into_existing) return {};
+  if (copy.restore->column.empty()) return session.execute("drop table if exists " + staging_table(copy));
+  const auto tables =
+      SYZYGY_TRY(session.db().query("select c.oid::regclass from pg_attribute join pg_class c on c.oid = attrelid "
+                                    "where attname = $1 and attinhcount = 0 and c.relkind in ('r', 'p')",
+                                    {staging_column(copy)}));
+  for (const db::Row& table : tables) {
+    SYZYGY_TRY(session.prepare_to_alter(table[0]));
+    SYZYGY_TRY(
+        session.execute("alter table " + table[0] + " drop column " + db::quoted_identifier(staging_column(copy))));
+  }
+  return {};
+}
+
+std::string staging_table(const Copy& copy) {
+  return std::string(db::kDroppedSchema) + "." + db::quoted_identifier(staging_column(copy));
+}
+
+// The name of a copy has at most 53 bytes.
+std::string staging_column(const Copy& copy) { return "syzygy_" + copy.name; }
+
+}  // namespace syzygy::dropped

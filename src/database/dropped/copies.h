@@ -1,0 +1,41 @@
+// copies.h - lists and removes the copies of dropped data in a database, and records a restore's progress in them.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "dropped/description.h"
+#include "dropped/session.h"
+
+namespace syzygy::dropped {
+
+// Of every application, the oldest first. Needs no privilege.
+Result<std::vector<Copy>> list_copies(CopySession& session);
+
+// Also removes what an unfinished restore has made of it.
+Result<void> purge(CopySession& session, const Copy& copy);
+
+// Of options.application, as far as this role owns them. There are none while one of its copies is being restored.
+Result<bool> has_expired_copies(CopySession& session);
+// Waits for no lock. Returns the names of the tables that it has removed.
+Result<std::vector<std::string>> remove_expired_copies(CopySession& session);
+
+// The login roles that can dump every table but a copy, so that their pg_dump fails.
+Result<std::vector<std::string>> roles_that_cannot_dump(CopySession& session);
+
+// ---- for a restore, inside CopySession::write()
+
+// Deferred. Keeps other restores and purges out until the commit, and fails unless copy.restore is still current.
+db::Sql<void> hold_copy(CopySession& session, const Copy& copy);
+// Deferred. With nullopt, the restore has ended, and `is_complete` says how.
+db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::optional<RestoreMark>& mark,
+                         bool is_complete = false);
+// Drops the table or column that copy.restore was filling, unless that existed before.
+db::Sql<void> drop_staging(CopySession& session, const Copy& copy);
+
+// What a restore fills until it is complete: a table as SQL, and the name of a column.
+std::string staging_table(const Copy& copy);
+std::string staging_column(const Copy& copy);
+
+}  // namespace syzygy::dropped

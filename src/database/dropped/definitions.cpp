@@ -1,0 +1,99 @@
+#include "dropped/definitions.h"
+
+#include <fmt/format.h>
+
+#include "db/quote.h"
+
+namespace syzygy::dropped {
+namespace {
+
+using migration::sql_name;
+
+void add_grants(const std::vector<KeptGrant>& grants, const std::string& object, StatementGroups& groups) {
+  for (const KeptGrant& grant : grants) {
+    groups.push_back({fmt::format("GRANT {} {} TO {}{}", grant.privilege, object, grant.role,
+                                  grant.grantable ? " WITH GRANT OPTION" : "")});
+  }
+}
+
+// `name` is an SQL expression.
+Statements with_position(Statements statements, const KeptSequence& sequence, const std::string& name) {
+  if (!sequence.last_value.empty())
+    statements.push_back(fmt::format("SELECT setval({}, {})", name, db::quoted_literal(sequence.last_value)));
+  return statements;
+}
+
+void add_sequence(const KeptColumn& column, const KeptSequence& sequence, const ColumnPlace& place,
+                  StatementGroups& groups) {
+  const std::string name = sql_name(place.name);
+  if (!column.identity.empty()) {
+    groups.push_back(with_position({fmt::format("ALTER TABLE {} ALTER COLUMN {} ADD GENERATED {} AS IDENTITY ({})",
+                                                place.table, name, column.identity, sequence.options)},
+                                   sequence,
+                                   fmt::format("pg_get_serial_sequence({}, {})", db::quoted_literal(place.table),
+                                               db::quoted_literal(place.name))));
+  } else if (!place.has_sequence) {
+    groups.push_back(
+        with_position({fmt::format("CREATE SEQUENCE {} AS {} {}", sequence.name, sequence.type, sequence.options),
+                       fmt::format("ALTER SEQUENCE {} OWNER TO {}", sequence.name, place.owner),
+                       fmt::format("ALTER SEQUENCE {} OWNED BY {}.{}", sequence.name, place.table, name)},
+                      sequence, db::quoted_literal(sequence.name)));
+    add_grants(sequence.grants, "ON SEQUENCE " + sequence.name, groups);
+  }
+}
+
+}  // namespace
+
+StatementGroups column_attributes(const KeptColumn& column, const ColumnPlace& place) {
+  const std::string name = sql_name(place.name);
+  StatementGroups groups;
+  if (column.sequence) add_sequence(column, *column.sequence, place, groups);
+  if (!column.default_value.empty())
+    groups.push_back(
+        {fmt::format("ALTER TABLE {} ALTER COLUMN {} SET DEFAULT {}", place.table, name, column.default_value)});
+  add_grants(column.grants, "(" + name + ") ON " + place.table, groups);
+  if (!column.comment.empty())
+    groups.push_back(
+        {fmt::format("COMMENT ON COLUMN {}.{} IS {}", place.table, name, db::quoted_literal(column.comment))});
+  return groups;
+}
+
+StatementGroups table_attributes(const Copy& copy, const std::string& table) {
+  StatementGroups groups;
+  add_grants(copy.grants, "ON " + table, groups);
+  if (!copy.comment.empty())
+    groups.push_back({"COMMENT ON TABLE " + table + " IS " + db::quoted_literal(copy.comment)});
+  return groups;
+}
+
+Statements policies_of(const Copy& copy, const std::string& table, const std::set<std::string>& existing) {
+  Statements statements;
+  for (const KeptDefinition& policy : copy.policies) {
+    if (!existing.contains(policy.name))
+      statements.push_back(fmt::format("CREATE POLICY {} ON {} {}", sql_name(policy.name), table, policy.text));
+  }
+  return statements;
+}
+
+Statements remaining_definitions(const Copy& copy, const std::set<std::string>& existing) {
+  const std::string table = copy.original_sql();
+  Statements statements;
+  // A foreign key may need a unique index.
+  for (const KeptDefinition& index : copy.indexes) {
+    if (existing.contains(index.name)) continue;
+    statements.push_back(fmt::format("CREATE {}INDEX {} ON {} {}", index.is_unique ? "UNIQUE " : "",
+                                     sql_name(index.name), table, index.text));
+  }
+  for (const KeptDefinition& constraint : copy.constraints) {
+    if (existing.contains(constraint.name)) continue;
+    statements.push_back(fmt::format("ALTER TABLE {} ADD CONSTRAINT {} {}",
+                                     constraint.table.empty() ? table : constraint.table, sql_name(constraint.name),
+                                     constraint.text));
+  }
+  for (const std::string& trigger : copy.triggers) {
+    if (!existing.contains(trigger)) statements.push_back(trigger);
+  }
+  return statements;
+}
+
+}  // namespace syzygy::dropped

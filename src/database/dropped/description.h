@@ -1,0 +1,144 @@
+// description.h - a copy of dropped data, as its table's comment describes it. Plain values.
+//
+// "description" in client/python/syzygy_client/dropped.sql writes the comment, and this is a stored format. Types,
+// roles, expressions and definitions are SQL with qualified names. OIDs are text, and are only compared.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+
+namespace syzygy::dropped {
+
+inline constexpr std::string_view kDescriptionPrefix = "syzygy:copy 1 ";
+
+struct KeptGrant {
+  std::string privilege;
+  std::string role;
+  bool grantable = false;
+};
+
+// The sequence of a serial or identity column.
+struct KeptSequence {
+  std::string oid;
+  std::string name;
+  std::string storage;  // its file node, which RESTART changes
+  std::string type;
+  std::string options;
+  std::string last_value;  // empty: it was never used, or could not be read
+  bool ascends = true;
+  std::vector<KeptGrant> grants;
+};
+
+struct KeptColumn {
+  std::string name;
+  int number = 0;
+  std::string type;
+  std::string create_type;  // the statement for an enum or a domain
+  std::string collation;
+  std::string default_value;
+  std::string generated;  // the expression
+  std::string identity;   // ALWAYS or BY DEFAULT
+  std::string comment;
+  bool is_lost = false;  // the copy was taken for this column
+  bool is_text = false;  // the copy has its values as text
+  bool not_null = false;
+  std::vector<KeptGrant> grants;
+  std::optional<KeptSequence> sequence;
+};
+
+struct KeptKey {
+  std::vector<int> columns;  // by number
+  std::string index;
+  std::string constraint;
+  std::string primary;  // the constraint's name, if it is the primary key
+};
+
+// A policy, constraint or index.
+struct KeptDefinition {
+  std::string name;
+  std::string text;   // what follows the name and the table in the statement that creates it
+  std::string table;  // of a foreign key that refers to the original from another table
+  bool is_unique = false;
+};
+
+// How far a restore has come.
+struct RestoreMark {
+  std::string column;  // of the copy; empty for all rows
+  std::string name;    // of the destination
+  bool into_existing = false;
+  std::string storage;  // the copy's file node, in which `next_page` counts
+  std::uint64_t next_page = 0;
+
+  friend bool operator==(const RestoreMark&, const RestoreMark&) = default;
+};
+
+struct Copy {
+  enum class State : std::uint8_t {
+    kKept,
+    kUnused,  // the step has not run, so the original is untouched
+    kLost,    // the copy is unlogged, and a crash or failover has emptied it
+    kRestoring,
+    kRestored,
+  };
+
+  // From the catalog.
+  std::string name;  // of its table
+  std::uint64_t bytes = 0;
+  std::string storage;
+  State state = State::kKept;
+  bool has_original_oids = false;  // it has not been through a dump, so the OIDs below still apply
+
+  std::string application;
+  std::string migration;  // the ID of the step
+  bool by_revert = false;
+  std::string loss;  // drop, truncate, convert, or replace for new storage of an unknown cause
+  std::uint64_t rows = 0;
+  Instant copied_at;
+  Instant expires_at;
+  std::optional<RestoreMark> restore;
+
+  // The original table.
+  std::string relation;
+  std::string schema;
+  std::string table;
+  std::string owner;
+  std::string comment;
+  std::string parent;
+  std::string partition_bound;
+  std::string partition_key;
+  bool row_security = false;
+  bool forces_row_security = false;
+  std::vector<KeptGrant> grants;
+  std::vector<KeptColumn> columns;  // those of the copy
+  std::optional<KeptKey> key;
+  std::vector<KeptDefinition> policies;  // like the next three: all, or those that used the lost column
+  std::vector<KeptDefinition> constraints;
+  std::vector<KeptDefinition> indexes;
+  std::vector<std::string> triggers;
+
+  [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
+  [[nodiscard]] std::vector<const KeptColumn*> key_columns() const;
+  // The one column whose values it has by key; nullptr if it has whole rows.
+  [[nodiscard]] const KeptColumn* only_column() const;
+  // "users", "archive.users.fax": the table, or one of its columns.
+  [[nodiscard]] std::string name_of(std::string_view column_name) const;
+  // The names of what was lost.
+  [[nodiscard]] std::vector<std::string> objects() const;
+  // As SQL.
+  [[nodiscard]] std::string sql() const;
+  [[nodiscard]] std::string original_sql() const;
+};
+
+// `oid` is that of the copy's table. Sets `state` only to kRestoring or kRestored. nullopt: it is no description.
+std::optional<Copy> read_description(std::string_view json, std::string_view oid);
+// As the description holds it.
+std::string to_json(const RestoreMark& mark);
+
+std::string_view to_string(Copy::State state);
+
+}  // namespace syzygy::dropped

@@ -1,0 +1,246 @@
+#include "dropped/destination.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/join.h"
+#include "base/name.h"
+#include "db/postgres/keeping.h"
+#include "db/postgres/message.h"
+#include "db/quote.h"
+
+namespace syzygy::dropped {
+namespace {
+
+constexpr std::string_view kTableQuery =
+    R"sql(select /* syzygy */ c.oid, c.oid::regclass, c.relkind = 'p', c.relowner::regrole,
+  (select sum(pg_table_size(id)) from unnest(tree) id),
+  exists (select from pg_publication_tables p join pg_class t on t.relname = p.tablename join pg_namespace n on n.oid = t.relnamespace
+    where n.nspname = p.schemaname and t.oid = any (tree || array(select relid::oid from pg_partition_ancestors(c.oid))))
+from pg_class c cross join lateral (select c.oid || array(select relid::oid from pg_partition_tree(c.oid) where level > 0)) below (tree)
+where c.oid = {} and c.relkind in ('r', 'p'))sql";
+
+// A column that has lost its default, as Django leaves it, still records the value that its rows were given.
+constexpr std::string_view kColumnsQuery = R"sql(select /* syzygy */ attname, attnum, format_type(atttypid, atttypmod),
+  (with recursive chain (id, depth) as (
+     select atttypid, 0 union all select typbasetype, depth + 1 from chain join pg_type on oid = id where typtype = 'd')
+   select format_type(id, -1) from chain order by depth desc limit 1),
+  case when attgenerated <> '' then null
+    when expression is null then quote_literal(case when atthasmissing then array_to_string(attmissingval, '') end)
+    when expression::text !~ '[{{](SQLVALUEFUNCTION|NEXTVALUEEXPR) ' and not exists (
+      select from regexp_matches(expression::text, 'funcid (\d+)', 'g') called join pg_proc on pg_proc.oid = called[1]::oid
+      where provolatile <> 'i') then pg_get_expr(expression, attrelid) end,
+  pg_get_serial_sequence(attrelid::regclass::text, attname), attnotnull or typnotnull, attgenerated <> ''
+from pg_attribute join pg_type t on t.oid = atttypid left join pg_attrdef on adrelid = attrelid and adnum = attnum
+  cross join lateral (select coalesce(adbin, typdefaultbin)) given (expression)
+where attrelid = {} and attnum > 0 and not attisdropped order by attnum)sql";
+
+constexpr std::string_view kPartsQuery =
+    R"sql(select /* syzygy */ conname::text from pg_constraint where {0} in (conrelid, confrelid)
+union select relname from pg_index join pg_class on oid = indexrelid where indrelid = {0}
+union select polname from pg_policy where polrelid = {0}
+union select pg_get_triggerdef(oid) from pg_trigger where tgrelid = {0} and not tgisinternal)sql";
+
+// The equality of each column's operator class, which the fixed search path may not find.
+constexpr std::string_view kOperatorsQuery = R"sql(with /* syzygy */ chosen as (
+  select * from pg_index where indrelid = {0} and indisunique and indisvalid and not indisexclusion and indpred is null
+    and indkey[0:indnkeyatts - 1]::int[] @> '{{{1}}}' and indkey[0:indnkeyatts - 1]::int[] <@ '{{{1}}}' limit 1)
+select indkey[place], format('operator(%s.%s)', oprnamespace::regnamespace, oprname)
+from chosen cross join generate_series(0, indnkeyatts - 1) place join pg_opclass k on k.oid = indclass[place]
+  join pg_amop on amopfamily = opcfamily and amoplefttype = opcintype and amoprighttype = opcintype and amopstrategy = 3
+  join pg_operator o on o.oid = amopopr)sql";
+
+// An explicit cast cuts and rounds without an error, so the result is compared with what was kept.
+constexpr std::string_view kFitBlock = R"sql(declare
+  one record;
+  converted text;
+  is_number boolean := (select typcategory = 'N' from pg_type where oid = {type_name}::regtype);
+  misfits bigint := 0;
+  first tid;
+begin
+  for one in select /* syzygy */ kept.ctid as place, format('%s', kept.{column}) as was, kept.{column}::text as given
+    from {copy} kept where kept.{column} is not null
+  loop
+    begin
+      converted := format('%s', one.given::{type});
+      continue when converted = one.was;
+      if is_number then continue when converted::numeric = one.was::numeric; end if;
+    exception when others then
+      null;
+    end;
+    misfits := misfits + 1;
+    first := coalesce(first, one.place);
+  end loop;
+  perform set_config('syzygy.result', case when misfits > 0 then misfits || ' ' || first else '' end, true);
+end)sql";
+
+// session_replication_role also turns off foreign keys and deferred checks, and leaves ALWAYS and REPLICA triggers on.
+constexpr std::string_view kTriggersQuery = R"sql(with /* syzygy */ tree (id) as (
+  select {table}::oid union select relid from pg_partition_tree({table})),
+written as (select attrelid, attnum from pg_attribute join tree on attrelid = id where {column} in (attname, '')),
+fired (name, enabled) as (
+  select tgname, tgenabled from pg_trigger join tree on tgrelid = id where not tgisinternal and tgtype & {event} <> 0
+    and (tgattr = '' or {column} = '' or exists (select from written where attrelid = tgrelid and attnum = any (tgattr)))
+  union select rulename, ev_enabled from pg_rewrite where ev_class = {table} and ev_type = '{rule_event}')
+select string_agg(distinct name, ', ') filter (where enabled in ('O', 'A')), bool_or(enabled in ('A', 'R')) or exists (
+    select from pg_constraint join written on conrelid = attrelid and attnum = any (conkey) where contype = 'f' or condeferrable
+    union all select from pg_constraint join written on confrelid = attrelid and attnum = any (confkey) where {column} <> ''),
+  quote_ident(current_user)
+from fired)sql";
+
+LiveColumn live_column_of(const db::Row& row) {
+  return {.name = row[0],
+          .number = std::atoi(row[1].c_str()),
+          .type = row[2],
+          .bare_type = row[3],
+          .constant = row[4],
+          .sequence = row[5],
+          .not_null = row[6] == "t",
+          .is_generated = row[7] == "t"};
+}
+
+bool needs_cast(const KeptColumn& column, const std::string& type) { return column.is_text || column.type != type; }
+
+}  // namespace
+
+const LiveColumn* LiveTable::column(std::string_view name) const {
+  const auto found = std::ranges::find(columns, name, &LiveColumn::name);
+  return found == columns.end() ? nullptr : &*found;
+}
+
+std::string table_named(const std::string& sql_name) { return "to_regclass(" + db::quoted_literal(sql_name) + ")"; }
+
+Result<std::optional<LiveTable>> read_table(CopySession& session, const std::string& table) {
+  constexpr std::string_view kDoing = "read the table's definition";
+  const auto found = SYZYGY_TRY(session.read(kDoing, fmt::format(kTableQuery, table)));
+  if (found.empty()) return std::nullopt;
+  const db::Row& row = found.front();
+  LiveTable live{.oid = row[0],
+                 .sql = row[1],
+                 .rows_sql = (row[2] == "t" ? "" : "only ") + row[1],
+                 .owner = row[3],
+                 .bytes = std::strtoull(row[4].c_str(), nullptr, 10),
+                 .is_published = row[5] == "t",
+                 .columns = {},
+                 .parts = {}};
+  const auto columns = SYZYGY_TRY(session.read(kDoing, fmt::format(kColumnsQuery, live.oid)));
+  for (const db::Row& column : columns) live.columns.push_back(live_column_of(column));
+  const auto parts = SYZYGY_TRY(session.read(kDoing, fmt::format(kPartsQuery, live.oid)));
+  for (const db::Row& part : parts) live.parts.insert(part[0]);
+  return live;
+}
+
+Result<std::string> key_condition(CopySession& session, const Copy& copy, const LiveTable& table,
+                                  const std::vector<const LiveColumn*>& key) {
+  if (key.empty() || std::ranges::count(key, nullptr) > 0) return "";
+  const std::string numbers = join_text(key, ",", [](const LiveColumn* one) { return std::to_string(one->number); });
+  const auto operators =
+      SYZYGY_TRY(session.read("read the table's key", fmt::format(kOperatorsQuery, table.oid, numbers)));
+  const std::vector<const KeptColumn*> kept = copy.key_columns();
+  std::string condition;
+  for (std::size_t i = 0; i < key.size(); ++i) {
+    const LiveColumn& live = *key[i];
+    const auto equals =
+        std::ranges::find_if(operators, [&](const db::Row& row) { return row[0] == std::to_string(live.number); });
+    if (equals == operators.end()) return "";
+    const std::string& type = needs_cast(*kept[i], live.type) ? live.bare_type : live.type;
+    SYZYGY_TRY(require_fit(session, copy, *kept[i], type));
+    append_item(condition, " and ",
+                fmt::format("live.{}::{} {} {}", db::quoted_identifier(live.name), live.bare_type, (*equals)[1],
+                            kept_value(*kept[i], type)));
+  }
+  return condition;
+}
+
+std::string kept_value(const KeptColumn& column, const std::string& type) {
+  return "kept." + db::quoted_identifier(column.name) + (needs_cast(column, type) ? "::pg_catalog.text::" + type : "");
+}
+
+Result<void> require_types(CopySession& session, const std::vector<const KeptColumn*>& columns) {
+  std::set<std::string> missing;
+  std::set<std::string> statements;
+  for (const KeptColumn* column : columns) {
+    if (!column->is_text) continue;
+    const auto found =
+        SYZYGY_TRY(session.read("find a type", "select to_regtype(" + db::quoted_literal(column->type) + ")"));
+    if (!found.front().front().empty()) continue;
+    missing.insert(escape_controls(column->type));
+    if (!column->create_type.empty()) statements.insert("\n  " + escape_controls(column->create_type) + ";");
+  }
+  if (missing.empty()) return {};
+  return refusal("RESTORE_TYPE_MISSING", "the copy needs a type that no longer exists: " + join_text(missing, ", ") +
+                                             ". Create it again, then rerun this command" +
+                                             (statements.empty() ? "" : ":" + join_text(statements, "")));
+}
+
+Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type) {
+  if (!needs_cast(column, type)) return {};
+  const std::string name = db::quoted_identifier(column.name);
+  std::string misfits;
+  SYZYGY_TRY(session.write("check the values", [&]() -> db::Sql<void> {
+    SYZYGY_TRY(session.execute(
+        db::as_do_block(fmt::format(kFitBlock, fmt::arg("copy", copy.sql()), fmt::arg("column", name),
+                                    fmt::arg("type", type), fmt::arg("type_name", db::quoted_literal(type))))));
+    const auto rows = SYZYGY_TRY(session.db().query(db::kBlockResultQuery));
+    misfits = rows.front().front();
+    return {};
+  }));
+  if (misfits.empty()) return {};
+  const std::size_t count = std::strtoull(misfits.c_str(), nullptr, 10);
+  return refusal("RESTORE_DOES_NOT_FIT",
+                 escape_controls(fmt::format(
+                     "{} of {} would not fit the type {}, so nothing was restored. Widen the type, or correct "
+                     "the values in the copy. To see the first: SELECT * FROM {} WHERE ctid = '{}';",
+                     quantity(count, "value"), copy.name_of(column.name), type, copy.sql(),
+                     misfits.substr(misfits.find(' ') + 1))));
+}
+
+Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::string& column,
+                                const RestoreOptions& options) {
+  constexpr int kOnInsert = 4;  // in pg_trigger.tgtype
+  constexpr int kOnUpdate = 16;
+  if (options.allows_triggers) return false;
+  const auto rows = SYZYGY_TRY(session.read(
+      "read the table's triggers",
+      fmt::format(kTriggersQuery, fmt::arg("table", table.oid), fmt::arg("column", db::quoted_literal(column)),
+                  fmt::arg("event", column.empty() ? kOnInsert : kOnUpdate),
+                  fmt::arg("rule_event", column.empty() ? '3' : '2'))));
+  const db::Row& found = rows.front();
+  if (found[0].empty()) return false;
+  const bool can_be_skipped = found[1] != "t";
+  bool may_skip = false;
+  if (can_be_skipped) {
+    SYZYGY_TRY(session.write("turn triggers off", [&]() -> db::Sql<void> {
+      may_skip = SYZYGY_TRY(session.attempt({"set local session_replication_role = replica"}));
+      return {};
+    }));
+  }
+  if (may_skip) return true;
+  const std::string or_grant =
+      ". To restore without them, have a superuser run: GRANT SET ON PARAMETER "
+      "session_replication_role TO " +
+      found[2] + ";";
+  return refusal(
+      "RESTORE_FIRES_TRIGGERS",
+      escape_controls("restoring would fire these triggers or rules of " + table.sql + " for every row: " + found[0] +
+                      ". To accept that, pass --allow-triggers" + (can_be_skipped ? or_grant : "")));
+}
+
+db::Sql<bool> has_sequence(CopySession& session, const KeptColumn& column) {
+  if (!column.sequence) return false;
+  const auto found = SYZYGY_TRY(session.db().query("select " + table_named(column.sequence->name)));
+  return !found.front().front().empty();
+}
+
+db::Sql<void> apply_groups(CopySession& session, const StatementGroups& groups, Statements& refused) {
+  for (const Statements& group : groups) {
+    if (group.empty()) continue;
+    const bool applied = SYZYGY_TRY(session.attempt(group));
+    if (!applied) refused.insert(refused.end(), group.begin(), group.end());
+  }
+  return {};
+}
+
+}  // namespace syzygy::dropped

@@ -1,0 +1,69 @@
+// destination.h - the table that a restore fills, as the catalog has it now, and the checks that precede the filling.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "dropped/definitions.h"
+#include "dropped/description.h"
+#include "dropped/restore.h"
+
+namespace syzygy::dropped {
+
+struct LiveColumn {
+  std::string name;
+  int number = 0;
+  std::string type;
+  std::string bare_type;  // without domain and length
+  std::string constant;   // SQL for the value that it gave the existing rows, or would give them; empty if none
+  std::string sequence;   // of a serial or identity column
+  bool not_null = false;
+  bool is_generated = false;
+};
+
+struct LiveTable {
+  std::string oid;
+  std::string sql;
+  std::string rows_sql;  // for FROM and UPDATE: without the tables that inherit from it
+  std::string owner;
+  std::uint64_t bytes = 0;
+  bool is_published = false;
+  std::vector<LiveColumn> columns;
+  std::set<std::string> parts;  // the names of its constraints, indexes and policies, and its triggers' definitions
+
+  [[nodiscard]] const LiveColumn* column(std::string_view name) const;
+};
+
+// `table` is an SQL expression for its OID. nullopt if there is no such table.
+Result<std::optional<LiveTable>> read_table(CopySession& session, const std::string& table);
+// An expression for read_table().
+std::string table_named(const std::string& sql_name);
+
+// A condition on `live` and `kept` that uses a unique index on the live columns, which correspond to the copy's key.
+// Empty if there is no such index.
+Result<std::string> key_condition(CopySession& session, const Copy& copy, const LiveTable& table,
+                                  const std::vector<const LiveColumn*>& key);
+
+// An expression for the value that `kept` has for the column, as that type.
+std::string kept_value(const KeptColumn& column, const std::string& type);
+
+// Errors: RESTORE_TYPE_MISSING if a type no longer exists.
+Result<void> require_types(CopySession& session, const std::vector<const KeptColumn*>& columns);
+// Errors: RESTORE_DOES_NOT_FIT if kept_value() would fail for a value, or would change it.
+Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type);
+
+// Whether the batches must turn triggers off. `column` is the one that they update, or empty if they insert. Errors:
+// RESTORE_FIRES_TRIGGERS if that is not possible, and the operator has not allowed them.
+Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::string& column,
+                                const RestoreOptions& options);
+
+// ---- inside CopySession::write()
+
+// For ColumnPlace.
+db::Sql<bool> has_sequence(CopySession& session, const KeptColumn& column);
+// Adds the statements of each group that the server refuses to `refused`.
+db::Sql<void> apply_groups(CopySession& session, const StatementGroups& groups, Statements& refused);
+
+}  // namespace syzygy::dropped

@@ -1,0 +1,40 @@
+#include "dropped/restore.h"
+
+#include <fmt/format.h>
+
+#include "base/name.h"
+#include "base/shell.h"
+#include "dropped/column_restore.h"
+#include "dropped/table_restore.h"
+
+namespace syzygy::dropped {
+
+Result<Restored> restore(CopySession& session, const Chosen& chosen, const RestoreOptions& options,
+                         const RestoreObserver& observer) {
+  constexpr std::size_t kIdentifierBytesMax = 63;
+  const Copy& copy = *chosen.copy;
+  const std::string object = escape_controls(copy.name_of(chosen.column == nullptr ? "" : chosen.column->name));
+  if (copy.state == Copy::State::kLost) {
+    return refusal("COPY_LOST", fmt::format("the copy of {} has lost its {} rows: it is unlogged, and a crash or a "
+                                            "failover has emptied it. Restore them from a backup",
+                                            object, copy.rows));
+  }
+  if (copy.state == Copy::State::kUnused) {
+    return refusal("COPY_UNUSED", fmt::format("there is nothing to restore: migration {} has not changed {} yet",
+                                              escape_controls(copy.migration), object));
+  }
+  if (options.as.size() > kIdentifierBytesMax || options.as.contains('.')) {
+    return refusal("RESTORE_NO_DESTINATION",
+                   "--as takes the name of a table or column alone, without a dot and with at most 63 bytes");
+  }
+  if (chosen.column == nullptr) return restore_table(session, copy, options, observer);
+  if (copy.key) return restore_column(session, copy, *chosen.column, options, observer);
+  return refusal(
+      "RESTORE_NEEDS_TABLE",
+      fmt::format("{} cannot be filled by key, because its table had none or the migration changed it. The "
+                  "copy has the whole rows; to restore them as a table, run: syzygy dropped restore {} --as {}{}",
+                  object, for_shell(copy.name), for_shell(escape_controls(copy.table + "_before")),
+                  session.options().command_flags.database));
+}
+
+}  // namespace syzygy::dropped

@@ -1,0 +1,114 @@
+#include "dropped/session.h"
+
+#include <chrono>
+
+#include "address/address.h"
+#include "db/keeping.h"
+#include "db/pacing.h"
+
+namespace syzygy::dropped {
+namespace {
+
+constexpr Duration kBriefWait{20};
+constexpr Duration kAutovacuumWait{3'000};  // the server cancels it after deadlock_timeout
+constexpr Duration kStatementMax = std::chrono::hours{24};
+
+// The server quotes a value in the detail of a violated constraint, and in the message of a failed conversion or of a
+// trigger.
+db::SqlError without_values(db::SqlError error, db::ErrorClass error_class) {
+  if (error.state.starts_with("23")) {
+    error.message = error.message.substr(0, std::min(error.message.find("DETAIL: "), error.message.find("CONTEXT: ")));
+    error.message.resize(error.message.find_last_not_of(" ;\n") + 1);
+  } else if (error_class == db::ErrorClass::kInvalidData || error_class == db::ErrorClass::kRaised) {
+    error.message = "the server rejected a value with SQLSTATE " + error.state + "; its log has the details";
+  }
+  return error;
+}
+
+std::unexpected<Error> denied(const db::SqlError& error, std::string_view doing) {
+  return failure(ErrorCode::kPermissionDenied, "DATABASE_REFUSED",
+                 "could not " + std::string(doing) + ": " + error.message + "\nRun this command as a role that " +
+                     (error.rows_filtered ? "has BYPASSRLS, and " : "") + "owns the copy and the table.");
+}
+
+}  // namespace
+
+Result<CopySession> CopySession::open(const std::string& url, db::TargetOptions options) {
+  if (address::kind_of(url) != address::Kind::kPostgres) {
+    return failure(ErrorCode::kInvalidArgument, "DATABASE_URL_INVALID",
+                   "copies of dropped data are kept only in PostgreSQL; pass --database postgresql://user@host/db");
+  }
+  options.answer_timeout = kStatementMax;  // a query may read a whole table
+  auto db = SYZYGY_TRY(db::postgres_driver(url, options));
+  SYZYGY_TRY(db->connect());
+  return CopySession(std::move(db), std::move(options));
+}
+
+Result<void> CopySession::run(std::string_view doing, const std::function<db::Sql<void>()>& transaction) {
+  const db::Deadline patience(options_.lock_patience.count() > 0 ? options_.lock_patience : kStatementMax);
+  Backoff delays(options_.retry_delay_min, options_.retry_delay_max);
+  while (!options_.quit.stop_requested()) {
+    const db::Sql<void> done = transaction();
+    if (done) return {};
+    db_->rollback();
+    const db::SqlError& error = done.error();
+    if (error.kind == db::SqlError::Kind::kUnmet) {
+      return refusal("COPY_BUSY", "another command has changed the copy meanwhile; wait for it, then rerun this one");
+    }
+    if (options_.quit.stop_requested()) break;
+    if (error.kind == db::SqlError::Kind::kPermissionDenied) return denied(error, doing);
+    if (error.kind != db::SqlError::Kind::kLockTimeout || patience.over())
+      return std::unexpected(db::to_error(without_values(error, db_->classify(error.state)), *db_, doing));
+    static_cast<void>(db::pause(delays.pause(db::chance()), options_.quit));
+  }
+  return failure(ErrorCode::kCancelled, "STOPPED", "interrupted by a signal; rerun this command to continue");
+}
+
+Result<void> CopySession::write(std::string_view doing, const std::function<db::Sql<void>()>& body) {
+  return run(doing, [&]() -> db::Sql<void> {
+    SYZYGY_TRY(db_->begin_write());
+    SYZYGY_TRY(db_->keeping()->prepare());
+    SYZYGY_TRY(body());
+    return db_->commit();
+  });
+}
+
+Result<db::Rows> CopySession::read(std::string_view doing, const std::string& query) {
+  db::Rows rows;
+  SYZYGY_TRY(run(doing, [&]() -> db::Sql<void> {
+    SYZYGY_TRY(db_->begin_read());
+    SYZYGY_TRY(db_->keeping()->prepare());
+    rows = SYZYGY_TRY(db_->query(query));
+    return db_->end_read(false);
+  }));
+  return rows;
+}
+
+db::Sql<void> CopySession::execute(const std::string& statement) { return db_->write({statement}); }
+
+db::Sql<bool> CopySession::attempt(const std::vector<std::string>& statements) {
+  SYZYGY_TRY(db_->query("savepoint syzygy"));
+  for (const std::string& statement : statements) SYZYGY_TRY(execute(statement));
+  const auto done = db_->query("release syzygy");
+  if (done) return true;
+  const db::SqlError::Kind kind = done.error().kind;
+  if (kind != db::SqlError::Kind::kRefused && kind != db::SqlError::Kind::kPermissionDenied)
+    return std::unexpected(done.error());
+  SYZYGY_TRY(db_->query("rollback to syzygy"));
+  SYZYGY_TRY(db_->query("release syzygy"));
+  return false;
+}
+
+db::Sql<void> CopySession::wait_briefly() { return db_->table_locking()->limit_lock_wait(kBriefWait); }
+
+db::Sql<void> CopySession::prepare_to_alter(const std::string& table) {
+  SYZYGY_TRY(db_->table_locking()->limit_lock_wait(kAutovacuumWait));
+  SYZYGY_TRY(execute("lock table " + table + " in share update exclusive mode"));
+  return wait_briefly();
+}
+
+std::unexpected<Error> refusal(std::string reason, std::string message) {
+  return failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message));
+}
+
+}  // namespace syzygy::dropped

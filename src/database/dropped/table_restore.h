@@ -1,0 +1,11 @@
+// table_restore.h - restore() for whole rows.
+#pragma once
+
+#include "dropped/restore.h"
+
+namespace syzygy::dropped {
+
+Result<Restored> restore_table(CopySession& session, const Copy& copy, const RestoreOptions& options,
+                               const RestoreObserver& observer);
+
+}  // namespace syzygy::dropped

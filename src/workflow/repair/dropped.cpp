@@ -1,0 +1,169 @@
+#include "workflow/repair/dropped.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/byte_size.h"
+#include "base/duration.h"
+#include "base/join.h"
+#include "base/name.h"
+#include "dropped/copies.h"
+#include "migration/source/step_identity.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+template <class T>
+Attempt<T> from_copies(const Context& context, Result<T> result) {
+  if (!result && result.error().reason == "STOPPED")
+    return exit_with(kExitSignalBase + context.stop.signal(), result.error());
+  return from_plan(std::move(result));
+}
+
+Attempt<dropped::CopySession> open_copies(const Context& context) {
+  return from_copies(context, dropped::CopySession::open(context.config.database, target_options(context)));
+}
+
+std::string forecast_text(const dropped::RestoreForecast& forecast, bool is_column, bool dry_run) {
+  std::string text = fmt::format("{}: {} {} be restored", escape_controls(forecast.destination),
+                                 quantity(forecast.changed, is_column ? "value" : "row"), dry_run ? "would" : "will");
+  if (forecast.resumes) text += ", continuing an earlier run";
+  const auto add = [&](std::uint64_t count, const char* what) {
+    if (count > 0) text += fmt::format("\n  {}: {}", what, count);
+  };
+  add(forecast.occupied, "rows that keep a different value, which is neither NULL nor the default");
+  add(forecast.deleted, "rows that have been deleted since the copy");
+  add(forecast.added, "rows that are newer than the copy, and get no value");
+  return text;
+}
+
+// nullopt if Syzygy's history does not say, as for Django without a daemon.
+std::optional<bool> is_still_applied(const Context& context, const dropped::Copy& copy) {
+  db::TargetOptions options = target_options(context);
+  options.application = copy.application;
+  const auto target = applier::open_target(context.config.database, options);
+  const auto snapshot = target ? (*target)->snapshot() : std::unexpected(target.error());
+  if (!snapshot || !snapshot->prepared) return std::nullopt;
+  return std::ranges::any_of(
+      snapshot->applied, [&](const history::AppliedRow& row) { return same_id(row.step.id, StepId{copy.migration}); });
+}
+
+std::vector<std::string> advice_after(const Context& context, const dropped::Copy& copy,
+                                      const DroppedOptions& options) {
+  if (copy.by_revert || !options.as.empty()) return {};
+  const std::string id = escape_controls(migration::migration_id(StepId{copy.migration}).value);
+  const std::optional<bool> applied = is_still_applied(context, copy);
+  if (applied == false || (!applied && options.into_existing)) {
+    return {"Migration " + id +
+            " is pending again if it was reverted, and would destroy these values once more. Withdraw "
+            "or correct it before the next deployment."};
+  }
+  if (copy.loss != "drop") return {};
+  return {"The history still lists migration " + id +
+              " as applied, so other databases lack what was restored here. To "
+              "keep it, add a migration that creates it with IF NOT EXISTS.",
+          "syzygy run and can-deploy refuse a release from before " + id +
+              ". Once it can use this schema, declare that: " +
+              migration::suggest(migration::suggested::kPresence, command_flags(context.config),
+                                 {"compatible", "RELEASE", "--applied", "--reason", "..."})};
+}
+
+void diagnose_states(const Config& config, const std::vector<dropped::Copy>& copies, CopyFindings& found) {
+  const auto command = [&](const migration::suggested::Command& which, const dropped::Copy& copy) {
+    return migration::suggest(which, command_flags(config), {copy.name});
+  };
+  for (const dropped::Copy& copy : copies) {
+    const std::string name = escape_controls("copy of " + join_text(copy.objects(), ", "));
+    if (copy.state == dropped::Copy::State::kLost) {
+      found.findings.push_back({name, false, "it is unlogged, and a crash or a failover has emptied it",
+                                command(migration::suggested::kDroppedPurge, copy)});
+    } else if (copy.restore) {
+      std::string resume = command(migration::suggested::kDroppedRestore, copy);
+      if (!copy.restore->column.empty() && copy.only_column() == nullptr) {
+        resume = migration::suggest(migration::suggested::kDroppedRestore, command_flags(config),
+                                    {escape_controls(copy.name + "." + copy.restore->column)});
+      }
+      found.cautions.push_back({name, true, "its restore is unfinished, so no copy expires",
+                                resume + " --as " + migration::shell_argument(escape_controls(copy.restore->name)) +
+                                    (copy.restore->into_existing ? " --into-existing" : "")});
+    }
+  }
+}
+
+}  // namespace
+
+Attempt<std::vector<dropped::Copy>> list_dropped(const Context& context) {
+  auto session = SYZYGY_TRY(open_copies(context));
+  return from_copies(context, dropped::list_copies(session));
+}
+
+Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOptions& options) {
+  auto session = SYZYGY_TRY(open_copies(context));
+  const auto copies = SYZYGY_TRY(from_copies(context, dropped::list_copies(session)));
+  const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kRestore)));
+  const dropped::RestoreObserver observer{
+      .on_forecast =
+          [&](const dropped::RestoreForecast& forecast) {
+            context.reporter.info(forecast_text(forecast, chosen.column != nullptr, options.dry_run));
+          },
+      .on_batch = [&](double done) { context.reporter.show(fmt::format("restoring: {:.0f} %", done * 100)); }};
+  auto restored = dropped::restore(session, chosen,
+                                   {.as = options.as,
+                                    .into_existing = options.into_existing,
+                                    .allows_triggers = options.allow_triggers,
+                                    .has_same_key = options.same_key,
+                                    .dry_run = options.dry_run},
+                                   observer);
+  context.reporter.show("");
+  RestoreReport report{SYZYGY_TRY(from_copies(context, std::move(restored))), {}};
+  if (!options.dry_run) report.advice = advice_after(context, *chosen.copy, options);
+  return report;
+}
+
+Attempt<PurgeReport> purge_dropped(const Context& context, const DroppedOptions& options) {
+  auto session = SYZYGY_TRY(open_copies(context));
+  const auto copies = SYZYGY_TRY(from_copies(context, dropped::list_copies(session)));
+  const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kPurge)));
+  SYZYGY_TRY(from_copies(context, dropped::purge(session, *chosen.copy)));
+  PurgeReport report{*chosen.copy, {}};
+  for (const dropped::Copy& other : copies) {
+    if (&other != chosen.copy && other.original_sql() == chosen.copy->original_sql() &&
+        (chosen.column == nullptr || other.column(chosen.column->name) != nullptr))
+      report.others.push_back(other.name);
+  }
+  return report;
+}
+
+CopyFindings diagnose_copies(const Context& context) {
+  const Config& config = context.config;
+  CopyFindings found;
+  auto session = dropped::CopySession::open(config.database, target_options(context));
+  const auto copies = session ? dropped::list_copies(*session) : std::unexpected(session.error());
+  if (!copies) return found;
+  if (config.keep_dropped.count() == 0) {
+    found.cautions.push_back({"dropped data", true, "no copies are kept, so a drop cannot be undone",
+                              "write keep_dropped = \"7d\" in syzygy.toml, once every region has this version"});
+  } else {
+    std::uint64_t bytes = 0;
+    for (const dropped::Copy& copy : *copies) bytes += copy.bytes;
+    found.findings.push_back({"dropped data", true,
+                              fmt::format("copies are kept for {}; there are {} now, of {}",
+                                          readable_duration(config.keep_dropped), copies->size(), readable_size(bytes)),
+                              ""});
+  }
+  diagnose_states(config, *copies, found);
+  if (copies->empty()) return found;
+  if (const auto roles = dropped::roles_that_cannot_dump(*session); roles && !roles->empty()) {
+    found.cautions.push_back({"backups", true,
+                              "pg_dump fails for these roles, which can read every table except a copy: " +
+                                  escape_controls(join_text(*roles, ", ")),
+                              "pg_dump --exclude-schema=syzygy_dropped"});
+  }
+  return found;
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,34 @@
+// dropped.h - `syzygy dropped`: lists, restores and removes the copies of dropped data. It needs no daemon.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "dropped/restore.h"
+#include "workflow/failure.h"
+
+namespace syzygy::workflow {
+
+Attempt<std::vector<dropped::Copy>> list_dropped(const Context& context);
+
+struct RestoreReport {
+  dropped::Restored restored;
+  std::vector<std::string> advice;  // on the history and the old release
+};
+// Reports what will change before it changes anything.
+Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOptions& options);
+
+struct PurgeReport {
+  dropped::Copy removed;
+  std::vector<std::string> others;  // the names of the copies that still have values of the same object
+};
+Attempt<PurgeReport> purge_dropped(const Context& context, const DroppedOptions& options);
+
+struct CopyFindings {
+  std::vector<db::Finding> findings;
+  std::vector<db::Finding> cautions;  // they do not fail `doctor`
+};
+// For `doctor`. Empty unless the database is a PostgreSQL that can be reached.
+CopyFindings diagnose_copies(const Context& context);
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,118 @@
+#include "workflow/run/dropped_data.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/join.h"
+#include "base/name.h"
+#include "dropped/copies.h"
+#include "dropped/lookup.h"
+#include "migration/source/markers.h"
+#include "migration/source/order.h"
+#include "migration/source/step_identity.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+constexpr Duration kPauseAskedWithin{2'000};
+
+bool wants_no_copy(const migration::Migration& file, Direction direction) {
+  const migration::Migration& original = migration::original_of(file);
+  if (direction == Direction::kUp) return migration::forbids_copies(original.up);
+  return original.down && migration::forbids_copies(*original.down);
+}
+
+// An operator who has paused the gate may be about to restore. Without an answer, that is assumed.
+bool may_be_paused(const Context& context, Client* client) {
+  if (context.config.local) return false;
+  if (client == nullptr) return true;
+  const auto seen = get_target(*client, context.config.target, context.within(kPauseAskedWithin));
+  return seen ? seen->target().has_paused() : seen.error().reason != "TARGET_UNKNOWN";
+}
+
+void remove_expired(const Context& context, dropped::CopySession& session, Client* client) {
+  if (!dropped::has_expired_copies(session).value_or(false) || may_be_paused(context, client)) return;
+  const auto removed = dropped::remove_expired_copies(session);
+  if (!removed) return context.reporter.warn(removed.error().message);
+  if (removed->empty()) return;
+  context.reporter.info("removed the expired " + std::string(removed->size() == 1 ? "copy " : "copies ") +
+                        escape_controls(join_text(*removed, ", ")));
+}
+
+// A down migration brings back a table or column, but not its values.
+void offer_restores(const Context& context, dropped::CopySession& session) {
+  const Config& config = context.config;
+  const auto copies = dropped::list_copies(session);
+  if (!copies) return;
+  for (const dropped::Copy& copy : *copies) {
+    const bool is_reverted = config.revert_to == "zero" ||
+                             compare_ids(migration::migration_id(StepId{copy.migration}).value, config.revert_to) > 0;
+    if (copy.application != config.application || copy.by_revert || copy.state != dropped::Copy::State::kKept ||
+        !is_reverted)
+      continue;
+    std::vector<std::string> arguments{escape_controls(dropped::shortest_name(*copies, copy))};
+    const bool is_whole_table = std::ranges::none_of(copy.columns, &dropped::KeptColumn::is_lost);
+    if (copy.loss != "convert" && copy.loss != "replace" && (is_whole_table || copy.key)) {
+      arguments.emplace_back("--into-existing");
+    } else {
+      const dropped::KeptColumn* const column = copy.only_column();
+      arguments.insert(arguments.end(),
+                       {"--as", escape_controls(column == nullptr ? copy.table : column->name) + "_before"});
+    }
+    context.reporter.info(
+        "to restore the values that " + escape_controls(join_text(copy.objects(), ", ")) + " had before migration " +
+        escape_controls(migration::migration_id(StepId{copy.migration}).value) +
+        ", run: " + migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments));
+  }
+}
+
+}  // namespace
+
+std::map<StepId, applier::KeepMode> keep_modes(const Config& config, const std::vector<migration::Migration>& directory,
+                                               const migration::MigrationPlan& plan,
+                                               const history::Snapshot& snapshot) {
+  std::map<StepId, applier::KeepMode> modes;
+  if (config.keep_dropped.count() == 0 || !plan.first_deployment_reason.empty() || snapshot.is_of_empty_database())
+    return modes;
+  const migration::DirectoryOrder order(directory);
+  for (const Step& step : plan.plan.steps) {
+    const migration::Migration* file = order.find(step.id);
+    const bool erases =
+        file != nullptr && dialect_of(config) == migration::Dialect::kPostgres && wants_no_copy(*file, step.direction);
+    modes[step.id] = erases ? applier::KeepMode::kErase : applier::KeepMode::kCopy;
+  }
+  return modes;
+}
+
+std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migrations& migrations) {
+  std::vector<applier::CopyWarning> warnings;
+  if (config.keep_dropped.count() == 0) return warnings;
+  const auto rest = migrations.read_remaining_plan();
+  if (!rest) return warnings;
+  const auto modes = keep_modes(config, migrations.directory(), rest->plan, rest->snapshot);
+  for (const migration::PlannedStep& step : rest->plan.steps) {
+    const auto mode = modes.find(step.step.id);
+    if (mode == modes.end() || mode->second != applier::KeepMode::kCopy) continue;
+    if (auto found = migrations.target().foresee_copies(step)) std::ranges::move(*found, std::back_inserter(warnings));
+  }
+  return warnings;
+}
+
+void attend_to_copies(const Context& context, Migrations& migrations, const Ended& ended, Client* client) {
+  const Config& config = context.config;
+  if (context.quit.stop_requested() || ended.exit_code == kExitDatabase) return;
+  if (config.pre_deploy && ended.exit_code == kExitOk) {
+    for (const applier::CopyWarning& warning : foresee_copies(config, migrations))
+      context.reporter.warn(warning.text + ". " + warning.advice);
+  }
+  if (!migrations.target().had_copies()) return;
+  db::TargetOptions options = target_options(context);
+  options.lock_patience = Duration{1};
+  auto session = dropped::CopySession::open(config.database, std::move(options));
+  if (!session) return;
+  if (config.revert_to.empty()) return remove_expired(context, *session, client);
+  if (ended.exit_code == kExitOk) offer_restores(context, *session);
+}
+
+}  // namespace syzygy::workflow

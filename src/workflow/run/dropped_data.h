@@ -1,0 +1,24 @@
+// dropped_data.h - the part of a run that concerns copies of dropped data, other than taking them (docs/dropped.md).
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "client/cpp/client.h"
+#include "workflow/outcome.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+
+// For RunRequest::keep. A first deployment has no data to keep. Pure.
+std::map<StepId, applier::KeepMode> keep_modes(const Config& config, const std::vector<migration::Migration>& directory,
+                                               const migration::MigrationPlan& plan, const history::Snapshot& snapshot);
+
+// Why pending steps of either stage could not keep their copies. Empty if that cannot be found out.
+std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migrations& migrations);
+
+// The last thing that `migrate` does. It warns of copies that deferred steps cannot take, names those that a revert has
+// made useful, and removes the expired ones. `client` is null without a daemon. It never fails the run.
+void attend_to_copies(const Context& context, Migrations& migrations, const Ended& ended, Client* client);
+
+}  // namespace syzygy::workflow
