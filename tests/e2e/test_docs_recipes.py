@@ -3,11 +3,12 @@
 import re
 import subprocess
 import unittest
+from contextlib import closing
 from typing import NamedTuple
 
 import psycopg
 
-from .support.manual import ExampleTest, as_command, code_blocks, page, sections
+from .support.manual import Block, ExampleTest, as_command, code_blocks, page, sections
 from .support.postgres import Postgres
 from .support.processes import BOUND
 
@@ -47,6 +48,14 @@ class Recipes(ExampleTest):
             with self.subTest(title):
                 server.create_database(f"recipe{number}")
                 self.ship(server.url.removesuffix("postgres") + f"recipe{number}", parts[""], recipe)
+
+    def test_a_drop_is_undone(self):
+        parts = sections(page("docs/recipes.md"))
+        server = self.enterContext(closing(Postgres()))
+        shop = Block("sh", f"syzygy init\n{script_of(parts[''])}syzygy migrate --local\n")
+        self.follow([shop, *code_blocks(parts["Undo a drop"])], DATABASE_URL=server.url, SYZYGY_DIR="migrations")
+        with server.connect("postgres") as connection:
+            self.assertEqual(connection.execute("SELECT visits FROM users").fetchall(), [(3,)])
 
     def ship(self, url, introduction, recipe):
         here, env = self.empty_directory(DATABASE_URL=url, SYZYGY_DIR="migrations")

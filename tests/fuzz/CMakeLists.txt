@@ -36,6 +36,7 @@ syzygy_fuzz(workload LINK syzygy_workload_core TARGETS workload_file workload_st
 syzygy_fuzz(placeholders LINK syzygy_migration_source TARGETS placeholders)
 syzygy_fuzz(verify LINK syzygy_verify TARGETS repair plan_facts)
 syzygy_fuzz(schema LINK syzygy_schema_core syzygy_migration_sql TARGETS definition row_clause)
+syzygy_fuzz(dropped LINK syzygy_dropped TARGETS copy_description)
 syzygy_fuzz(capture LINK syzygy_capture_core TARGETS capture_wire capture_statements record_marker)
 syzygy_fuzz(http LINK syzygy_http syzygy_wire syzygy_listen syzygy_proto
   TARGETS http_request route api_request event_id listen_address bearer)

@@ -1,0 +1,23 @@
+// The description of a copy of dropped data, which anyone who owns the copy can edit.
+#include "dropped/definitions.h"
+#include "dropped/lookup.h"
+#include "target.h"
+
+namespace syzygy::fuzz {
+
+SYZYGY_FUZZ_TARGET(copy_description) {
+  auto copy = dropped::read_description(input, "1");
+  if (!copy) return;
+  require(!copy->key || copy->key_columns().size() == copy->key->columns.size(), "a key has only columns of the copy");
+  require(!copy->objects().empty(), "a copy is of something");
+  require(dropped::remaining_definitions(*copy, {}).size() ==
+              copy->indexes.size() + copy->constraints.size() + copy->triggers.size(),
+          "every definition is listed");
+  copy->name = "copy";
+  const std::vector<dropped::Copy> copies{*copy};
+  const auto chosen =
+      dropped::choose_copy(copies, dropped::shortest_name(copies, copies.front()), dropped::Purpose::kRestore);
+  require(chosen && chosen->column == copies.front().only_column(), "the suggested name chooses the copy");
+}
+
+}  // namespace syzygy::fuzz
