@@ -1,7 +1,5 @@
 """A project with keep_dropped, whose database belongs to a role without special privileges."""
 
-import shlex
-
 from ..support.project import ProjectTest
 
 USERS = """CREATE TABLE users (id serial PRIMARY KEY, name text NOT NULL, fax varchar(20) DEFAULT 'none');
@@ -65,7 +63,7 @@ class DroppedTest(ProjectTest):
         return self.ends(code, self.run_cli("dropped", "restore", *arguments, **env), *said)
 
     def follow(self, ended, command):
-        return self.ends(0, self.run_cli(*shlex.split(self.suggestion(ended, command))[1:]))
+        return self.ends(0, self.app.shell(self.suggestion(ended, command)))
 
     def faxes(self, column="fax"):
         return self.sql(f"SELECT id, {column} FROM users ORDER BY id")

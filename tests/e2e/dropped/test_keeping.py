@@ -7,8 +7,8 @@ import psycopg
 from ..support.processes import wait_until
 from .case import DROP_FAX, FAILED, FAXES, OUTSIDE, POST, USERS, DroppedTest
 
-HIDDEN = "DO $$ BEGIN EXECUTE '{}' || ' {}'; END $$;\n".format
-RETIRE = "CREATE FUNCTION retire() RETURNS void LANGUAGE plpgsql AS $$ BEGIN EXECUTE 'ALTER TABLE users DROP ' || 'fax'; END $$;\n"
+HIDDEN = "DO $$ BEGIN EXECUTE lower('{} {}'); END $$;\n".format
+RETIRE = "CREATE FUNCTION retire() RETURNS void LANGUAGE plpgsql AS $$ BEGIN EXECUTE lower('ALTER TABLE users DROP fax'); END $$;\n"
 
 
 class WhatIsKept(DroppedTest):
@@ -108,13 +108,12 @@ class WhatTheServerFinds(DroppedTest):
         self.assertEqual(self.kept(), [("a", 1), ("b", 1), ("c", 1), ("users.fax", 3)])
 
     def test_a_hidden_drop_in_a_step_of_inferred_stage_is_refused(self):
-        self.migrate(USERS + RETIRE + "CREATE TABLE jobs (id int);")
-        self.sql("CREATE FUNCTION on_job() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM retire(); RETURN NEW; END'")
-        self.sql("CREATE TRIGGER on_job BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION on_job()")
-        text = "DO $$ BEGIN INSERT INTO jobs VALUES (1); END $$;"
+        self.migrate(USERS + "CREATE FUNCTION retire() RETURNS void LANGUAGE plpgsql AS 'BEGIN NULL; END';")
+        self.sql(RETIRE.replace("CREATE", "CREATE OR REPLACE"))
+        text = "CREATE TABLE jobs (id int); DO $$ BEGIN PERFORM retire(); END $$;"
         ended = self.migrate(text, "--pre-deploy", code=FAILED, said=["drops users.fax"])
         self.assertEqual((self.faxes(), self.copies()), (FAXES, []))
-        self.configure('keep_dropped = "7d"', ended.err[ended.err.index("[stages.override]") :])
+        self.configure('keep_dropped = "7d"', *ended.err[ended.err.index("[stages.override]") :].splitlines()[:2])
         self.migrate(text, "--post-deploy", said=["kept a copy of users.fax"])
 
     def test_a_visible_rewrite_needs_no_copy_and_runs_once(self):
@@ -228,7 +227,7 @@ class BesideTheApplication(DroppedTest):
         with self.postgres.connect(self.database) as holder:
             holder.execute("SELECT pg_advisory_lock(7)")
             run = self.app.site.start("migrate", *coordination, "--timeout", "2s", name="drop")
-            wait_until("the copy is being taken", lambda: self.admin("SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+            wait_until("the copy is being taken", lambda: self.admin("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
             self.sql("SET lock_timeout = 1; UPDATE users SET fax = '222' WHERE id = 2")
             self.ends(0, self.run_cli(*gate, "--pause"))
         self.assertEqual(run.wait(60), 86, run.output())
@@ -243,7 +242,7 @@ class BesideTheApplication(DroppedTest):
         self.migrate(USERS)
         self.admin("SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES")
         self.migrate(DROP_FAX)
-        self.assertEqual(self.admin("SELECT FROM pg_publication_tables WHERE schemaname = 'syzygy_dropped'"), [])
+        self.assertEqual(self.admin("SELECT 1 FROM pg_publication_tables WHERE schemaname = 'syzygy_dropped'"), [])
         self.restore("users.fax", code=65, said=["ADD COLUMN fax character varying(20);"])
         self.sql(f"TRUNCATE syzygy_dropped.{self.copies()[0]['copy']}")  # as crash recovery does
         self.assertEqual(self.states(), ["lost"])

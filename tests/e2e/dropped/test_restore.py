@@ -9,11 +9,12 @@ from .case import DROP_FAX, FAXES, POST, REFUSED, USERS, DroppedTest
 MANY = "INSERT INTO users (name, fax) SELECT n, n FROM generate_series(4, 3000) n;\n"
 KILLED = {"code": -signal.SIGKILL, "SYZYGY_KILL_AT": "restore.advanced:3"}
 TYPES = """CREATE TYPE mood AS ENUM ('ok', 'sad'); CREATE DOMAIN positive AS int CHECK (VALUE > 0);
+CREATE TABLE other (id int);
 CREATE TYPE pair AS (at timestamptz, span interval, x float8, cost money);
 CREATE TABLE things (id int GENERATED ALWAYS AS IDENTITY, feel mood, moods mood[], n positive, p pair, r regclass, j json,
   twice int GENERATED ALWAYS AS (n * 2) STORED, "Odd ""name" text COLLATE "C" DEFAULT '100%', PRIMARY KEY (id, feel));
 INSERT INTO things (feel, moods, n, p, r, j) VALUES
-  ('ok', '[2:3]={ok,NULL}', 1, ('2026-02-03 04:05:06.789+09', '-1 day 2 hours', 0.1::float8 + 0.2, 5), 'things', '{"b":  1}'),
+  ('ok', '[2:3]={ok,NULL}', 1, ('2026-02-03 04:05:06.789+09', '-1 day 2 hours', 0.1::float8 + 0.2, 5), 'other', '{"b":  1}'),
   ('sad', NULL, NULL, (NULL, NULL, NULL, NULL), NULL, NULL);
 """
 
@@ -83,7 +84,7 @@ class Columns(DroppedTest):
         self.migrate(DROP_FAX + "ALTER TABLE users DROP price;")
         self.sql("ALTER TABLE users ADD fax varchar(2), ADD price numeric(6, 1)")
         ended = self.restore("users.fax", "--into-existing", code=REFUSED, said=["2 values of users.fax would not fit"])
-        self.assertEqual(self.sql(ended.err[ended.err.index("SELECT") :]), [(1, "111")])
+        self.assertEqual(self.sql(ended.err[ended.err.index("SELECT") :]), [(3, "333")])  # the first row has been moved
         self.assertNotIn("9.87", self.restore("users.price", "--into-existing", code=REFUSED, said=["1 value of"]).err)
         self.sql("ALTER TABLE users ALTER price TYPE numeric(9, 4), ALTER fax TYPE text, ADD CONSTRAINT known CHECK (fax <> '111')")
         self.restore("users.price", "--into-existing", said=["3 values"])
