@@ -7,10 +7,10 @@ syzygy_library(syzygy_workflow
   edit/capture.cpp edit/schema_before.cpp edit/split.cpp edit/split_guards.cpp edit/withdraw.cpp
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
   pending/accepted.cpp pending/amended_steps.cpp pending/default_schema.cpp pending/listing.cpp pending/local_database.cpp pending/migrations.cpp
-  pending/release_verdict.cpp pending/steps_checks.cpp
+  pending/half_finished.cpp pending/release_verdict.cpp pending/steps_checks.cpp
   release/awaited.cpp release/compatibility.cpp release/deploy_check.cpp release/image_check.cpp release/manifest.cpp release/release_reader.cpp
   release/start_check.cpp release/wait.cpp
-  repair/doctor.cpp repair/history_edits.cpp repair/resolve.cpp
+  repair/doctor.cpp repair/history_edits.cpp repair/recording_checks.cpp repair/resolve.cpp
   run/backfill_wait.cpp run/backfill_worker.cpp run/child.cpp run/direct.cpp run/driver.cpp run/exec.cpp run/filtered_rows.cpp run/migrate.cpp
   run/native_runner.cpp run/region_vote.cpp run/regional.cpp run/run_end.cpp run/step_gate.cpp run/take_back.cpp run/tool_history.cpp run/usage_veto.cpp
   text/backfill_report.cpp text/daemon_text.cpp text/messages.cpp text/migration_summary.cpp text/progress.cpp text/region_terms.cpp text/row_check_text.cpp

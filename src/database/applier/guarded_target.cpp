@@ -75,6 +75,11 @@ class GuardedTarget final : public Target {
                              std::string_view reason) override {
     return editor_.accept(step, content, who, reason);
   }
+  Result<void> correct_steps(const migration::StepsCorrection& correction,
+                             const std::vector<history::KnownStep>& directory, std::string_view who,
+                             std::string_view reason) override {
+    return editor_.correct_steps(correction, directory, who, reason);
+  }
   Result<std::vector<history::BegunStep>> settle_begun(const history::RunInfo& run, const std::vector<StepId>& steps,
                                                        std::string_view reason) override {
     return editor_.settle_begun(run, steps, reason);

@@ -11,6 +11,7 @@
 #include "db/pacing.h"
 #include "history/captured_table.h"
 #include "history/foreign.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
@@ -77,6 +78,19 @@ std::optional<Error> refuses_changed_table(const history::Snapshot& snapshot,
   const auto found = history::tool_drift(snapshot, directory);
   if (!found) return std::nullopt;
   const history::Drift& drift = found->drift;
+  const std::string adopt = migration::suggest(migration::suggested::kHistoryAdopt, flags);
+  const auto half_finished = migration::whole_migrations({}, history::applied_steps(snapshot)).half_finished;
+  for (const StepId& id : drift.reverted) {
+    if (!half_finished.contains(id)) continue;
+    return foreign_table_error(
+        {found->tool, found->table}, "HISTORY_NOT_ADOPTED",
+        found->tool + " has reverted " + id.value + " outside Syzygy (" + found->table +
+            ") while that migration was half finished. Nothing was applied. Its down migration was written for the "
+            "finished change, so it may have damaged rows, and a column that the steps added may hold the only correct "
+            "values.\nCheck the rows and repair them. Remove what the applied steps have left, which the steps file "
+            "lists. Then, to make the migration pending again, run: " +
+            adopt + ".");
+  }
   std::vector<StepId> added;
   for (const history::KnownStep& step : drift.applied) added.push_back(step.id);
   std::string what = added.empty() ? "" : "has applied " + first_ids(added);
@@ -84,8 +98,7 @@ std::optional<Error> refuses_changed_table(const history::Snapshot& snapshot,
     what += (what.empty() ? "has reverted " : " and has reverted ") + first_ids(drift.reverted);
   return foreign_table_error({found->tool, found->table}, "HISTORY_NOT_ADOPTED",
                              found->tool + " " + what + " outside Syzygy (" + found->table +
-                                 "). To record that in Syzygy's history, run: " +
-                                 migration::suggest(migration::suggested::kHistoryAdopt, flags) + ".");
+                                 "). To record that in Syzygy's history, run: " + adopt + ".");
 }
 
 // Other tools' tables are ignored here: the records say which one belongs to the directory.

@@ -32,6 +32,7 @@
 #include "db/types.h"
 #include "history/record_ahead.h"
 #include "history/records.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/plan/plan.h"
 
 namespace syzygy::applier {
@@ -298,6 +299,11 @@ class Target : public StepTarget {
                                  std::string_view who) = 0;
   // Updates the stored checksum of an applied step, and returns the previous one. Error: STEP_UNKNOWN.
   virtual Result<std::string> accept(const StepId& step, const std::string& content, std::string_view who,
+                                     std::string_view reason) = 0;
+  // The same for a migration that ran in steps. Also updates its row in a kept table. Errors: HISTORY_CHANGED, if the
+  // history no longer has StepsCorrection::was; STEP_UNFINISHED, STEP_RUNS.
+  virtual Result<void> correct_steps(const migration::StepsCorrection& correction,
+                                     const std::vector<history::KnownStep>& directory, std::string_view who,
                                      std::string_view reason) = 0;
 
   // Lets interrupted non-transactional steps run again, after an operator has inspected them: those that the claimed

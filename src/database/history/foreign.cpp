@@ -287,7 +287,8 @@ std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable&
                                        Duration took, const std::string& who) {
   const ForeignTool* tool = foreign_tool(kept.tool);
   if (tool == nullptr || tool->keep == nullptr) return {};
-  if (migration::is_later_step(step.id)) return {};  // the first step has written the row
+  // The first step has written the row, but the migration may have been corrected since.
+  if (migration::is_later_step(step.id)) return queries_to_refresh(db, kept, migration::migration_id(step.id), directory);
   const KnownStep* found = find(directory, step.id);
   const KeptStep done{.db = db,
                       .table = kept.table,
@@ -301,6 +302,19 @@ std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable&
   std::vector<db::Query> queries = tool->keep(done);
   for (db::Query& query : queries) query.sql = with_table(query.sql, kept.table);
   return queries;
+}
+
+std::vector<db::Query> queries_to_refresh(const db::SqlSyntax& db, const KeptTable& kept, const StepId& id,
+                                          const std::vector<KnownStep>& directory) {
+  const ForeignTool* tool = foreign_tool(kept.tool);
+  const KnownStep* step = find(directory, id);
+  if (tool == nullptr || tool->refresh == nullptr || step == nullptr) return {};
+  if (tool->knows != nullptr && !tool->knows(*step)) return {};
+  const std::vector<StepId> applied;
+  db::Query query = tool->refresh({db, kept.table, true, *step, directory, applied, "", ""});
+  if (query.sql.empty()) return {};
+  query.sql = with_table(query.sql, kept.table);
+  return {std::move(query)};
 }
 
 ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const std::vector<StepId>& applied) {

@@ -66,6 +66,10 @@ std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable&
                                        const std::vector<KnownStep>& directory, const std::vector<StepId>& applied,
                                        Duration took, const std::string& who);
 
+// The statements that give the row of the migration `id` the checksum that it has in `directory`.
+std::vector<db::Query> queries_to_refresh(const db::SqlSyntax& db, const KeptTable& kept, const StepId& id,
+                                          const std::vector<KnownStep>& directory);
+
 // The value for golang-migrate's single row: the last applied version, if the applied steps are a prefix of the
 // directory. Otherwise `possible` is false, and the row must not change.
 struct ForeignVersion {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "history/captured_table.h"
-#include "migration/plan/applied_steps.h"
 #include "migration/source/step_identity.h"
 
 namespace syzygy::history {
@@ -127,10 +126,6 @@ std::optional<ToolDrift> tool_drift(const Snapshot& snapshot, const std::vector<
     found = {kept->tool, kept->table, drift_of(*kept, directory, listed_steps(snapshot))};
     const StepStates states(snapshot);
     std::erase_if(found.drift.reverted, [&](const StepId& id) { return !states.is_applied(id); });
-  }
-  if (!found.drift.reverted.empty()) {  // the tool cannot have reverted a migration that is half applied
-    const auto half_finished = migration::whole_migrations(applied_steps(snapshot)).half_finished;
-    std::erase_if(found.drift.reverted, [&](const StepId& id) { return half_finished.contains(id); });
   }
   if (found.drift.empty()) return std::nullopt;
   return found;

@@ -12,15 +12,26 @@ constexpr std::string_view kUndoEntry = "undo";
 constexpr std::string_view kUndoInUseEntry = "undo in use";
 constexpr std::string_view kNoUndoEntry = "no undo";
 
-}  // namespace
-
-std::optional<AuditEntry> undo_entry(const RunInfo& run, const Step& step) {
+// Those of the step and of the earlier ones; none unless it applies a step that run.directory knows.
+std::span<const migration::Undo> undos_up_to(const RunInfo& run, const Step& step) {
   const auto checksum = migration::read_step_checksum(step.content);
-  if (!checksum || step.direction != Direction::kUp) return std::nullopt;
+  if (!checksum || step.direction != Direction::kUp) return {};
   const StepId id = migration::migration_id(step.id);
   const auto known = std::ranges::find_if(run.directory, [&](const KnownStep& one) { return same_id(one.id, id); });
-  if (known == run.directory.end() || known->undos.size() != checksum->count) return std::nullopt;
-  const migration::Undo& undo = known->undos.at(checksum->number - 1);
+  if (known == run.directory.end() || known->undos.size() != checksum->count) return {};
+  return std::span(known->undos).first(std::min(checksum->number, checksum->count));
+}
+
+}  // namespace
+
+bool can_undo_up_to(const RunInfo& run, const Step& step) {
+  return std::ranges::all_of(undos_up_to(run, step), [](const migration::Undo& undo) { return undo.obstacle.empty(); });
+}
+
+std::optional<AuditEntry> undo_entry(const RunInfo& run, const Step& step) {
+  const auto undos = undos_up_to(run, step);
+  if (undos.empty()) return std::nullopt;
+  const migration::Undo& undo = undos.back();
   const bool possible = undo.obstacle.empty();
   const std::string_view kind = undo.in_use ? kUndoInUseEntry : kUndoEntry;
   return AuditEntry{std::string(possible ? kind : kNoUndoEntry),

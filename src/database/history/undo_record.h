@@ -16,6 +16,9 @@ namespace syzygy::history {
 // nullopt unless `step` applies a step that run.directory knows.
 std::optional<AuditEntry> undo_entry(const RunInfo& run, const Step& step);
 
+// Whether neither that step nor an earlier one of its migration is irreversible, as run.directory has them.
+bool can_undo_up_to(const RunInfo& run, const Step& step);
+
 bool is_undo_entry(const AuditEntry& entry);
 
 // The latest of each step.

@@ -25,7 +25,9 @@ std::unexpected<Error> cannot_abandon(const Migration& migration, const StepId& 
                               "migration. To correct a step that has not begun, edit " +
                               path + " and run syzygy split again.\nOr undo the applied steps by hand, and then run: " +
                               suggest(suggested::kAbandon, flags, {migration.id.value, "--by-hand"}),
-                          {{"id", migration.id.value}, {"file", path}});
+                          {{"id", migration.id.value},
+                           {"file", path},
+                           {"obstacle", "step " + step.value + " " + sanitize_line(obstacle)}});
 }
 
 std::string run_if(const std::string& query, const std::string& statement) {
@@ -140,7 +142,7 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   std::vector<AppliedStep> steps = applied;
   std::erase_if(steps, [&](const AppliedStep& row) { return !same_id(migration_id(row.id), migration->id); });
   const bool ran_in_steps = !steps.empty() && read_step_checksum(steps.front().content).has_value();
-  if (abandonment.by_hand ? !ran_in_steps : whole_migrations(steps).half_finished.empty()) {
+  if (abandonment.by_hand ? !ran_in_steps : whole_migrations(migrations, steps).half_finished.empty()) {
     return planning::refuse(
         "NOT_HALF_FINISHED",
         "migration " + migration->id.value +

@@ -22,7 +22,8 @@ struct Abandonment {
   bool by_hand = false;       // an operator has undone the steps, however many were applied; only the history changes
 };
 
-// Errors: STEP_UNKNOWN, NOT_HALF_FINISHED, CANNOT_ABANDON, ABANDON_IN_USE. REQUIRES: match_history().
+// Errors: STEP_UNKNOWN, NOT_HALF_FINISHED, CANNOT_ABANDON (metadata "obstacle"), ABANDON_IN_USE.
+// REQUIRES: match_history().
 Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations,
                                         const std::vector<AppliedStep>& applied, const Abandonment& abandonment,
                                         const PlanRequest& request);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "migration/plan/planned_steps.h"
 #include "migration/source/amendment.h"
@@ -10,34 +11,31 @@
 namespace syzygy::migration {
 namespace {
 
-std::string abandon_command(const StepId& id, const CommandFlags& flags) {
-  return suggest(suggested::kAbandon, flags, {id.value});
-}
-
 // `what` has happened to the migration `id`, some of whose steps are applied.
 std::unexpected<Error> changed_steps(const Migration& migration, const StepId& id, const std::string& what,
                                      bool half_finished, const CommandFlags& flags) {
   const Script& up = original_of(migration).up;
-  const std::string by_hand = suggest(suggested::kAbandon, flags, {id.value, "--by-hand"});
+  const std::string accept = suggest(suggested::kHistoryAccept, flags, {id.value});
+  std::string text;
   if (is_amended(up)) {
-    const std::string repair =
-        half_finished ? "begun the earlier steps. Roll back any release that has them, then take them back: " +
-                            abandon_command(id, flags)
-                      : "applied the earlier steps, which git log -p shows. Undo them by hand; "
-                        "dropped data must come from a backup. Then run: " +
-                            by_hand;
-    return planning::refuse(
-        "STEP_AMENDED",
-        up.path + ": migration " + id.value + " was " + amendment_text(up) + ".\nBut this database has " + repair,
-        {{"id", id.value}, {"file", up.path}});
+    text = "migration " + id.value + " was " + amendment_text(up) + ".\nBut this database has " +
+           (half_finished ? "begun the earlier steps."
+                          : "applied the earlier steps, which git log -p shows. Unless it matches the new file, change "
+                            "it by hand; dropped data must come from a backup. Then run: " +
+                                accept);
+  } else if (half_finished) {
+    text = what + ". Steps that have begun must stay as they are. Restore the migration and its steps file, whose "
+                  "remaining steps will then run.";
+  } else {
+    text = what +
+           ". Restore the migration and its steps file, which will still run wherever they are pending, and make the "
+           "change in a new migration, or, if the database already matches the file, run: " +
+           accept;
   }
-  const std::string advice =
-      half_finished ? ". Steps that have begun must stay as they are. Restore the migration and its steps file, whose "
-                      "remaining steps will then run, or abandon the change first: " +
-                          abandon_command(id, flags)
-                    : ". Restore the migration and its steps file, which will still run wherever they are pending, and "
-                      "make the change in a new migration";
-  return planning::refuse("STEP_CHANGED", up.path + ": " + what + advice, {{"id", id.value}, {"file", up.path}});
+  auto refusal = planning::refuse(is_amended(up) ? "STEP_AMENDED" : "STEP_CHANGED", up.path + ": " + text,
+                                  {{"id", id.value}, {"file", up.path}});
+  if (half_finished) refusal.error().metadata.emplace(kHalfFinishedKey, id.value);
+  return refusal;
 }
 
 // `row` is a step of `migration`, for which the directory has `step`, or nullptr.
@@ -71,9 +69,46 @@ Result<void> check_applied_step(const AppliedStep& row, bool is_last, const Migr
   return {};
 }
 
+// Those of the steps that have run, in order; none if the migration has run as it was written.
+std::vector<std::string> applied_checksums(const std::vector<AppliedStep>& applied, const StepId& id) {
+  std::vector<std::string> checksums;
+  for (const AppliedStep& row : applied) {
+    if (read_step_checksum(row.content) && belongs_to(row.id, id)) checksums.push_back(row.content);
+  }
+  return checksums;
+}
+
+// A file without steps is one step.
+std::vector<std::string> current_checksums(const Migration& migration) {
+  if (migration.step == 0) return {migration.up.content};
+  std::vector<std::string> checksums;
+  for (const GeneratedStep& step : migration.steps_file->steps) checksums.push_back(step.up.content);
+  return checksums;
+}
+
+bool has_only_applied_steps(const Migration* migration, const std::vector<AppliedStep>& applied) {
+  return migration != nullptr && migration->step == 1 && !migration->steps_file->refusal &&
+         std::ranges::equal(applied_checksums(applied, migration->id), current_checksums(*migration), same_file);
+}
+
+std::string half_finished_text(const std::vector<AppliedStep>& applied, const StepId& id) {
+  const StepChecksum last = read_step_checksum(applied_checksums(applied, id).back()).value_or(StepChecksum{});
+  return "migration " + id.value + " is half finished: this database has already applied " +
+         std::to_string(last.number) + " of its " + std::to_string(last.count) + " steps";
+}
+
+std::unexpected<Error> lacks_half_finished(const std::vector<AppliedStep>& applied, const StepId& id) {
+  return planning::refuse("HALF_FINISHED",
+                          half_finished_text(applied, id) +
+                              ", and this directory does not have the others. Nothing was changed. Finish it first, "
+                              "with syzygy migrate from a release that has that migration and its steps file. Then "
+                              "rerun this command",
+                          {{"id", id.value}});
+}
+
 }  // namespace
 
-WholeMigrations whole_migrations(const std::vector<AppliedStep>& applied) {
+WholeMigrations whole_migrations(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied) {
   WholeMigrations whole;
   std::map<StepId, std::size_t, IdOrder> positions;
   for (const AppliedStep& row : applied) {
@@ -90,7 +125,78 @@ WholeMigrations whole_migrations(const std::vector<AppliedStep>& applied) {
       whole.half_finished.erase(id);
     }
   }
+  std::erase_if(whole.half_finished,
+                [&](const StepId& id) { return has_only_applied_steps(find_migration(migrations, id), applied); });
   return whole;
+}
+
+Result<void> check_not_squashed(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied) {
+  const auto half_finished = whole_migrations(migrations, applied).half_finished;
+  if (half_finished.empty() || migrations.empty()) return {};
+  const DirectoryOrder order(migrations);
+  const Migration& first = migrations.front();
+  const auto is_earlier = [&](const AppliedStep& row) { return order.precedes(row.id, first.id); };
+  for (const StepId& id : half_finished) {
+    // A squash may keep the number of the last migration that it replaces.
+    const bool replaced = same_id(id, first.id) && first.step == 0 && std::ranges::any_of(applied, is_earlier) &&
+                          !is_step_of(applied_checksums(applied, id).back(), first.up.content);
+    if (replaced || order.precedes(id, first.id)) return lacks_half_finished(applied, id);
+  }
+  return {};
+}
+
+Result<void> check_has_half_finished(const std::vector<Migration>& migrations,
+                                     const std::vector<AppliedStep>& applied) {
+  for (const StepId& id : whole_migrations(migrations, applied).half_finished) {
+    if (find_migration(migrations, id) == nullptr) return lacks_half_finished(applied, id);
+  }
+  return check_not_squashed(migrations, applied);
+}
+
+Result<void> check_finished(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
+                            const StepId& id, const std::string& consequence) {
+  if (!whole_migrations(migrations, applied).half_finished.contains(id)) return {};
+  return planning::refuse(
+      "HALF_FINISHED",
+      half_finished_text(applied, id) + ", so " + consequence + ". Apply the remaining steps with syzygy migrate",
+      {{"id", id.value}});
+}
+
+std::vector<StepsCorrection> harmless_corrections(const std::vector<Migration>& migrations,
+                                                  const std::vector<AppliedStep>& applied) {
+  std::map<StepId, std::vector<std::string>, IdOrder> recorded;
+  for (const AppliedStep& row : applied) {
+    if (read_step_checksum(row.content)) recorded[migration_id(row.id)].push_back(row.content);
+  }
+  std::vector<StepsCorrection> corrections;
+  for (const Migration& migration : migrations) {
+    const auto was = migration.step == 1 ? recorded.find(migration.id) : recorded.end();
+    if (was == recorded.end() || migration.steps_file->refusal) continue;
+    std::vector<std::string> now = current_checksums(migration);
+    now.resize(was->second.size());
+    if (now.back() != was->second.back() && std::ranges::equal(now, was->second, same_file))
+      corrections.push_back({migration.id, was->second, std::move(now)});
+  }
+  return corrections;
+}
+
+Result<std::optional<StepsCorrection>> accepted_steps(const std::vector<Migration>& migrations,
+                                                      const std::vector<AppliedStep>& applied, const StepId& id) {
+  const Migration* migration = find_migration(migrations, id);
+  std::vector<std::string> was = applied_checksums(applied, id);
+  if (migration == nullptr || was.empty()) return std::nullopt;
+  if (migration->steps_file && migration->steps_file->refusal) return std::unexpected(*migration->steps_file->refusal);
+  std::vector<std::string> now = current_checksums(*migration);
+  const bool steps_remain =
+      now.size() > was.size() || (migration->step == 0 && is_step_of(was.back(), migration->up.content));
+  if (steps_remain && whole_migrations(migrations, applied).half_finished.contains(id)) {
+    return planning::refuse("STEPS_BEGUN",
+                            half_finished_text(applied, id) +
+                                ". The file is applied in steps, and accepting it would skip those that remain. "
+                                "Restore the migration and its steps file, and run syzygy migrate.",
+                            {{"id", id.value}, {kHalfFinishedKey, id.value}});
+  }
+  return StepsCorrection{migration->id, std::move(was), std::move(now)};
 }
 
 std::vector<AppliedStep> with_implied_steps(const std::vector<Migration>& migrations,
@@ -117,7 +223,7 @@ Result<void> check_steps(const std::vector<Migration>& migrations, const std::ve
   const auto is_step = [](const AppliedStep& row) { return read_step_checksum(row.content).has_value(); };
   if (!has_steps_files(migrations) && std::ranges::none_of(applied, is_step)) return {};
   const DirectoryOrder order(migrations);
-  const WholeMigrations whole = whole_migrations(applied);
+  const WholeMigrations whole = whole_migrations(migrations, applied);
   std::map<StepId, const AppliedStep*, IdOrder> last_rows;
   for (const AppliedStep& row : applied) last_rows[migration_id(row.id)] = &row;
   for (const AppliedStep& row : applied) {
@@ -136,13 +242,11 @@ Result<void> check_steps(const std::vector<Migration>& migrations, const std::ve
   return {};
 }
 
-std::unexpected<Error> cannot_revert_half_finished(const StepId& id, const CommandFlags& flags) {
+std::unexpected<Error> cannot_revert_half_finished(const StepId& id) {
   return planning::refuse("HALF_FINISHED",
                           "only some steps of migration " + id.value +
-                              " are applied, so its down migration cannot run. Apply the remaining steps first, or "
-                              "abandon the change: " +
-                              abandon_command(id, flags),
-                          {{"id", id.value}});
+                              " are applied, so its down migration cannot run. Apply the remaining steps first.",
+                          {{"id", id.value}, {kHalfFinishedKey, id.value}});
 }
 
 }  // namespace syzygy::migration

@@ -30,7 +30,7 @@ MigrationPlan without_steps(const std::vector<Migration>& migrations, const plan
 // A migration that ran in steps is reverted as a whole, by its own down migration.
 Result<void> plan_revert_as_written(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                     const PlanRequest& request, MigrationPlan& result) {
-  const WholeMigrations whole = whole_migrations(applied);
+  const WholeMigrations whole = whole_migrations(migrations, applied);
   const std::vector<Migration> copy = has_steps_files(migrations) ? as_written(migrations) : std::vector<Migration>{};
   const std::vector<Migration>& written = copy.empty() ? migrations : copy;
   const planning::AppliedHistory history(written, whole.applied, request);
@@ -38,7 +38,7 @@ Result<void> plan_revert_as_written(const std::vector<Migration>& migrations, co
   const bool reverts_all = last.value == "zero";
   for (const StepId& id : whole.half_finished) {
     if (reverts_all || history.order().precedes(last, id))
-      return cannot_revert_half_finished(id, request.command_flags);
+      return cannot_revert_half_finished(id);
   }
   return planning::plan_revert(written, history, request, result);
 }

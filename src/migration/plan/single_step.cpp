@@ -111,8 +111,8 @@ Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, s
   if (last == nullptr || is_another_migration(*last, *row, then)) return file_is_gone(*row, then, last);
 
   const bool has_effects = then ? then->has_statements : row->content != sha256_hex("");
-  const WholeMigrations whole = whole_migrations(applied);
-  if (whole.half_finished.contains(last->id)) return cannot_revert_half_finished(last->id, request.command_flags);
+  const WholeMigrations whole = whole_migrations(migrations, applied);
+  if (whole.half_finished.contains(last->id)) return cannot_revert_half_finished(last->id);
   auto revert = plan_only_down(as_written(migrations), whole.applied, last->id, has_effects, request);
   if (!revert && revert.error().reason != "DOWN_MISSING") return revert;
   // The second half is planned before the first runs, so that a mistake in the file reverts nothing.
@@ -141,6 +141,7 @@ Result<Step> step_to_mark(const std::vector<Migration>& migrations, std::vector<
                    "the directory has no migration " + ascii_excerpt(id.value) +
                        ". To see the IDs, run: " + suggest(suggested::kList, request.command_flags));
   }
+  SYZYGY_TRY(check_finished(migrations, applied, migration->id, "it cannot be marked as a whole"));
   if (std::ranges::any_of(applied, has_id(migration->id))) {
     return failure(ErrorCode::kAlreadyExists, "STEP_APPLIED",
                    "migration " + migration->id.value + " is already applied; nothing was changed");

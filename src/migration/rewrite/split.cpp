@@ -135,7 +135,7 @@ class Splitter {
     group_into_files();
     SYZYGY_TRY(check_files(draft_));
     if (draft_.files.empty()) return nothing("it only changes settings");
-    const bool unchanged = !draft_.rewritten && draft_.files.size() == 1;
+    const bool unchanged = !draft_.rewritten && draft_.files.size() == 1 && !draft_.options.keeps_single_step;
     if (!unchanged || needs_marker(draft_.files.front().stage)) SYZYGY_TRY(check_isolation(draft_));
     if (unchanged) {
       if (needs_marker(draft_.files.front().stage)) return with_marker(draft_.files.front().stage);

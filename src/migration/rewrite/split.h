@@ -53,6 +53,7 @@ struct SplitOptions {
   bool allow_published = false;           // a published table may get a helper column, which its subscribers then need
   std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See answers.h
   bool writes_steps = false;                       // the parts go into a steps file, not into migrations of their own
+  bool keeps_single_step = false;                  // a migration that needs no change becomes one part, not none
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {

@@ -5,6 +5,7 @@
 
 #include "history/captured_table.h"
 #include "migration/source/steps.h"
+#include "migration/plan/applied_steps.h"
 #include "workflow/pending/accepted.h"
 #include "workflow/pending/migrations.h"
 
@@ -39,6 +40,7 @@ Result<std::vector<migration::AppliedStep>> applied_in(const InspectedTarget& da
                                                        const history::Snapshot& snapshot,
                                                        schema::Directory& directory) {
   migration::match_history(directory, history::applied_steps(snapshot));
+  SYZYGY_TRY(migration::check_not_squashed(directory, history::applied_steps(snapshot)));
   auto refusal = applier::refuses_unadopted(snapshot, history::known_steps(directory), database.options.command_flags);
   if (refusal) return std::unexpected(std::move(*refusal));
   return applied_steps_for(directory, snapshot, *database.target);

@@ -31,6 +31,14 @@ bool becomes_pre_deploy(const StepStages& before, const StepStages& now) {
   return false;
 }
 
+// Steps that are written again with the same answers may differ too, but only because the tables have changed.
+bool has_other_answers(const Migration& before, const Migration& now) {
+  if (!before.steps_file || !now.steps_file || before.steps_file->refusal || now.steps_file->refusal) return false;
+  const auto checksum = [](const migration::GeneratedStep& step) { return step.up.content; };
+  return before.steps_file->answers != now.steps_file->answers &&
+         !std::ranges::equal(before.steps_file->steps, now.steps_file->steps, {}, checksum, checksum);
+}
+
 class MergedChecker {
  public:
   MergedChecker(const Config& config, const std::string& base, const BranchFiles& files,
@@ -112,7 +120,13 @@ class MergedChecker {
     if (now.up.cannot_run) {
       if (edited) add("MERGED_CHANGED", before.up.path, "changes it so that " + now.up.cannot_run->message);
     } else if (now.up.content == before.up.content) {
-      return;
+      if (!has_other_answers(before, now)) return;
+      add("MERGED_CHANGED", before.up.path,
+          "splits it with other answers.\nA database that has begun its steps would refuse the new ones. Restore them (" +
+              checkout({before.steps_file->path}) +
+              "). If they have failed or are still pending, add a comment to the migration instead, split it again, and "
+              "state that this is a correction: " +
+              withdrawal(before, {"--corrected"}));
     } else if (migration::is_withdrawn(before.up)) {
       add("MERGED_CHANGED", before.up.path,
           "changes it.\nIt was withdrawn, and databases may have recorded it as applied. Restore the empty file (" +

@@ -128,6 +128,16 @@ struct Draft {
   migration::SplitVerdict verdict;
 };
 
+// A correction may leave only the first step. A database that has run it recognises it only as a step, so the steps
+// file must stay.
+bool keeps_first_step(const Draft& draft, const migration::Migration& migration, migration::Dialect dialect) {
+  const migration::StepsFile& old = *migration.steps_file;
+  if (draft.split.parts.empty() || old.steps.empty() || !draft.verdict.refusals.empty()) return false;
+  if (draft.files.empty()) return true;
+  const migration::StepsFile now = migration::read_steps_file(dialect, draft.files.front().bytes, old.path, migration);
+  return !now.steps.empty() && migration::same_file(now.steps.front().up.content, old.steps.front().up.content);
+}
+
 // Splits migrations one after another in memory, so that each sees the files of the previous ones.
 class Splits {
  public:
@@ -173,6 +183,11 @@ class Splits {
     if (draft.files.empty() && !draft.verdict.refusals.empty() && draft.verdict.only_asks) {
       options.record_stage = true;  // --stage, if given, is the answer
       draft = SYZYGY_TRY(from_plan(draft_of(*format, migrations, *migration, schema.directory, options)));
+    }
+    if (draft.split.parts.empty() && migration->steps_file) {
+      options.keeps_single_step = true;
+      auto single = draft_of(*format, migrations, *migration, schema.directory, options);
+      if (single && keeps_first_step(*single, *migration, options.dialect)) draft = std::move(*single);
     }
     if (!draft.verdict.refusals.empty()) return exit_with(kExitPlan, join_text(draft.verdict.refusals, "\n"));
     if (schema.database) SYZYGY_TRY(from_plan(run_split_guards(context_, *migration, draft.split, schema.is_settled)));

@@ -8,6 +8,7 @@
 
 #include "base/step_order.h"
 #include "history/accepted_change.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -61,8 +62,10 @@ void use_accepted_checksums(std::vector<migration::AppliedStep>& applied,
                             std::span<const history::AuditEntry> audit) {
   for (const auto& [step, file] : edited_steps(applied, directory)) {
     const std::string& own = file->up.content;
+    const bool as_written = !migration::read_step_checksum(step->content);  // its steps may have been accepted as one
     const auto is_own = [&](const std::string& checksum) {
-      return !checksum.empty() && migration::same_file(checksum, own);
+      return !checksum.empty() &&
+             (migration::same_file(checksum, own) || (as_written && migration::is_step_of(checksum, own)));
     };
     if (std::ranges::any_of(earlier_checksums(*step, audit), is_own)) step->content = own;
   }

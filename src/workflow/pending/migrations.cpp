@@ -15,6 +15,7 @@
 #include "capture/tool_step.h"
 #include "history/captured_table.h"
 #include "history/new_table.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
 #include "migration/source/files.h"
@@ -22,6 +23,7 @@
 #include "migration/stage/unmatched.h"
 #include "workflow/pending/accepted.h"
 #include "workflow/pending/amended_steps.h"
+#include "workflow/pending/half_finished.h"
 #include "workflow/pending/local_database.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/text/messages.h"
@@ -206,6 +208,7 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   const Config& config = context.config;
   Migrations migrations;
   migrations.request_ = plan_request(config);
+  migrations.local_ = config.local;
   migrations.request_.quit = context.quit;
   std::vector<std::string> notes;
   const migration::SourceOptions source = source_options(config, &notes);
@@ -261,6 +264,8 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   }
   auto plan = migration::make_plan(directory_, applied, request);
   if (!plan) plan.error() = with_losses_first(std::move(plan.error()), directory_, applied, request);
+  if (!plan) plan.error() = with_way_out(std::move(plan.error()), snapshot, flags);
+  corrected_ = !migration::harmless_corrections(directory_, history::applied_steps(snapshot)).empty();
   if (plan) SYZYGY_TRY(default_schema_.check(*plan));
   if (plan) {
     for (const migration::PlannedStep& one : plan->steps) {
@@ -271,6 +276,20 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   seen_.waiting |= plan && !plan->waiting.empty();
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
+}
+
+Error Migrations::with_way_out(Error error, const history::Snapshot& snapshot, const migration::CommandFlags& flags) {
+  migration::PlanRequest request = request_;
+  request.command_flags = flags;
+  return workflow::with_way_out(std::move(error), directory_, snapshot, *target_, request, local_);
+}
+
+void Migrations::update_history(const std::string& who, bool applied_steps) {
+  if (!std::exchange(corrected_, false)) return;
+  const auto snapshot = target_->snapshot();
+  if (!snapshot) return;
+  for (const auto& correction : migration::harmless_corrections(directory_, history::applied_steps(*snapshot)))
+    static_cast<void>(target_->correct_steps(correction, known(), who, "the steps that have run are unchanged"));
 }
 
 void Migrations::stop_after(const StepId& last) { request_.to = last.empty() ? std::nullopt : std::optional(last); }
@@ -344,6 +363,7 @@ Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
   if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
   if (auto refusal = applier::refuses_emptied_schema(target_->describe(), options_, snapshot, directory_))
     return std::unexpected(*refusal);
+  SYZYGY_TRY(migration::check_not_squashed(directory_, history::applied_steps(snapshot)));
   if (auto refusal = applier::refuses_unadopted(snapshot, known(), options_.command_flags))
     return std::unexpected(*refusal);
   return {};

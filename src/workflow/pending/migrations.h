@@ -53,6 +53,12 @@ class Migrations {
   [[nodiscard]] Result<migration::MigrationPlan> plan(const history::Snapshot& snapshot,
                                                       const migration::CommandFlags& flags);
 
+  // As in half_finished.h.
+  [[nodiscard]] Error with_way_out(Error error, const history::Snapshot& snapshot, const migration::CommandFlags& flags);
+  // After a successful run, records what the plans have shown to be outdated in the history, and no step has written.
+  // Best effort, because a region that only votes may be unable to write; the next run tries again.
+  void update_history(const std::string& who, bool applied_steps);
+
   // Replaces --to in the following plans. Empty: no limit.
   void stop_after(const StepId& last);
   // Makes a first deployment defer this migration and the later post-deploy ones. False, and nothing changes, if the
@@ -68,6 +74,7 @@ class Migrations {
   SeenBackfills take_seen_backfills() { return std::exchange(seen_, {}); }
 
   [[nodiscard]] applier::Target& target() { return *target_; }
+  [[nodiscard]] const db::TargetOptions& options() const { return options_; }
   [[nodiscard]] std::string describe() const { return target_->describe(); }
   [[nodiscard]] std::vector<history::KnownStep> known() const { return history::known_steps(directory_); }
   [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
@@ -96,6 +103,8 @@ class Migrations {
   SeenBackfills seen_;
   std::optional<StepId> lacked_from_;
   bool history_empty_ = false;  // when it was last read
+  bool local_ = false;
+  bool corrected_ = false;  // the last plan met a harmless correction
 };
 
 migration::Dialect dialect_of(const std::string& database_url);

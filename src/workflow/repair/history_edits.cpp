@@ -5,17 +5,25 @@
 #include "applier/compare.h"
 #include "history/foreign.h"
 #include "history/ledger.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/plan/single_step.h"
 #include "migration/source/amendment.h"
+#include "workflow/repair/recording_checks.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 namespace {
 
 // If `at` is an interrupted migration, records it with its stage. Target::adopt() records none, and a post-deploy
 // migration that is still pending below it would then be refused as out of order. False: it is not such a migration.
-Result<bool> adopt_interrupted(const Config& config, Migrations& migrations, const StepId& at) {
+Result<bool> adopt_interrupted(const Config& config, Migrations& migrations, const history::Snapshot& snapshot,
+                               const StepId& at) {
+  // Target::adopt() would record the whole migration for its first step.
+  const migration::Migration* file = migration::find_migration(migrations.directory(), at);
+  const bool is_step = file != nullptr && file->step > 0 && applier::unfinished(snapshot, at) != nullptr;
   const auto current = migrations.read_plan();
-  if (!current || current->snapshot.applied.empty()) return false;
+  if (!current && is_step) return std::unexpected(current.error());
+  if (!current || (current->snapshot.applied.empty() && !is_step)) return false;
   const history::BegunStep* mark = applier::unfinished(current->snapshot, at);
   const std::vector<Step>& pending = current->plan.plan.steps;
   const auto step = std::ranges::find_if(pending, [&](const Step& one) { return same_id(one.id, at); });
@@ -74,15 +82,32 @@ bool is_amended_after_begun(Migrations& migrations, const migration::Migration& 
          });
 }
 
+// nullopt: the migration has not run in steps.
+Result<std::optional<AcceptedFile>> accept_steps(const Config& config, Migrations& migrations, const StepId& id) {
+  const auto snapshot = SYZYGY_TRY(migrations.target().snapshot());
+  const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
+  SYZYGY_TRY(migration::check_has_half_finished(migrations.directory(), applied));
+  const auto accepted = migration::accepted_steps(migrations.directory(), applied, id);
+  if (!accepted) return std::unexpected(migrations.with_way_out(accepted.error(), snapshot, command_flags(config)));
+  if (!*accepted) return std::nullopt;
+  const migration::StepsCorrection& correction = **accepted;
+  if (migration::whole_migrations(migrations.directory(), applied).half_finished.contains(id))
+    SYZYGY_TRY(check_recording(config, migrations, snapshot, id));
+  SYZYGY_TRY(migrations.target().correct_steps(correction, migrations.known(), actor_of(config), config.reason));
+  return AcceptedFile{correction.id, correction.now.front(), correction.was.front()};
+}
+
 }  // namespace
 
 Attempt<applier::Adoption> adopt_history(const Context& context, Migrations& migrations, const std::string& at) {
   SYZYGY_TRY(or_exit(kExitDatabase, migrations.target().prepare()));
   const std::optional<StepId> last = at.empty() ? std::nullopt : std::optional(StepId{at});
+  const auto snapshot = SYZYGY_TRY(or_exit(kExitDatabase, migrations.target().snapshot()));
   if (last) {
-    const bool recorded = SYZYGY_TRY(from_plan(adopt_interrupted(context.config, migrations, *last)));
+    const bool recorded = SYZYGY_TRY(from_plan(adopt_interrupted(context.config, migrations, snapshot, *last)));
     if (recorded) return applier::Adoption{{*last}, {}, "--at " + at, false};
   }
+  SYZYGY_TRY(from_plan(check_adoption(context.config, migrations, snapshot, last)));
   auto adopted = SYZYGY_TRY(from_plan(migrations.target().adopt(migrations.known(), last, actor_of(context.config))));
   if (!adopted.kept && !adopted.adopted.empty()) warn_of_empty_tables(context, migrations.target());
   return adopted;
@@ -90,7 +115,7 @@ Attempt<applier::Adoption> adopt_history(const Context& context, Migrations& mig
 
 Attempt<AcceptedFile> accept_file(const Config& config, Migrations& migrations, const std::string& id) {
   const auto file =
-      std::ranges::find_if(migrations.directory(), [&](const auto& one) { return same_id(one.id, StepId{id}); });
+      std::ranges::find_if(migrations.directory(), [&](const auto& one) { return same_id(one.id, migration::migration_id(StepId{id})); });
   if (file == migrations.directory().end()) {
     return exit_with(kExitPlan, "the directory " + config.dir + " has no migration " + id + "; check the ID and --dir");
   }
@@ -98,6 +123,8 @@ Attempt<AcceptedFile> accept_file(const Config& config, Migrations& migrations, 
   SYZYGY_TRY(from_plan(check_unambiguous(migrations, *file)));
   applier::Target& target = migrations.target();
   SYZYGY_TRY(or_exit(kExitDatabase, target.prepare()));
+  auto steps = SYZYGY_TRY(from_plan(accept_steps(config, migrations, file->id)));
+  if (steps) return std::move(*steps);
   if (is_amended_after_begun(migrations, *file)) {
     SYZYGY_TRY(from_plan(target.forget_begun(file->id, actor_of(config), config.reason)));
     return AcceptedFile{file->id, file->up.content, std::nullopt};
@@ -114,6 +141,8 @@ Attempt<Step> mark_applied(const Config& config, Migrations& migrations, const s
     if (!same_id(backfill.step.id, StepId{id})) continue;
     std::erase_if(applied, [&](const migration::AppliedStep& one) { return same_id(one.id, backfill.step.id); });
   }
+  SYZYGY_TRY(from_plan(migration::check_has_half_finished(migrations.directory(), applied)));
+  SYZYGY_TRY(from_plan(migration::check_finished(migrations.directory(), applied, StepId{required}, id + " was not marked")));
   const auto is_required = [&](const migration::AppliedStep& step) { return same_id(step.id, StepId{required}); };
   if (!required.empty() && std::ranges::none_of(applied, is_required)) {
     return exit_with(kExitPlan, "migration " + required + " is not applied in " + migrations.describe() + ", so " + id +
@@ -122,6 +151,7 @@ Attempt<Step> mark_applied(const Config& config, Migrations& migrations, const s
   }
   auto step =
       SYZYGY_TRY(from_plan(migration::step_to_mark(migrations.directory(), applied, StepId{id}, plan_request(config))));
+  SYZYGY_TRY(from_plan(check_recording(config, migrations, snapshot, step.id)));
   SYZYGY_TRY(or_exit(kExitDatabase, migrations.target().prepare()));
   history::RunInfo run;
   run.who = actor_of(config);

@@ -238,8 +238,7 @@ bool is_edit_of_last(const Error& error, const history::Snapshot& snapshot, Migr
   const migration::AppliedStep* last = migration::last_applied(applied);
   if (error.reason != "STEP_CHANGED" || last == nullptr) return false;
   const StepId id{error.metadata.at("id")};
-  if (!migration::belongs_to(last->id, id) || migration::whole_migrations(applied).half_finished.contains(id))
-    return false;
+  if (!migration::belongs_to(last->id, id) || error.metadata.contains(migration::kHalfFinishedKey)) return false;
   const auto then = migrations.target().local_step(*last);
   return then && !migration::is_another_migration(*migration::find_migration(migrations.directory(), id), *last, *then);
 }

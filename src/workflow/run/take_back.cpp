@@ -1,36 +1,13 @@
 #include "workflow/run/take_back.h"
 
-#include "applier/compare.h"
-#include "history/undo_record.h"
-#include "migration/plan/abandon_plan.h"
 #include "migration/plan/single_step.h"
 #include "migration/source/step_identity.h"
+#include "workflow/pending/half_finished.h"
 #include "workflow/run/direct.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 namespace {
-
-Result<migration::MigrationPlan> plan_abandonment(const Config& config, const AbandonOptions& args,
-                                                  Migrations& migrations, const history::Snapshot& snapshot) {
-  const migration::PlanRequest request = plan_request(config);
-  migration::Abandonment abandonment{.id = migration::migration_id(StepId{args.migration}),
-                                     .undos = {},
-                                     .begun = {},
-                                     .ignore_gate = args.ignore_gate || config.local,
-                                     .by_hand = args.by_hand};
-  for (const history::BegunStep& mark : snapshot.begun) {
-    if (!same_id(migration::migration_id(mark.id), abandonment.id)) continue;
-    if (mark.ended.empty() && !args.by_hand) {
-      return failure(ErrorCode::kFailedPrecondition, "STEP_UNFINISHED",
-                     applier::left_unfinished(mark, request.command_flags) + ". Then rerun this command.");
-    }
-    abandonment.begun.push_back(mark.id);
-  }
-  const auto audit = SYZYGY_TRY(migrations.target().audit());
-  abandonment.undos = history::undos_in(audit);
-  return migration::make_abandon_plan(migrations.directory(), history::applied_steps(snapshot), abandonment, request);
-}
 
 Result<migration::MigrationPlan> plan_redo(const Config& config, Migrations& migrations,
                                            const history::Snapshot& snapshot) {
@@ -48,6 +25,7 @@ Result<migration::MigrationPlan> plan_redo(const Config& config, Migrations& mig
   const migration::AppliedStep* last = migration::last_applied(applied);
   const auto then = SYZYGY_TRY(last != nullptr ? migrations.target().local_step(*last) : std::nullopt);
   auto plan = migration::make_redo_plan(migrations.directory(), applied, then, just_reverted, plan_request(config));
+  if (!plan) plan.error() = migrations.with_way_out(plan.error(), snapshot, command_flags(config));
   if (!plan) plan.error().message = migrations.in_tool_syntax(plan.error().message);
   if (plan) SYZYGY_TRY(migrations.default_schema().check(*plan));
   return plan;
@@ -63,7 +41,15 @@ Result<bool> is_coordinated(const Context& context) {
 }
 
 Result<Ended> run_abandon(const Context& context, Migrations& migrations, const AbandonOptions& args) {
-  const auto plan = [&](const auto& snapshot) { return plan_abandonment(context.config, args, migrations, snapshot); };
+  const migration::Abandonment abandonment{.id = migration::migration_id(StepId{args.migration}),
+                                           .undos = {},
+                                           .begun = {},
+                                           .ignore_gate = args.ignore_gate || context.config.local,
+                                           .by_hand = args.by_hand};
+  const auto plan = [&](const auto& snapshot) {
+    return plan_abandonment(abandonment, migrations.directory(), snapshot, migrations.target(),
+                            plan_request(context.config));
+  };
   return run_direct(context, migrations, {}, plan);
 }
 

@@ -8,8 +8,8 @@
 
 namespace syzygy::workflow {
 
-// After a successful run, records the deferred steps ahead, or removes the records of reverted ones. If that fails, so
-// does the run, because its release must not be deployed.
+// After a successful run, calls Migrations::update_history(). Then records the deferred steps ahead, or removes the
+// records of reverted ones. If that fails, so does the run, because its release must not be deployed.
 void update_tool_history(const Context& context, Migrations& migrations, Ended& ended);
 
 // For `doctor`. `current` is the result of read_plan().

@@ -11,13 +11,18 @@
 namespace syzygy::applier {
 namespace {
 
-// Under the original's checksum the remaining steps would count as applied, and under a new one they might not fit.
-Error cannot_accept_steps(const StepId& step, const migration::CommandFlags& flags) {
-  const std::string id = migration::migration_id(step).value;
-  return history_error("STEPS_BEGUN", "Migration " + id +
-                                          " was applied in steps, which must stay as they are. Restore the migration "
-                                          "and its steps file. If it is half finished, you can abandon it instead: " +
-                                          migration::suggest(migration::suggested::kAbandon, flags, {id}));
+bool has_steps(const history::Snapshot& snapshot, const migration::StepsCorrection& correction) {
+  std::vector<std::string> checksums;
+  for (const history::AppliedRow& row : snapshot.applied) {
+    if (migration::belongs_to(row.step.id, correction.id) && migration::read_step_checksum(row.step.content))
+      checksums.push_back(row.step.content);
+  }
+  return checksums == correction.was;
+}
+
+Error history_changed(const StepId& id) {
+  return history_error("HISTORY_CHANGED",
+                       "Another run has just applied a step of migration " + id.value + ". Rerun this command.");
 }
 
 }  // namespace
@@ -46,7 +51,7 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
         std::string was = row->step.content;
         if (migration::read_step_checksum(was)) {
           db_.rollback();
-          return Result<std::string>{std::unexpected(cannot_accept_steps(step, options_.command_flags))};
+          return Result<std::string>{std::unexpected(history_changed(step))};
         }
         SYZYGY_TRY(ledger_.write_content(step, content));
         SYZYGY_TRY(ledger_.write_audit({"accept", row->step.id, history::AcceptedChange{was, content}.detail(),
@@ -57,6 +62,71 @@ Result<std::string> HistoryEditor::accept(const StepId& step, const std::string&
         return Result<std::string>{std::move(was)};
       });
   return SYZYGY_TRY(std::move(outcome));
+}
+
+Result<void> HistoryEditor::correct_steps(const migration::StepsCorrection& correction,
+                                          const std::vector<history::KnownStep>& directory, std::string_view who,
+                                          std::string_view reason) {
+  auto outcome = session_.with_retries<Result<void>>("record the corrected steps", [&]() -> db::Sql<Result<void>> {
+    SYZYGY_TRY(db_.begin_write());
+    SYZYGY_TRY(ledger_.lock_fence(false));
+    const auto snapshot = SYZYGY_TRY(reader_.read_history({}));
+    const auto kept = tool_history_.table();
+    tool_history_.invalidate();
+    Result<void> allowed = std::unexpected(history_changed(correction.id));
+    if (has_steps(snapshot, correction)) allowed = SYZYGY_TRY(forget_removed_steps(correction, snapshot.begun));
+    if (!allowed) {
+      db_.rollback();
+      return allowed;
+    }
+    SYZYGY_TRY(write_correction(
+        correction, {"accept", {}, "", std::string(who), std::string(reason), Instant{}, snapshot.claim.token}));
+    const db::RunOptions waits{};  // must outlive the deferred write
+    db::ForeignWrite row;
+    if (kept) {
+      row.if_exists = kept->table;
+      row.queries = history::queries_to_refresh(db_, *kept, correction.id, directory);
+    }
+    if (!row.queries.empty()) SYZYGY_TRY(db_.write_foreign(row, waits));
+    SYZYGY_TRY(db_.commit());
+    return Result<void>{};
+  });
+  return SYZYGY_TRY(std::move(outcome));
+}
+
+// If the correction finishes the migration, no run would ever remove the mark of a step that has failed.
+db::Sql<Result<void>> HistoryEditor::forget_removed_steps(const migration::StepsCorrection& correction,
+                                                          const std::vector<history::BegunStep>& begun) {
+  const auto last = migration::read_step_checksum(correction.now.back());
+  if (last && last->number < last->count) return Result<void>{};
+  for (const history::BegunStep& mark : begun) {
+    if (!migration::belongs_to(mark.id, correction.id)) continue;
+    const auto idle = SYZYGY_TRY(db_.step_lock_free(db::StepLock::kExclusive));
+    if (!idle) return Result<void>{std::unexpected(step_runs(db_.describe(), "accept " + correction.id.value))};
+    if (mark.ended.empty()) {
+      return Result<void>{std::unexpected(history_error("STEP_UNFINISHED", left_unfinished(mark, options_.command_flags)))};
+    }
+    SYZYGY_TRY(ledger_.forget_begun(mark.id));
+  }
+  return Result<void>{};
+}
+
+// Each step gets an entry of its own, by which a release that has the earlier text recognises it.
+db::Sql<void> HistoryEditor::write_correction(const migration::StepsCorrection& correction, history::AuditEntry entry) {
+  const auto& [id, was, now] = correction;
+  for (std::size_t i = 0; i < now.size(); ++i) {
+    entry.step = migration::step_id(id, i + 1);
+    if (i >= was.size()) {
+      SYZYGY_TRY(ledger_.write_adopted({entry.step, now[i]}, entry.who));
+    } else if (was[i] != now[i]) {
+      entry.detail = history::AcceptedChange{was[i], now[i]}.detail();
+      SYZYGY_TRY(ledger_.write_content(entry.step, now[i]));
+      SYZYGY_TRY(ledger_.write_audit(entry));
+    }
+  }
+  for (std::size_t number = was.size(); number > now.size(); --number)
+    SYZYGY_TRY(ledger_.write_adopted_revert(migration::step_id(id, number), entry.who));
+  return {};
 }
 
 Result<std::vector<history::BegunStep>> HistoryEditor::settle_begun(const history::RunInfo& run,

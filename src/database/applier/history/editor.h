@@ -21,6 +21,9 @@ class HistoryEditor {
 
   Result<std::string> accept(const StepId& step, const std::string& content, std::string_view who,
                              std::string_view reason);
+  Result<void> correct_steps(const migration::StepsCorrection& correction,
+                             const std::vector<history::KnownStep>& directory, std::string_view who,
+                             std::string_view reason);
   Result<std::vector<history::BegunStep>> settle_begun(const history::RunInfo& run, const std::vector<StepId>& steps,
                                                        std::string_view reason);
   Result<history::BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason);
@@ -34,6 +37,9 @@ class HistoryEditor {
   history::ListingChange plan_listing(const history::Snapshot& snapshot,
                                       const std::vector<history::KnownStep>& directory,
                                       const history::ListingGoal& goal, const std::string& who);
+  db::Sql<Result<void>> forget_removed_steps(const migration::StepsCorrection& correction,
+                                             const std::vector<history::BegunStep>& begun);
+  db::Sql<void> write_correction(const migration::StepsCorrection& correction, history::AuditEntry entry);
   db::Sql<void> write_settled(const history::BegunStep& mark, std::string_view who, std::string_view reason,
                               Token token);
   db::Sql<Result<void>> record_by_hand(const history::RunInfo& run, const Step& step, bool last,

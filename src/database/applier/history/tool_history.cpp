@@ -106,14 +106,17 @@ db::Sql<void> ToolHistory::write_kept_row(const history::RunInfo& run, const Ste
   const auto kept = table();
   if (!kept || !changes) return {};
   std::vector<StepId> listed = applied_after(step);
+  bool is_ahead = false;
   for (const StepId& id : cache_->recorded_ahead) {
-    // Its row is there, and after a revert it stays until Target::record_ahead() removes it.
-    if (same_id(id, step.id)) return {};
+    is_ahead = is_ahead || same_id(id, step.id);
     if (std::ranges::none_of(listed, [&](const StepId& one) { return same_id(one, id); })) listed.push_back(id);
   }
   db::ForeignWrite row;
   row.if_exists = kept->table;
-  row.queries = history::queries_to_keep(db_, *kept, step, run.directory, listed, took, run.who);
+  // A row that is recorded ahead is there, and after a revert it stays until Target::record_ahead() removes it.
+  if (is_ahead && step.direction == Direction::kDown) return {};
+  row.queries = is_ahead ? history::queries_to_refresh(db_, *kept, step.id, run.directory)
+                         : history::queries_to_keep(db_, *kept, step, run.directory, listed, took, run.who);
   if (!cache_->adopted) {
     // A kept table that lacks a row would say that the other tool has reverted the step.
     row.instead = ledger_.set_kept_table("");

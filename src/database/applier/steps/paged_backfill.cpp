@@ -4,6 +4,7 @@
 
 #include "applier/backfill/page_cursor.h"
 #include "applier/progress.h"
+#include "history/undo_record.h"
 #include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
@@ -42,7 +43,9 @@ ApplyResult PagedBackfillOperation::apply() {
 
   ApplyResult result = run_.run(cursor, "filling " + statement_excerpt(backfill_.table + ": " + backfill_.set));
   if (auto* failed = std::get_if<StepFailed>(&result); failed != nullptr && !effects.bridge_removal.empty()) {
-    if (migration::is_later_step(step_.step.id)) {
+    if (migration::is_later_step(step_.step.id) && !history::can_undo_up_to(context_.run, step_.step)) {
+      effects.bridge_removal = "Fix the error, and rerun this command.";
+    } else if (migration::is_later_step(step_.step.id)) {
       effects.bridge_removal =
           "To abandon the change, run: " + migration::suggest(migration::suggested::kAbandon,
                                                               runner_.session().options().command_flags,

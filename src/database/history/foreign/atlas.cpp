@@ -35,12 +35,18 @@ std::vector<db::Query> keep_atlas(const KeptStep& kept) {
        {step.id.value, step.name, count, count, step.checksum}});
 }
 
+db::Query refresh_atlas(const KeptStep& kept) {
+  const std::string count = std::to_string(kept.step.statements);
+  return {"update {table} set hash = $2, applied = $3, total = $4 where version = $1",
+          {kept.step.id.value, kept.step.checksum, count, count}};
+}
+
 }  // namespace
 
 const ForeignTool kAtlasTable{.name = "Atlas",
                               .columns = "total version type applied hash",
                               .read = read_atlas,
-                              .keep = keep_atlas,
+                              .keep = keep_atlas, .refresh = refresh_atlas,
                               .knows = knows_atlas};
 
 }  // namespace syzygy::history

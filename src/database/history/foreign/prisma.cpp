@@ -37,12 +37,17 @@ std::vector<db::Query> keep_prisma(const KeptStep& kept) {
        {row_id(step), step.checksum.substr(migration::kPrismaSum.size()), step.script}});
 }
 
+db::Query refresh_prisma(const KeptStep& kept) {
+  return {"update {table} set checksum = $2 where rolled_back_at is null and migration_name = $1",
+          {kept.step.script, kept.step.checksum.substr(migration::kPrismaSum.size())}};
+}
+
 }  // namespace
 
 const ForeignTool kPrismaTable{.name = "Prisma",
                                .columns = "migration_name rolled_back_at finished_at checksum applied_steps_count",
                                .read = read_prisma,
-                               .keep = keep_prisma,
+                               .keep = keep_prisma, .refresh = refresh_prisma,
                                .knows = knows_prisma,
                                .key_of = key_of_name,
                                .clears_mark = "`prisma migrate resolve`"};

@@ -51,13 +51,21 @@ std::vector<db::Query> keep_refinery(const KeptStep& kept) {
         sum_after(step.checksum, migration::kRefineryInt8Sum), sum_after(step.checksum, migration::kRefinerySum)}});
 }
 
+db::Query refresh_refinery(const KeptStep& kept) {
+  const KnownStep& step = kept.step;
+  return {"update {table} set checksum = case when " + kept.db.column_type(kept.table, "version") +
+              " in ('int8', 'bigint') then $2 else $3 end where version = $1",
+          {step_key(step.id), sum_after(step.checksum, migration::kRefineryInt8Sum),
+           sum_after(step.checksum, migration::kRefinerySum)}};
+}
+
 }  // namespace
 
 const ForeignTool kRefineryTable{.name = "refinery",
                                  .columns = "applied_on version name checksum",
                                  .only_these = true,
                                  .read = read_refinery,
-                                 .keep = keep_refinery,
+                                 .keep = keep_refinery, .refresh = refresh_refinery,
                                  .knows = knows_refinery,
                                  .reverts = false};
 

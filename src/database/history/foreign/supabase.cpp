@@ -42,9 +42,15 @@ std::vector<db::Query> keep_supabase(const KeptStep& kept) {
                       {step.id.value, step.name, statements_array(*step.text)}});
 }
 
+db::Query refresh_supabase(const KeptStep& kept) {
+  const KnownStep& step = kept.step;
+  if (!step.text) return {};
+  return {"update {table} set statements = $2 where version = $1", {step.id.value, statements_array(*step.text)}};
+}
+
 }  // namespace
 
 const ForeignTool kSupabaseTable{
-    .name = "Supabase", .columns = "statements version", .read = read_supabase, .keep = keep_supabase};
+    .name = "Supabase", .columns = "statements version", .read = read_supabase, .keep = keep_supabase, .refresh = refresh_supabase};
 
 }  // namespace syzygy::history

@@ -37,6 +37,9 @@ struct ForeignTool {
   // The statements that record a step that it `knows`; none if the table cannot represent it. nullptr: it is never
   // kept.
   std::vector<db::Query> (*keep)(const KeptStep& kept) = nullptr;
+  // The statement that gives an existing row the checksum or text of today's file; it may be empty. nullptr: the table
+  // has neither.
+  db::Query (*refresh)(const KeptStep& kept) = nullptr;
   // Whether the table can record this step. nullptr: any step.
   bool (*knows)(const KnownStep& step) = nullptr;
   // How ForeignHistory::rows name a step. nullptr: the table has versions.
