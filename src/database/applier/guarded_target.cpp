@@ -36,6 +36,7 @@ class GuardedTarget final : public Target {
   Result<std::string> rebind(std::string_view who, std::string_view reason) override {
     return setup_.rebind(who, reason);
   }
+  Result<void> record_tables(std::string_view who) override { return setup_.record_tables(who); }
 
   Result<Fencing> fencing() override { return claimer_.fencing(); }
   ClaimResult claim(const ClaimRequest& request, const OnProgress& progress, std::stop_token stop) override {

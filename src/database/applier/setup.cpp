@@ -94,6 +94,16 @@ Result<std::string> TargetSetup::rebind(std::string_view who, std::string_view r
   });
 }
 
+Result<void> TargetSetup::record_tables(std::string_view who) {
+  SYZYGY_TRY(session_.with_retries<bool>("record the schema's tables", [&]() -> db::Sql<bool> {
+    SYZYGY_TRY(db_.begin_write());
+    SYZYGY_TRY(ledger_.write_tables(who));
+    SYZYGY_TRY(db_.commit());
+    return true;
+  }));
+  return {};
+}
+
 // False: another process holds the lock; try again.
 db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
   auto version = SYZYGY_TRY(ledger_.version());

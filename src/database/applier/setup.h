@@ -19,6 +19,7 @@ class TargetSetup {
   Result<void> prepare();
   Result<void> bind();
   Result<std::string> rebind(std::string_view who, std::string_view reason);
+  Result<void> record_tables(std::string_view who);
 
  private:
   db::Sql<bool> try_prepare(const db::Identity& here);

@@ -185,6 +185,22 @@ std::optional<Error> refuses_other_schema(const std::string& place, const db::Ta
   if (!snapshot.other_schema || snapshot.other_schema->recorded.empty()) return std::nullopt;
   const std::string recorded = escape_controls(snapshot.other_schema->recorded);
   const std::string current = escape_controls(snapshot.other_schema->current);
+  if (snapshot.other_schema->restored) {
+    const auto adopt_at = [&](const std::string& id) {
+      return migration::suggest(migration::suggested::kHistoryAdopt, options.command_flags, {"--at", id});
+    };
+    return Error{ErrorCode::kFailedPrecondition,
+                 "SCHEMA_RESTORED",
+                 "The tables of schema " + recorded + " in " + place +
+                     " were replaced, as by a restore from a dump, but the history of application " +
+                     options.application +
+                     " was not. It may list migrations that these tables lack. Nothing was applied.\nFind the last "
+                     "migration or step that was applied before the dump was taken; the times are in the output of " +
+                     migration::suggest(migration::suggested::kHistory, options.command_flags) +
+                     "\nThen make the later ones pending again: " + adopt_at("ID"),
+                 {{"recorded", recorded}},
+                 std::nullopt};
+  }
   if (const std::string& ours = snapshot.other_schema->surviving_history; !ours.empty()) {
     // A kept table in a schema of its own has survived too, and would be offered for adoption.
     const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);

@@ -270,6 +270,9 @@ class Target : public StepTarget {
   // Replaces the name in the fence row with options.target, and returns the previous one. REQUIRES: prepare().
   virtual Result<std::string> rebind(std::string_view who, std::string_view reason) = 0;
 
+  // See Snapshot::tables_unrecorded. The last step of a run does this too. REQUIRES: a snapshot without `other_schema`.
+  virtual Result<void> record_tables(std::string_view who) = 0;
+
   // Takes the fence. Polls instead of blocking, and reports each wait to `progress`. After a lost connection it
   // reconnects and repeats the claim, which is safe with the same token and incarnation. REQUIRES: prepare(). Error
   // TARGET_NAME_DIFFERS: the row has another target's name.
@@ -293,7 +296,7 @@ class Target : public StepTarget {
   // Imports what another tool has applied: from its table, or with `at`, all of `directory` up to that id. If the
   // import agrees with the table, the table is kept in sync from then on. If Syzygy's history is not empty, it imports
   // only what the tool has done to a kept table since, or the interrupted non-transactional step (up or down) that `at`
-  // names.
+  // names. If the schema was restored (OtherSchema), it records the steps that were applied after `at` as reverted.
   // Errors: FOREIGN_DIRTY, FOREIGN_UNKNOWN_VERSION, NOTHING_TO_ADOPT, HISTORY_NOT_EMPTY, STEP_UNKNOWN, STEP_RUNS.
   virtual Result<Adoption> adopt(const std::vector<history::KnownStep>& directory, const std::optional<StepId>& at,
                                  std::string_view who) = 0;
@@ -378,7 +381,7 @@ std::optional<Error> refuses_unadopted(const history::Snapshot& snapshot,
                                        const migration::CommandFlags& flags = {});
 
 // SCHEMA_DIFFERS, if the history describes another schema than the one that this connection would migrate.
-// SCHEMA_EMPTIED, if the schema has lost all its tables, as after DROP SCHEMA.
+// SCHEMA_EMPTIED, if the schema has lost all its tables, as after DROP SCHEMA. SCHEMA_RESTORED, if it has others.
 std::optional<Error> refuses_other_schema(const std::string& place, const db::TargetOptions& options,
                                           const history::Snapshot& snapshot);
 

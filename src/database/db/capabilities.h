@@ -125,6 +125,14 @@ class Visibility {
   [[nodiscard]] virtual std::string empty_search_path() const = 0;
   // A condition: the schema that the SQL expression names has a table or view that belongs to no extension.
   [[nodiscard]] virtual std::string has_tables(std::string_view schema) const = 0;
+  // An expression for text that identifies that schema and its oldest tables, as objects and not by name. A failover and
+  // pg_upgrade keep the identity of a table; a restore from a dump does not.
+  [[nodiscard]] virtual std::string identities_in(std::string_view schema) const = 0;
+  // Conditions on such text: that schema has one of the tables; it is the same schema.
+  [[nodiscard]] virtual std::string has_table_of(std::string_view schema, std::string_view identities) const = 0;
+  [[nodiscard]] virtual std::string is_schema_of(std::string_view schema, std::string_view identities) const = 0;
+  // An expression for the identity of one table, given as SQL spells it.
+  [[nodiscard]] virtual std::string identity_of(std::string_view table) const = 0;
   virtual Sql<bool> has_schema(const std::string& name) = 0;
   // Creates the schemas that the project's settings name, in the caller's transaction.
   virtual Sql<void> make_project_schemas() = 0;

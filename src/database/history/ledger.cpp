@@ -45,6 +45,10 @@ constexpr std::string_view kFirstDeployment = "first deployment";  // in audit.w
 // the role whose default it was (Visibility::working_schema). `step` is kHasTables if the schema had any.
 constexpr const char* kSchemaRow = "'schema'";
 constexpr const char* kHasTables = "'has tables'";
+// Likewise. `step` is a tenant's schema, and `detail` identifies its tables (Visibility::identities_in). `reason`
+// identifies the history itself, so that the row has no effect once the whole database is restored. `token` is the last
+// row of the history at the time.
+constexpr const char* kTablesRow = "'tables'";
 
 constexpr const char* kIsApplied = "application = $1 and direction = 'up' and reverted_by is null";
 
@@ -200,6 +204,7 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
       queries.push_back({"select w.schema from (" + visibility->empty_search_path() + ") w where not exists (" +
                              last_schema_sql() + ")",
                          {application_}});
+      queries.push_back({compare_tables_sql(*visibility), {application_}});
     }
   }
   auto all = db_.query_all(queries);
@@ -230,6 +235,14 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
       ours.pop_back();  // the dot
       contents.other_schema = OtherSchema{"", rows[9][0][0], false, std::move(ours)};
     }
+    if (!rows[10].empty()) {
+      const db::Row& tables = rows[10].front();
+      const bool recorded = truth(tables[1]);
+      // An interrupted run or an earlier version has migrated since, and may have replaced the tables itself.
+      const bool outdated = truth(tables[2]) || !contents.begun.empty();
+      if (recorded && !truth(tables[3]) && !(outdated && truth(tables[4]))) contents.restored_schema = tables[0];
+      contents.tables_unrecorded = !recorded || truth(tables[2]);
+    }
   }
   return contents;
 }
@@ -258,6 +271,35 @@ db::Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const db::Rows& rows
 std::string Ledger::last_schema_sql() const {
   return "select detail, reason, step from " + t("audit") + " where application = $1 and what = " + kSchemaRow +
          " order by seq desc limit 1";
+}
+
+std::string Ledger::last_change_sql() const {
+  return "(select coalesce(max(seq), 0) from " + t("history") + " where application = $1)";
+}
+
+std::string Ledger::history_identity_sql(const db::Visibility& visibility) const {
+  return "(select id from " + t("fence") + " where application = $1) || ' ' || " + visibility.identity_of(t("history"));
+}
+
+// A row for a tenant: its schema; whether its tables are recorded; whether the history has grown since; whether one of
+// those tables is left; and whether the schema itself is.
+std::string Ledger::compare_tables_sql(const db::Visibility& visibility) const {
+  return "select w.schema, a.detail is not null, a.token <> " + last_change_sql() + ", " +
+         visibility.has_table_of("w.schema", "a.detail") + ", " + visibility.is_schema_of("w.schema", "a.detail") +
+         " from (" + visibility.working_schema() + ") w left join (select step, detail, reason, token from " +
+         t("audit") + " where application = $1 and what = " + kTablesRow +
+         " order by seq desc limit 1) a on a.step = w.schema and a.reason = " + history_identity_sql(visibility) +
+         " where w.schema not in ('', 'public')";
+}
+
+db::Sql<void> Ledger::write_tables(std::string_view who) {
+  const db::Visibility* visibility = db_.visibility();
+  if (visibility == nullptr) return {};
+  return write("insert into " + t("audit") + " (application, what, step, detail, who, reason, token, at) select $1, " +
+                   kTablesRow + ", w.schema, " + visibility->identities_in("w.schema") + ", $2, " +
+                   history_identity_sql(*visibility) + ", " + last_change_sql() + ", " + db_.now() + " from (" +
+                   visibility->working_schema() + ") w where w.schema not in ('', 'public')",
+               {application_, std::string(who)});
 }
 
 db::Sql<void> Ledger::write_schema(std::string_view who) {
@@ -428,7 +470,7 @@ db::Sql<std::vector<HistoryEntry>> Ledger::history() {
 db::Sql<std::vector<AuditEntry>> Ledger::audit() {
   auto rows =
       SYZYGY_TRY(db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " +
-                               t("audit") + " where application = $1 and what <> " + kSchemaRow + " order by seq",
+                               t("audit") + " where application = $1 and what not in (" + kSchemaRow + ", " + kTablesRow + ") order by seq",
                            {application_}));
   std::vector<AuditEntry> entries;
   for (const db::Row& row : rows) {

@@ -79,6 +79,9 @@ class Ledger {
     std::optional<OutcomeRow> last_outcome;
     std::optional<OutcomeRow> outcome;
     std::optional<OtherSchema> other_schema;
+    // The schema, if its tables are not those that write_tables() recorded. Meaningless in a copied database.
+    std::string restored_schema;
+    bool tables_unrecorded = false;
     db::Rows also;
   };
   // Everything that a plan needs, and the rows of `also`, in one round trip. REQUIRES: a transaction, but no version().
@@ -125,6 +128,9 @@ class Ledger {
   db::Sql<void> write_content(const StepId& id, const std::string& content);
   // Records the schema in which this session creates objects, and whether it has tables, if either has changed.
   db::Sql<void> write_schema(std::string_view who);
+  // Records which tables that schema has, unless it is `public`, so that a restore of one tenant is noticed. Needs no
+  // fence row.
+  db::Sql<void> write_tables(std::string_view who);
   db::Sql<void> write_audit(const AuditEntry& entry);
   // A first deployment that applies both stages has begun, and no round has succeeded since.
   db::Sql<bool> first_deployment_in_progress();
@@ -138,6 +144,9 @@ class Ledger {
   db::Sql<std::optional<OtherSchema>> compare_schemas(const db::Rows& rows, bool step_begun);
   [[nodiscard]] std::string fence_sql() const;
   [[nodiscard]] std::string last_schema_sql() const;
+  [[nodiscard]] std::string last_change_sql() const;
+  [[nodiscard]] std::string history_identity_sql(const db::Visibility& visibility) const;
+  [[nodiscard]] std::string compare_tables_sql(const db::Visibility& visibility) const;
   [[nodiscard]] std::string first_deployment_sql() const;
   // Marks the applied steps that match `which` as reverted by the newest row of `key`. Both may use $1 and $2 = `key`.
   db::Sql<void> write_reverted(const std::string& key, std::string_view which);

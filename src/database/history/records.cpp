@@ -42,6 +42,16 @@ bool is_done(const Snapshot& snapshot, const Step& step) {
   return up && backfill->background && backfill->step.content == step.content;
 }
 
+std::optional<std::size_t> rows_up_to(const Snapshot& snapshot, const StepId& at) {
+  if (at.value == "zero") return 0;
+  const bool is_first_step = at.value.ends_with(std::string(migration::kStepInfix) + "1");
+  for (std::size_t count = snapshot.applied.size(); count > 0; --count) {
+    const StepId& id = snapshot.applied[count - 1].step.id;
+    if (is_first_step ? same_id(id, migration::migration_id(at)) : migration::belongs_to(id, at)) return count;
+  }
+  return std::nullopt;
+}
+
 std::vector<migration::AppliedStep> applied_steps(const Snapshot& snapshot) {
   std::vector<migration::AppliedStep> steps;
   steps.reserve(snapshot.applied.size());

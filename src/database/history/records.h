@@ -138,6 +138,7 @@ struct OtherSchema {
   bool excluded = false;  // the connection chose a search path that does not contain `recorded`
   // Set if `recorded` had tables after the last step, and neither schema has any now: the quoted schema of the history.
   std::string surviving_history = {};
+  bool restored = false;  // it is the recorded schema, but all of its tables were replaced, and the history was not
 };
 
 inline constexpr std::size_t kRecentMax = 256;
@@ -172,6 +173,7 @@ struct Snapshot {
   // The steps that Syzygy has listed in another tool's table before applying them (record_ahead.h). They may have been
   // applied since.
   std::vector<StepId> recorded_ahead = {};
+  bool tables_unrecorded = false;  // a restore of the schema might go unnoticed until Target::record_tables()
 
   // It has no history, and no table, type or function of any application.
   [[nodiscard]] bool is_of_empty_database() const {
@@ -181,6 +183,10 @@ struct Snapshot {
 
 // The target shows the result of the step: an up is applied or queued as a background backfill, a down is neither.
 bool is_done(const Snapshot& snapshot, const Step& step);
+
+// How many rows of Snapshot::applied a dump contains whose last migration or step is `at`; "0042+step1" is the first
+// step alone, and "zero" is nothing. nullopt: that is not applied.
+std::optional<std::size_t> rows_up_to(const Snapshot& snapshot, const StepId& at);
 
 // As make_plan() wants them. The first includes the queued backfills.
 std::vector<migration::AppliedStep> applied_steps(const Snapshot& snapshot);

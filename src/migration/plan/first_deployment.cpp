@@ -33,7 +33,7 @@ bool stands_by_itself(ObjectKind kind) {
 
 }  // namespace
 
-ExistingObjects::ExistingObjects(const std::vector<ExistingObject>& things) {
+ExistingObjects::ExistingObjects(const std::vector<ExistingObject>& things, bool has_siblings) : has_siblings_(has_siblings) {
   for (const ExistingObject& thing : things) {
     by_name_[to_lower(thing.name)].push_back(thing);
     schemas_.insert(to_lower(thing.schema));
@@ -63,19 +63,26 @@ bool ExistingObjects::named_in(std::string_view text) const {
     const auto byte = static_cast<unsigned char>(c);
     return std::isalnum(byte) != 0 || byte == '_' || byte == '$' || byte >= 0x80;
   };
+  std::set<std::string> words;
   while (!text.empty()) {
     const auto begin = std::ranges::find_if(text, in_word);
     const auto end = std::find_if_not(begin, text.end(), in_word);
-    if (begin != end && by_name_.contains(to_lower(std::string_view(begin, end)))) return true;
+    words.insert(to_lower(std::string_view(begin, end)));
     text.remove_prefix(static_cast<std::size_t>(end - text.begin()));
   }
-  return false;
+  const auto is_meant = [&](const ExistingObject& thing) {
+    return !has_siblings_ || thing.seen || words.contains(to_lower(thing.schema));
+  };
+  return std::ranges::any_of(words, [&](const std::string& word) {
+    const auto found = by_name_.find(word);
+    return found != by_name_.end() && std::ranges::any_of(found->second, is_meant);
+  });
 }
 
 bool ExistingObjects::changed_by(const std::vector<Statement>& statements,
                                  const std::vector<Analysis>& analyses) const {
   if (by_name_.empty()) return false;
-  const bool any_schema = std::ranges::any_of(
+  const bool any_schema = !has_siblings_ && std::ranges::any_of(
       statements, [](const Statement& statement) { return to_lower(statement.text).contains("search_path"); });
   for (std::size_t i = 0; i < analyses.size(); ++i) {
     for (const Action& action : analyses[i].actions) {

@@ -43,7 +43,9 @@ struct FirstDeployment {
 
 class ExistingObjects {
  public:
-  explicit ExistingObjects(const std::vector<ExistingObject>& things);
+  // `has_siblings`: other schemas have these migrations too, and so objects of the same names. An object outside the
+  // search path then counts only for a statement that names its schema.
+  ExistingObjects(const std::vector<ExistingObject>& things, bool has_siblings);
 
   // Whether the statements change any of the objects. Opaque code is assumed to change whatever it names; a mere
   // reference is not a change.
@@ -56,6 +58,7 @@ class ExistingObjects {
 
   std::map<std::string, std::vector<ExistingObject>> by_name_;  // lowercase, like `schemas_`
   std::set<std::string> schemas_;
+  bool has_siblings_;
 };
 
 }  // namespace syzygy::migration

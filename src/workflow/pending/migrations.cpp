@@ -285,9 +285,11 @@ Error Migrations::with_way_out(Error error, const history::Snapshot& snapshot, c
 }
 
 void Migrations::update_history(const std::string& who, bool applied_steps) {
-  if (!std::exchange(corrected_, false)) return;
+  const bool records_tables = std::exchange(tables_unrecorded_, false) && !applied_steps;
+  if (!std::exchange(corrected_, false) && !records_tables) return;
   const auto snapshot = target_->snapshot();
-  if (!snapshot) return;
+  if (!snapshot || snapshot->other_schema) return;
+  if (snapshot->tables_unrecorded) static_cast<void>(target_->record_tables(who));
   for (const auto& correction : migration::harmless_corrections(directory_, history::applied_steps(*snapshot)))
     static_cast<void>(target_->correct_steps(correction, known(), who, "the steps that have run are unchanged"));
 }
@@ -356,6 +358,7 @@ Result<void> Migrations::await_replicas(const Context& context) {
 
 Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
   history_empty_ = snapshot.applied.empty();
+  tables_unrecorded_ = snapshot.tables_unrecorded;
   migration::match_history(directory_, history::applied_steps(snapshot));
   if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);

@@ -105,6 +105,7 @@ class Migrations {
   bool history_empty_ = false;  // when it was last read
   bool local_ = false;
   bool corrected_ = false;  // the last plan met a harmless correction
+  bool tables_unrecorded_ = false;  // as in the last snapshot
 };
 
 migration::Dialect dialect_of(const std::string& database_url);

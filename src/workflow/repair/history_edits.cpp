@@ -103,7 +103,7 @@ Attempt<applier::Adoption> adopt_history(const Context& context, Migrations& mig
   SYZYGY_TRY(or_exit(kExitDatabase, migrations.target().prepare()));
   const std::optional<StepId> last = at.empty() ? std::nullopt : std::optional(StepId{at});
   const auto snapshot = SYZYGY_TRY(or_exit(kExitDatabase, migrations.target().snapshot()));
-  if (last) {
+  if (last && !(snapshot.other_schema && snapshot.other_schema->restored)) {
     const bool recorded = SYZYGY_TRY(from_plan(adopt_interrupted(context.config, migrations, snapshot, *last)));
     if (recorded) return applier::Adoption{{*last}, {}, "--at " + at, false};
   }

@@ -65,10 +65,25 @@ constexpr const char* kAdviceForCopy =
     "If this database is a copy, copy it again with the schema syzygy, or after the source has finished the migration. "
     "Otherwise run the remaining steps by hand, and rerun this command.";
 
+// The history goes back to the time of a dump, which may have been taken between the steps of a migration.
+Recording recording_of_restore(const std::vector<migration::Migration>& directory, const history::Snapshot& snapshot,
+                               const std::optional<StepId>& at) {
+  std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
+  applied.resize(at ? history::rows_up_to(snapshot, *at).value_or(0) : 0);
+  const migration::WholeMigrations whole = migration::whole_migrations(directory, applied);
+  Recording recording;
+  recording.advice = "Name the last step that the dump contains, as in --at 0042+step1 for the first step of 0042.";
+  for (const migration::AppliedStep& row : whole.applied)
+    (whole.half_finished.contains(row.id) ? recording.applied : recording.finished).insert(row.id);
+  return recording;
+}
+
 }  // namespace
 
 Result<void> check_adoption(const Config& config, Migrations& migrations, const history::Snapshot& snapshot,
                             const std::optional<StepId>& at) {
+  if (snapshot.other_schema && snapshot.other_schema->restored)
+    return check_catalog(config, migrations, recording_of_restore(migrations.directory(), snapshot, at));
   const std::vector<migration::AppliedStep> applied = history::applied_steps(snapshot);
   SYZYGY_TRY(migration::check_has_half_finished(migrations.directory(), applied));
   const std::vector<history::KnownStep> known = migrations.known();

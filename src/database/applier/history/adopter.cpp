@@ -1,12 +1,15 @@
 #include "applier/history/adopter.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "applier/history/errors.h"
+#include "base/escaping.h"
 #include "base/kill_point.h"
 #include "history/captured_table.h"
 #include "history/foreign.h"
+#include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
 namespace {
@@ -87,6 +90,7 @@ Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& di
         return Result<Adoption>{std::unexpected(step_runs(db_.describe(), "adopt"))};
       }
     }
+    if (snap.other_schema && snap.other_schema->restored) return adopt_restored(snap, directory, at, who);
     if (!snap.applied.empty()) {
       const auto matches = [&](const auto& one) { return at && same_id(one.id, *at); };
       const auto mark = std::ranges::find_if(snap.begun, matches);
@@ -131,6 +135,7 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
   auto written = ledger_.write_adoption(
       source != nullptr ? history::to_text(history::KeptTable{source->tool, source->table}) : "");
   if (written) written = ledger_.write_schema(who);
+  if (written) written = ledger_.write_tables(who);
   if (!written) return std::unexpected(written.error());
   SYZYGY_TRY(ledger_.write_audit({"adopt", steps->empty() ? StepId{} : steps->back().id,
                                   std::to_string(steps->size()) + " steps from " + adoption.from, std::string(who), "",
@@ -153,6 +158,53 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_begun(const history::Snapshot& s
   Adoption adoption;
   adoption.from = "--at " + step.id.value;
   (up ? adoption.adopted : adoption.reverted).push_back(step.id);
+  return Result<Adoption>{std::move(adoption)};
+}
+
+db::Sql<void> HistoryAdopter::write_revert(const history::Snapshot& snap, const StepId& id, std::string_view who) {
+  SYZYGY_TRY(ledger_.write_adopted_revert(id, who));
+  if (std::ranges::none_of(snap.recorded_ahead, [&](const StepId& one) { return same_id(one, id); })) return {};
+  return ledger_.write_audit({std::string(history::kRecordRemoved), id, "reverted outside Syzygy", std::string(who), "",
+                              Instant{}, snap.claim.token});
+}
+
+// Returns the history to the time of a dump. REQUIRES: the transaction that holds the fence row; ends it.
+db::Sql<Result<Adoption>> HistoryAdopter::adopt_restored(const history::Snapshot& snap,
+                                                         const std::vector<history::KnownStep>& directory,
+                                                         const std::optional<StepId>& at, std::string_view who) {
+  const auto count = at ? history::rows_up_to(snap, *at) : std::nullopt;
+  if (!at || !count) {
+    db_.rollback();
+    Error error = refuses_other_schema(db_.describe(), options_, snap).value_or(Error{});
+    if (at) error.message.insert(0, "--at " + escape_controls(at->value) + " is not in the history. ");
+    return Result<Adoption>{std::unexpected(std::move(error))};
+  }
+  Adoption adoption;
+  adoption.from = "--at " + at->value;
+  std::vector<StepId> applied;
+  for (const history::AppliedRow& row : snap.applied) applied.push_back(row.step.id);
+  // The tool's table may be in a schema that was not restored.
+  const auto kept = std::ranges::find_if(snap.foreign, &history::ForeignHistory::kept);
+  db::ForeignWrite rows;
+  while (applied.size() > *count) {
+    const StepId& id = adoption.reverted.emplace_back(std::move(applied.back()));
+    applied.pop_back();
+    SYZYGY_TRY(write_revert(snap, id, who));
+    if (kept == snap.foreign.end() || migration::is_later_step(id)) continue;
+    std::ranges::move(history::queries_to_keep(db_, {kept->tool, kept->table},
+                                               {id, Direction::kDown, Stage::kUnknown, "", true}, directory, applied,
+                                               Duration{0}, std::string(who)),
+                      std::back_inserter(rows.queries));
+  }
+  const db::RunOptions waits{};  // must outlive the deferred write
+  if (!rows.queries.empty()) SYZYGY_TRY(db_.write_foreign(rows, waits));
+  // The position of a step that has begun describes the tables that are gone.
+  for (const history::BegunStep& mark : snap.begun) SYZYGY_TRY(ledger_.forget_begun(mark.id));
+  SYZYGY_TRY(ledger_.write_tables(who));
+  SYZYGY_TRY(ledger_.write_audit({"adopt", *at,
+                                  "the schema was restored, and lacks " + std::to_string(adoption.reverted.size()) + " steps",
+                                  std::string(who), "", Instant{}, snap.claim.token}));
+  SYZYGY_TRY(db_.commit());
   return Result<Adoption>{std::move(adoption)};
 }
 
@@ -179,15 +231,9 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_more(const history::Snapshot& sn
   Adoption adoption;
   adoption.from = snap.captured ? found->table : found->tool + "'s " + found->table;
   const history::Drift& drift = found->drift;
-  const history::StepStates states(snap);
   adoption.kept = true;
-  for (const StepId& id : drift.reverted) {
-    SYZYGY_TRY(ledger_.write_adopted_revert(id, who));
-    adoption.reverted.push_back(id);
-    if (!states.is_recorded_ahead(id)) continue;
-    SYZYGY_TRY(ledger_.write_audit({std::string(history::kRecordRemoved), id, "reverted by the tool", std::string(who),
-                                    "", Instant{}, snap.claim.token}));
-  }
+  adoption.reverted = drift.reverted;
+  for (const StepId& id : drift.reverted) SYZYGY_TRY(write_revert(snap, id, who));
   for (const history::KnownStep& step : drift.applied) {
     SYZYGY_TRY(ledger_.write_adopted(step, who));
     adoption.adopted.push_back(step.id);

@@ -22,6 +22,10 @@ class HistoryAdopter {
                                         const std::optional<StepId>& at, std::string_view who);
   db::Sql<Result<Adoption>> adopt_begun(const history::Snapshot& snap, const history::KnownStep& step,
                                         Direction direction, std::string_view who);
+  db::Sql<Result<Adoption>> adopt_restored(const history::Snapshot& snap,
+                                           const std::vector<history::KnownStep>& directory,
+                                           const std::optional<StepId>& at, std::string_view who);
+  db::Sql<void> write_revert(const history::Snapshot& snap, const StepId& id, std::string_view who);
   db::Sql<Result<Adoption>> adopt_more(const history::Snapshot& snap, const std::vector<history::KnownStep>& directory,
                                        const std::optional<StepId>& at, std::string_view who);
 

@@ -86,6 +86,9 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
     snap.target = fence.target;
     snap.claim = fence.claim;
     snap.last_outcome = std::move(read.last_outcome);
+    snap.tables_unrecorded = read.tables_unrecorded;
+    if (!read.other_schema && !read.restored_schema.empty())
+      read.other_schema = {.recorded = read.restored_schema, .current = read.restored_schema, .restored = true};
   }
   snap.applied = std::move(read.applied);
   snap.recent = std::move(read.recent);

@@ -9,6 +9,7 @@ db::Sql<void> HistoryWriter::write_done(const history::RunInfo& run, const Step&
   auto done = db_.reset_session();
   if (done) done = write_applied(run, step, took, waits);
   if (done) done = ledger_.write_schema(run.who);
+  if (done && last) done = ledger_.write_tables(run.who);
   if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
   if (done && last) done = ledger_.write_outcome(run, history::Outcome::kSucceeded);
   return done;

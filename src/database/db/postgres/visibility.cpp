@@ -9,6 +9,7 @@ namespace syzygy::db {
 namespace {
 
 constexpr const char* kSchemaExists = "exists (select from pg_catalog.pg_namespace where nspname = $1)";
+constexpr int kIdentifiedTablesMax = 16;
 
 }  // namespace
 
@@ -37,6 +38,35 @@ std::string PostgresVisibility::has_tables(std::string_view schema) const {
       "and d.classid = 'pg_catalog.pg_class'::pg_catalog.regclass and not exists (select from pg_catalog.pg_depend e "
       "where e.classid = d.classid and e.objid = d.objid and e.deptype = 'e' offset 0))",
       schema);
+}
+
+// An array of OIDs: the schema's, then the tables'. Partitions come and go without a migration.
+std::string PostgresVisibility::identities_in(std::string_view schema) const {
+  return fmt::format(
+      "(select (n.oid || array(select c.oid from pg_catalog.pg_depend d join pg_catalog.pg_class c on c.oid = d.objid "
+      "where d.refclassid = 'pg_catalog.pg_namespace'::pg_catalog.regclass and d.refobjid = n.oid "
+      "and d.classid = 'pg_catalog.pg_class'::pg_catalog.regclass and c.relkind in ('r', 'p') and not c.relispartition "
+      "and not exists (select from pg_catalog.pg_depend e where e.classid = d.classid and e.objid = d.objid "
+      "and e.deptype = 'e' offset 0) order by c.oid limit {}))::text from pg_catalog.pg_namespace n where n.nspname = {})",
+      kIdentifiedTablesMax, schema);
+}
+
+// A schema that had no tables has lost none.
+std::string PostgresVisibility::has_table_of(std::string_view schema, std::string_view identities) const {
+  return fmt::format(
+      "(pg_catalog.cardinality({1}::pg_catalog.oid[]) = 1 or exists (select from pg_catalog.pg_class c "
+      "join pg_catalog.pg_namespace n on n.oid = c.relnamespace "
+      "where c.oid = any (({1}::pg_catalog.oid[])[2:]) and n.nspname = {0}))",
+      schema, identities);
+}
+
+std::string PostgresVisibility::is_schema_of(std::string_view schema, std::string_view identities) const {
+  return fmt::format("exists (select from pg_catalog.pg_namespace where nspname = {} and oid = ({}::pg_catalog.oid[])[1])",
+                     schema, identities);
+}
+
+std::string PostgresVisibility::identity_of(std::string_view table) const {
+  return fmt::format("pg_catalog.to_regclass({})::pg_catalog.oid::text", migration::as_sql_text(table));
 }
 
 Sql<bool> PostgresVisibility::has_schema(const std::string& name) {

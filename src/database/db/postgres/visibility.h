@@ -13,6 +13,10 @@ class PostgresVisibility final : public Visibility {
   [[nodiscard]] std::string working_schema() const override;
   [[nodiscard]] std::string empty_search_path() const override;
   [[nodiscard]] std::string has_tables(std::string_view schema) const override;
+  [[nodiscard]] std::string identities_in(std::string_view schema) const override;
+  [[nodiscard]] std::string has_table_of(std::string_view schema, std::string_view identities) const override;
+  [[nodiscard]] std::string is_schema_of(std::string_view schema, std::string_view identities) const override;
+  [[nodiscard]] std::string identity_of(std::string_view table) const override;
   Sql<bool> has_schema(const std::string& name) override;
   Sql<void> make_project_schemas() override;
   Sql<void> begin_row_guard(const RowAccess& access, const Origin& origin) override;
