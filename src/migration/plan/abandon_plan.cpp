@@ -9,6 +9,8 @@
 #include "base/sha256.h"
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/planned_steps.h"
+#include "migration/plan/undo_schemas.h"
+#include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/generated/validation.h"
 
@@ -46,6 +48,26 @@ std::string undo_of_failure(const Undo& undo) {
                   statement.text);
   }
   return sql;
+}
+
+// Earlier versions of split left out the schema of some objects, and their undo is recorded as they wrote it.
+void add_schemas(const std::vector<Migration>& migrations, const Migration& abandoned,
+                 const std::vector<AppliedStep>& steps, std::map<StepId, Undo, IdOrder>& undos) {
+  Schema before;
+  for (const Migration* earlier = migrations.data(); earlier != &abandoned; ++earlier) {
+    const Migration& written = original_of(*earlier);
+    if (earlier->step <= 1) replay(Dialect::kPostgres, statements_of(Dialect::kPostgres, written.up), before, written.schema);
+  }
+  for (auto& [id, undo] : undos) {
+    if (!belongs_to(id, abandoned.id)) continue;
+    const Migration* step = find_migration(migrations, id);
+    const auto row = std::ranges::find(steps, id, &AppliedStep::id);
+    if (step != nullptr && step->step > 0 && (row == steps.end() || same_file(row->content, step->up.content))) {
+      undo = with_schemas(std::move(undo), step->up.text, before);
+    } else if (const auto older = row == steps.end() ? std::nullopt : older_object_in(undo, before)) {
+      undo = {.obstacle = "was recorded without the schema of " + *older + ", and an earlier migration has one too"};
+    }
+  }
 }
 
 // The statements that take back the steps, last step first.
@@ -150,7 +172,9 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
                            : " is completely applied. Undo it in a new migration, or revert it with --revert-to"),
         {{"id", migration->id.value}});
   }
-  const auto undo = SYZYGY_TRY(undo_of_steps(*migration, steps, abandonment, request.command_flags));
+  Abandonment resolved = abandonment;
+  if (request.dialect == Dialect::kPostgres) add_schemas(migrations, *migration, steps, resolved.undos);
+  const auto undo = SYZYGY_TRY(undo_of_steps(*migration, steps, resolved, request.command_flags));
   if (!abandonment.by_hand && !abandonment.ignore_gate && may_be_needed(migrations, steps, undo)) {
     return planning::refuse(
         "ABANDON_IN_USE",

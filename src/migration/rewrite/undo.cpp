@@ -1,7 +1,9 @@
 #include "migration/rewrite/undo.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "migration/plan/undo_schemas.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/split_output.h"
 
@@ -109,7 +111,8 @@ Undo undo_piece(const SplitDraft& draft, const Piece& piece) {
 Undo undo_of(const SplitDraft& draft, const DraftFile& file) {
   Undo undo;
   for (const std::size_t index : file.pieces) undo = followed_by(undo, undo_piece(draft, draft.pieces[index]));
-  return undo;
+  // Some pieces keep the author's spelling of a name, whose meaning depends on the settings before them.
+  return draft.options.dialect == Dialect::kPostgres ? with_schemas(std::move(undo), file.part.up, draft.schema) : undo;
 }
 
 }  // namespace syzygy::migration
