@@ -1,5 +1,7 @@
 #include "applier/diagnosis.h"
 
+#include "applier/repeat.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -36,6 +38,11 @@ void check_unfinished_work(const history::Snapshot& snap, const migration::Comma
   for (const history::BegunStep& begun : snap.begun) {
     if (begun.round.value.empty()) {
       findings.push_back({"unfinished step", true, "step " + begun.id.value + ": " + begun.ended, ""});
+      continue;
+    }
+    if (begun.reached.starts_with(kIndexBegun)) {
+      findings.push_back({"unfinished step", true,
+                          "step " + begun.id.value + " builds or drops an index; if it was interrupted, the next run resumes it", ""});
       continue;
     }
     findings.push_back({"unfinished step", false,

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "base/text.h"
+#include "migration/source/step_identity.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::applier {
 namespace {
@@ -121,6 +123,28 @@ bool is_setting(const migration::PlannedStep& step, std::size_t index) {
   return index < step.analyses.size() &&
          syzygy::migration::is_setting(migration::Dialect::kPostgres, step.statements[index].text,
                                        step.analyses[index]);
+}
+
+std::optional<std::size_t> resumable_index(const migration::PlannedStep& step) {
+  std::optional<std::size_t> found;
+  for (std::size_t i = 0; i < step.statements.size(); ++i) {
+    if (is_setting(step, i)) continue;
+    if (found) return std::nullopt;
+    found = i;
+  }
+  if (!found || step.analyses[*found].actions.size() != 1) return std::nullopt;
+  const migration::Action& action = step.analyses[*found].actions.front();
+  const bool is_index = action.is<migration::op::CreateIndex, migration::op::Drop>() && action.concurrently;
+  const auto names_split = [](const migration::Comment& comment) {
+    return migration::origin_of(migration::Dialect::kPostgres, comment.text) != migration::FileOrigin::kAuthor;
+  };
+  const bool is_generated = migration::read_step_checksum(step.step.content) ||
+                            std::ranges::any_of(step.statements.front().comments, names_split);
+  return is_index && is_generated && !action.object.name.empty() ? found : std::nullopt;
+}
+
+std::string index_begun(const migration::PlannedStep& step) {
+  return std::string(kIndexBegun) + step.step.content.substr(0, kFingerprint);
 }
 
 std::string ReachedMarks::after(std::size_t done) {

@@ -74,6 +74,8 @@ class Recovery {
   virtual std::optional<std::uint64_t> transactions_begun() = 0;
   // The statement that completes this one, if it was interrupted and cannot be repeated.
   virtual Sql<std::optional<std::string>> rest_of(const migration::Analysis& analysis) = 0;
+  // Whether the index that the statement builds is there and valid, or the one that it drops is gone.
+  virtual Sql<bool> is_index_done(const migration::Analysis& analysis) = 0;
   // The session that is building the statement's index right now. The index is INVALID until then, and must stay.
   virtual Sql<std::optional<Blocker>> index_builder(const migration::Analysis& analysis) = 0;
   // Drops the INVALID indexes that a failed run of the statement left, and returns their names.

@@ -80,7 +80,7 @@ Result<Undo> undo_of_steps(const Migration& migration, const std::vector<Applied
     if (!is_later_step(id) || undo == abandonment.undos.end()) continue;
     if (!undo->second.obstacle.empty())
       return cannot_abandon(migration, id, "has begun, and it " + undo->second.obstacle, flags);
-    all.sql += undo_of_failure(undo->second);
+    all.sql += std::ranges::count(abandonment.building, id) > 0 ? undo->second.sql : undo_of_failure(undo->second);
   }
   for (const AppliedStep& step : std::views::reverse(steps)) {
     const auto undo = abandonment.undos.find(step.id);

@@ -20,6 +20,7 @@ struct Abandonment {
   std::vector<StepId> begun;  // its steps that have run in part
   bool ignore_gate = false;   // no release that has the migration is running
   bool by_hand = false;       // an operator has undone the steps, however many were applied; only the history changes
+  std::vector<StepId> building = {};  // those of `begun` that were interrupted, and may have completed their index
 };
 
 // Errors: STEP_UNKNOWN, NOT_HALF_FINISHED, CANNOT_ABANDON (metadata "obstacle"), ABANDON_IN_USE.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "applier/repeat.h"
 #include "history/undo_record.h"
 #include "migration/plan/applied_steps.h"
 #include "migration/source/step_identity.h"
@@ -19,6 +20,7 @@ Result<migration::MigrationPlan> plan_abandonment(migration::Abandonment abandon
                      applier::left_unfinished(mark, request.command_flags) + ". Then rerun this command.");
     }
     abandonment.begun.push_back(mark.id);
+    if (mark.reached.starts_with(applier::kIndexBegun)) abandonment.building.push_back(mark.id);
   }
   const auto audit = SYZYGY_TRY(target.audit());
   abandonment.undos = history::undos_in(audit);

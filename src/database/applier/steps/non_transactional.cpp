@@ -51,6 +51,7 @@ ApplyResult NonTransactionalOperation::run_outside(bool fenced) {
   // Waiting for the first locks before the mark is written leaves nothing in doubt if the run ends meanwhile.
   LockWaiter waiter = runner_.lock_waiter(locks_of_unit(step_, 0));
   if (auto free = waiter.wait_until_free(); !free) return runner_.result_of(free.error(), Leftover::kNothing);
+  if (fenced && db_.recovery() != nullptr) index_ = resumable_index(step_);
   std::size_t from = 0;
   if (auto ended = write_mark(fenced, from)) return std::move(*ended);
   if (runner_.tool_history().is_captured()) {
@@ -93,7 +94,9 @@ EarlyResult NonTransactionalOperation::write_mark(bool fenced, std::size_t& from
     const bool same_way = before && before->direction == step_.step.direction;
     from = same_way ? first_left(step_, before->reached) : 0;
     done = ledger_.write_begun(run, step_.step);
-    if (done && from > 0) done = ledger_.write_reached(run, step_.step.id, before->reached);
+    index_begun_ = index_ && same_way && before->reached == index_begun(step_);
+    if (done && index_) done = ledger_.write_begun_ended(step_.step.id, kResumable);
+    if (done && (from > 0 || index_begun_)) done = ledger_.write_reached(run, step_.step.id, before->reached);
     if (done) done = runner_.tool_history().write_begun(run, step_.step, waits);
     if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
     return done;
@@ -116,15 +119,26 @@ std::expected<void, Rejection> NonTransactionalOperation::run_remaining_statemen
   }
   for (std::size_t i = from, end = 0; i < step_.statements.size(); i = end) {
     end = end_of_unit(step_, i);
-    SYZYGY_TRY(units.run(i, end));
+    const auto runs = i == index_ ? begin_index(i) : db::Sql<bool>(true);
+    if (!runs) return std::unexpected(Rejection{runs.error(), i, ""});
+    if (*runs) SYZYGY_TRY(units.run(i, end));
     if (db_.in_transaction()) continue;
     finished = end;
     // The next run resumes here. If the file has set a role that may not write this, it resumes earlier.
-    if (finished < step_.statements.size()) {
+    if (finished < step_.statements.size() && !index_) {
       static_cast<void>(ledger_.write_reached(context_.run, step_.step.id, marks.after(finished)));
     }
   }
   return {};
+}
+
+// False if the server has completed the statement of an earlier run, whose process did not live to record it.
+db::Sql<bool> NonTransactionalOperation::begin_index(std::size_t index) {
+  const bool done = SYZYGY_TRY(db_.recovery()->is_index_done(step_.analyses[index]));
+  // An index that was there before is not this step's, and the statement says so. If the file has set a role that may
+  // not write the mark, a later run treats the step's own index in the same way.
+  if (!done) static_cast<void>(ledger_.write_reached(context_.run, step_.step.id, index_begun(step_)));
+  return !done || !index_begun_;
 }
 
 ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Rejection& refused, std::size_t finished) {
@@ -133,10 +147,11 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
   db_.rollback();  // a transaction that the file itself began
   // The mark stays as it is, which says that the outcome is unknown.
   if (refused.unfinished) return runner_.result_of(refused, Leftover::kUnknownPart);
-  const bool untouched = finished == 0 && error.kind == db::SqlError::Kind::kCancelled && error.message == kStopped;
+  const bool untouched = finished == 0 && !index_begun_ && error.kind == db::SqlError::Kind::kCancelled && error.message == kStopped;
   // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
   const bool resumable = error.kind == db::SqlError::Kind::kCancelled && !leaves_unnamed_index(step_, finished);
-  const std::string reached = finished == 0 && !resumable ? "" : ReachedMarks(step_).after(finished);
+  std::string reached = finished == 0 && !resumable ? "" : ReachedMarks(step_).after(finished);
+  if (resumable && index_begun_) reached = index_begun(step_);
   // The author of a file that was meant to be atomic has not made it safe to repeat.
   const bool meant_atomic = std::ranges::any_of(step_.statements, &migration::Statement::implied);
   if (meant_atomic && finished > 0 && reached.empty()) return runner_.result_of(refused, Leftover::kCannotResume);

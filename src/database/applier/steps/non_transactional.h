@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <expected>
+#include <optional>
 
 #include "applier/steps/operation.h"
 
@@ -24,6 +25,7 @@ class NonTransactionalOperation : public Operation {
   ApplyResult run_outside(bool fenced);
   EarlyResult write_mark(bool fenced, std::size_t& from);
   std::expected<void, Rejection> run_remaining_statements(std::size_t from, std::size_t& finished);
+  db::Sql<bool> begin_index(std::size_t index);
   ApplyResult record_failed(StepGuard guard, const Rejection& refused, std::size_t finished);
 
   StepRunner& runner_;
@@ -31,6 +33,8 @@ class NonTransactionalOperation : public Operation {
   const migration::PlannedStep& step_ = context_.step;
   db::Driver& db_ = runner_.session().db();
   history::Ledger& ledger_ = runner_.session().ledger();
+  std::optional<std::size_t> index_;  // resumable_index(), if the step lock shows when an earlier session has ended
+  bool index_begun_ = false;          // by an earlier run
 };
 
 }  // namespace syzygy::applier

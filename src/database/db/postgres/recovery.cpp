@@ -98,6 +98,17 @@ Sql<std::optional<std::string>> PostgresRecovery::rest_of(const migration::Analy
   return std::nullopt;
 }
 
+Sql<bool> PostgresRecovery::is_index_done(const migration::Analysis& analysis) {
+  const migration::Action& action = analysis.actions.front();
+  const auto rows = SYZYGY_TRY(
+      action.is<migration::op::CreateIndex>()
+          ? db_.query("select 1 from pg_catalog.pg_index i join pg_catalog.pg_class c on c.oid = i.indexrelid "
+                      "where c.relname = $1 and i.indrelid = pg_catalog.to_regclass($2) and i.indisvalid",
+                      {action.object.name, quoted_name(action.on)})
+          : db_.query("select 1 where pg_catalog.to_regclass($1) is null", {quoted_name(action.object)}));
+  return !rows.empty();
+}
+
 Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const migration::Analysis& analysis) {
   for (const ConcurrentIndex& index : concurrent_indexes(analysis)) {
     // For another role's build, the server shows only the session. But every build holds this lock on its table

@@ -12,6 +12,7 @@ class PostgresRecovery final : public Recovery {
 
   std::optional<std::uint64_t> transactions_begun() override;
   Sql<std::optional<std::string>> rest_of(const migration::Analysis& analysis) override;
+  Sql<bool> is_index_done(const migration::Analysis& analysis) override;
   Sql<std::optional<Blocker>> index_builder(const migration::Analysis& analysis) override;
   Sql<std::vector<std::string>> drop_invalid_indexes(const migration::Analysis& analysis) override;
   Sql<Query> same_server() override;
