@@ -26,8 +26,8 @@ Exit run_command(const Context& context, const WithdrawArgs& args) {
   }
   for (const std::string& command : done.split_commands) text += "  to write its steps again, run: " + command + "\n";
   for (const std::string& path : done.removed_steps) {
-    text += "  removed " + sanitize_line(path) +
-            "; where its steps have begun, migrate will say how to take them back\n";
+    text +=
+        "  removed " + sanitize_line(path) + "; where its steps have begun, migrate will say how to take them back\n";
   }
   print_result(s, {{verb, boost::json::value_from(done.ids)}, {"written", paths}},
                text + "next: commit and deploy this. Until then, the earlier text can still run");

@@ -41,8 +41,9 @@ void check_unfinished_work(const history::Snapshot& snap, const migration::Comma
       continue;
     }
     if (begun.reached.starts_with(kIndexBegun)) {
-      findings.push_back({"unfinished step", true,
-                          "step " + begun.id.value + " builds or drops an index; if it was interrupted, the next run resumes it", ""});
+      findings.push_back(
+          {"unfinished step", true,
+           "step " + begun.id.value + " builds or drops an index; if it was interrupted, the next run resumes it", ""});
       continue;
     }
     findings.push_back({"unfinished step", false,

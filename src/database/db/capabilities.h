@@ -127,8 +127,8 @@ class Visibility {
   [[nodiscard]] virtual std::string empty_search_path() const = 0;
   // A condition: the schema that the SQL expression names has a table or view that belongs to no extension.
   [[nodiscard]] virtual std::string has_tables(std::string_view schema) const = 0;
-  // An expression for text that identifies that schema and its oldest tables, as objects and not by name. A failover and
-  // pg_upgrade keep the identity of a table; a restore from a dump does not.
+  // An expression for text that identifies that schema and its oldest tables, as objects and not by name. A failover
+  // and pg_upgrade keep the identity of a table; a restore from a dump does not.
   [[nodiscard]] virtual std::string identities_in(std::string_view schema) const = 0;
   // Conditions on such text: that schema has one of the tables; it is the same schema.
   [[nodiscard]] virtual std::string has_table_of(std::string_view schema, std::string_view identities) const = 0;

@@ -288,7 +288,8 @@ std::vector<db::Query> queries_to_keep(const db::SqlSyntax& db, const KeptTable&
   const ForeignTool* tool = foreign_tool(kept.tool);
   if (tool == nullptr || tool->keep == nullptr) return {};
   // The first step has written the row, but the migration may have been corrected since.
-  if (migration::is_later_step(step.id)) return queries_to_refresh(db, kept, migration::migration_id(step.id), directory);
+  if (migration::is_later_step(step.id))
+    return queries_to_refresh(db, kept, migration::migration_id(step.id), directory);
   const KnownStep* found = find(directory, step.id);
   const KeptStep done{.db = db,
                       .table = kept.table,

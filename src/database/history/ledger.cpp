@@ -468,10 +468,10 @@ db::Sql<std::vector<HistoryEntry>> Ledger::history() {
 }
 
 db::Sql<std::vector<AuditEntry>> Ledger::audit() {
-  auto rows =
-      SYZYGY_TRY(db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " +
-                               t("audit") + " where application = $1 and what not in (" + kSchemaRow + ", " + kTablesRow + ") order by seq",
-                           {application_}));
+  auto rows = SYZYGY_TRY(db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " +
+                                       t("audit") + " where application = $1 and what not in (" + kSchemaRow + ", " +
+                                       kTablesRow + ") order by seq",
+                                   {application_}));
   std::vector<AuditEntry> entries;
   for (const db::Row& row : rows) {
     entries.push_back({row[0], StepId{row[1]}, row[2], row[3], row[4], instant_of(row[5]), token_of(row[6])});

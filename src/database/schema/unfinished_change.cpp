@@ -67,7 +67,8 @@ std::optional<MissingEffect> missing_effect(const migration::Action& action, boo
 // REQUIRES: `text` is in lower case.
 bool has_name(std::string_view text, std::string_view name) {
   const auto is_letter = [&](std::size_t i) {
-    return i < text.size() && (text[i] == '_' || (text[i] >= 'a' && text[i] <= 'z') || (text[i] >= '0' && text[i] <= '9'));
+    return i < text.size() &&
+           (text[i] == '_' || (text[i] >= 'a' && text[i] <= 'z') || (text[i] >= '0' && text[i] <= '9'));
   };
   if (name.empty()) return false;
   const std::string word = to_lower(name);

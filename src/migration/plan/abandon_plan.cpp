@@ -20,16 +20,14 @@ namespace {
 std::unexpected<Error> cannot_abandon(const Migration& migration, const StepId& step, const std::string& obstacle,
                                       const CommandFlags& flags) {
   const std::string& path = original_of(migration).up.path;
-  return planning::refuse("CANNOT_ABANDON",
-                          "migration " + migration.id.value + " cannot be abandoned: step " + step.value + " " +
-                              sanitize_line(obstacle) +
-                              ". Nothing was changed. Apply the remaining steps, and undo the change in a new "
-                              "migration. To correct a step that has not begun, edit " +
-                              path + " and run syzygy split again.\nOr undo the applied steps by hand, and then run: " +
-                              suggest(suggested::kAbandon, flags, {migration.id.value, "--by-hand"}),
-                          {{"id", migration.id.value},
-                           {"file", path},
-                           {"obstacle", "step " + step.value + " " + sanitize_line(obstacle)}});
+  return planning::refuse(
+      "CANNOT_ABANDON",
+      "migration " + migration.id.value + " cannot be abandoned: step " + step.value + " " + sanitize_line(obstacle) +
+          ". Nothing was changed. Apply the remaining steps, and undo the change in a new "
+          "migration. To correct a step that has not begun, edit " +
+          path + " and run syzygy split again.\nOr undo the applied steps by hand, and then run: " +
+          suggest(suggested::kAbandon, flags, {migration.id.value, "--by-hand"}),
+      {{"id", migration.id.value}, {"file", path}, {"obstacle", "step " + step.value + " " + sanitize_line(obstacle)}});
 }
 
 std::string run_if(const std::string& query, const std::string& statement) {
@@ -56,7 +54,8 @@ void add_schemas(const std::vector<Migration>& migrations, const Migration& aban
   Schema before;
   for (const Migration* earlier = migrations.data(); earlier != &abandoned; ++earlier) {
     const Migration& written = original_of(*earlier);
-    if (earlier->step <= 1) replay(Dialect::kPostgres, statements_of(Dialect::kPostgres, written.up), before, written.schema);
+    if (earlier->step <= 1)
+      replay(Dialect::kPostgres, statements_of(Dialect::kPostgres, written.up), before, written.schema);
   }
   for (auto& [id, undo] : undos) {
     if (!belongs_to(id, abandoned.id)) continue;

@@ -24,8 +24,9 @@ std::unexpected<Error> changed_steps(const Migration& migration, const StepId& i
                             "it by hand; dropped data must come from a backup. Then run: " +
                                 accept);
   } else if (half_finished) {
-    text = what + ". Steps that have begun must stay as they are. Restore the migration and its steps file, whose "
-                  "remaining steps will then run.";
+    text = what +
+           ". Steps that have begun must stay as they are. Restore the migration and its steps file, whose "
+           "remaining steps will then run.";
   } else {
     text = what +
            ". Restore the migration and its steps file, which will still run wherever they are pending, and make the "

@@ -33,7 +33,8 @@ bool stands_by_itself(ObjectKind kind) {
 
 }  // namespace
 
-ExistingObjects::ExistingObjects(const std::vector<ExistingObject>& things, bool has_siblings) : has_siblings_(has_siblings) {
+ExistingObjects::ExistingObjects(const std::vector<ExistingObject>& things, bool has_siblings)
+    : has_siblings_(has_siblings) {
   for (const ExistingObject& thing : things) {
     by_name_[to_lower(thing.name)].push_back(thing);
     schemas_.insert(to_lower(thing.schema));
@@ -82,8 +83,9 @@ bool ExistingObjects::named_in(std::string_view text) const {
 bool ExistingObjects::changed_by(const std::vector<Statement>& statements,
                                  const std::vector<Analysis>& analyses) const {
   if (by_name_.empty()) return false;
-  const bool any_schema = !has_siblings_ && std::ranges::any_of(
-      statements, [](const Statement& statement) { return to_lower(statement.text).contains("search_path"); });
+  const bool any_schema = !has_siblings_ && std::ranges::any_of(statements, [](const Statement& statement) {
+    return to_lower(statement.text).contains("search_path");
+  });
   for (std::size_t i = 0; i < analyses.size(); ++i) {
     for (const Action& action : analyses[i].actions) {
       if (changed_by(action, statements[i].text, any_schema)) return true;

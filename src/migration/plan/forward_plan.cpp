@@ -180,7 +180,8 @@ class ForwardPlanner {
       return "the first deployment to this database has started and not finished";
     if (!history_.empty()) return "";
     if (request_.first_deployment->existing_objects.empty()) return "this database is empty";
-    const ExistingObjects existing_objects(request_.first_deployment->existing_objects, applied_by_siblings().has_value());
+    const ExistingObjects existing_objects(request_.first_deployment->existing_objects,
+                                           applied_by_siblings().has_value());
     const bool touched = std::ranges::any_of(
         all, [&](const Pending& one) { return existing_objects.changed_by(one.read.statements, one.read.analyses); });
     return touched ? "" : "these migrations change nothing that already exists in this database";

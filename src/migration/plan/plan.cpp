@@ -37,8 +37,7 @@ Result<void> plan_revert_as_written(const std::vector<Migration>& migrations, co
   const StepId last = request.revert_to.value_or(StepId{});
   const bool reverts_all = last.value == "zero";
   for (const StepId& id : whole.half_finished) {
-    if (reverts_all || history.order().precedes(last, id))
-      return cannot_revert_half_finished(id);
+    if (reverts_all || history.order().precedes(last, id)) return cannot_revert_half_finished(id);
   }
   return planning::plan_revert(written, history, request, result);
 }

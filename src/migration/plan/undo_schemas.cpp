@@ -49,7 +49,8 @@ SchemasByName schemas_in_step(std::string_view step, const Schema& before) {
 // The statements of an undo name their object before anything else that could be mistaken for it, and only a
 // validation names it again, after TABLE.
 std::string with_schema(std::string statement, const ObjectName& object, const std::string& schema) {
-  const std::string lead = object.kind == ObjectKind::kTable && statement.contains("ALTER TABLE ") ? "ALTER TABLE " : " ";
+  const std::string lead =
+      object.kind == ObjectKind::kTable && statement.contains("ALTER TABLE ") ? "ALTER TABLE " : " ";
   const std::string name = lead + sql_name(object.name);
   for (std::size_t at = statement.find(name); at != std::string::npos; at = statement.find(name, at + name.size())) {
     const std::size_t end = at + name.size();

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "history/captured_table.h"
-#include "migration/source/steps.h"
 #include "migration/plan/applied_steps.h"
+#include "migration/source/steps.h"
 #include "workflow/pending/accepted.h"
 #include "workflow/pending/migrations.h"
 

@@ -122,9 +122,11 @@ class MergedChecker {
     } else if (now.up.content == before.up.content) {
       if (!has_other_answers(before, now)) return;
       add("MERGED_CHANGED", before.up.path,
-          "splits it with other answers.\nA database that has begun its steps would refuse the new ones. Restore them (" +
+          "splits it with other answers.\nA database that has begun its steps would refuse the new ones. Restore them "
+          "(" +
               checkout({before.steps_file->path}) +
-              "). If they have failed or are still pending, add a comment to the migration instead, split it again, and "
+              "). If they have failed or are still pending, add a comment to the migration instead, split it again, "
+              "and "
               "state that this is a correction: " +
               withdrawal(before, {"--corrected"}));
     } else if (migration::is_withdrawn(before.up)) {

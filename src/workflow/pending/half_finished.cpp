@@ -39,10 +39,12 @@ Error with_way_out(Error error, const std::vector<migration::Migration>& directo
   };
   const auto possible = abandon(true);
   if (possible && (local || abandon(false))) {
-    error.message += "\nTo take back the applied steps, run: " + suggest(migration::suggested::kAbandon, flags, {id.value});
+    error.message +=
+        "\nTo take back the applied steps, run: " + suggest(migration::suggested::kAbandon, flags, {id.value});
   } else if (possible) {
     error.message +=
-        "\nTo take back the applied steps, first stop every instance of a release that has them, which may use what they "
+        "\nTo take back the applied steps, first stop every instance of a release that has them, which may use what "
+        "they "
         "added. Then run: " +
         suggest(migration::suggested::kAbandon, flags, {id.value, "--ignore-gate"});
   } else if (const auto obstacle = possible.error().metadata.find("obstacle");
@@ -51,12 +53,13 @@ Error with_way_out(Error error, const std::vector<migration::Migration>& directo
   } else {
     error.message += "\nThe applied steps cannot be taken back: " + obstacle->second + ".";
     if (error.reason == "HALF_FINISHED") return error;
-    error.message +=
-        migration::accepted_steps(directory, history::applied_steps(snapshot), id)
-            ? " If the database matches the whole of the new file, or once you have changed it by hand to match, run: " +
-                  suggest(migration::suggested::kHistoryAccept, flags, {id.value})
-            : " Keep them in the migration, remove from it what must not run, and split it again. Make other changes in "
-              "a new migration.";
+    error.message += migration::accepted_steps(directory, history::applied_steps(snapshot), id)
+                         ? " If the database matches the whole of the new file, or once you have changed it by hand to "
+                           "match, run: " +
+                               suggest(migration::suggested::kHistoryAccept, flags, {id.value})
+                         : " Keep them in the migration, remove from it what must not run, and split it again. Make "
+                           "other changes in "
+                           "a new migration.";
   }
   return error;
 }

@@ -6,8 +6,8 @@
 
 namespace syzygy::workflow {
 
-// The plan of `syzygy abandon`, from the undo that the target has recorded. Only the ID and the operator's flags need to
-// be set in `abandonment`. Errors: STEP_UNFINISHED, and those of make_abandon_plan().
+// The plan of `syzygy abandon`, from the undo that the target has recorded. Only the ID and the operator's flags need
+// to be set in `abandonment`. Errors: STEP_UNFINISHED, and those of make_abandon_plan().
 Result<migration::MigrationPlan> plan_abandonment(migration::Abandonment abandonment,
                                                   const std::vector<migration::Migration>& directory,
                                                   const history::Snapshot& snapshot, applier::Target& target,

@@ -54,7 +54,8 @@ class Migrations {
                                                       const migration::CommandFlags& flags);
 
   // As in half_finished.h.
-  [[nodiscard]] Error with_way_out(Error error, const history::Snapshot& snapshot, const migration::CommandFlags& flags);
+  [[nodiscard]] Error with_way_out(Error error, const history::Snapshot& snapshot,
+                                   const migration::CommandFlags& flags);
   // After a successful run, records what the plans have shown to be outdated in the history, and no step has written.
   // Best effort, because a region that only votes may be unable to write; the next run tries again.
   void update_history(const std::string& who, bool applied_steps);
@@ -104,7 +105,7 @@ class Migrations {
   std::optional<StepId> lacked_from_;
   bool history_empty_ = false;  // when it was last read
   bool local_ = false;
-  bool corrected_ = false;  // the last plan met a harmless correction
+  bool corrected_ = false;          // the last plan met a harmless correction
   bool tables_unrecorded_ = false;  // as in the last snapshot
 };
 

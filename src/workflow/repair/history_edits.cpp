@@ -114,8 +114,8 @@ Attempt<applier::Adoption> adopt_history(const Context& context, Migrations& mig
 }
 
 Attempt<AcceptedFile> accept_file(const Config& config, Migrations& migrations, const std::string& id) {
-  const auto file =
-      std::ranges::find_if(migrations.directory(), [&](const auto& one) { return same_id(one.id, migration::migration_id(StepId{id})); });
+  const auto file = std::ranges::find_if(
+      migrations.directory(), [&](const auto& one) { return same_id(one.id, migration::migration_id(StepId{id})); });
   if (file == migrations.directory().end()) {
     return exit_with(kExitPlan, "the directory " + config.dir + " has no migration " + id + "; check the ID and --dir");
   }
@@ -142,7 +142,8 @@ Attempt<Step> mark_applied(const Config& config, Migrations& migrations, const s
     std::erase_if(applied, [&](const migration::AppliedStep& one) { return same_id(one.id, backfill.step.id); });
   }
   SYZYGY_TRY(from_plan(migration::check_has_half_finished(migrations.directory(), applied)));
-  SYZYGY_TRY(from_plan(migration::check_finished(migrations.directory(), applied, StepId{required}, id + " was not marked")));
+  SYZYGY_TRY(
+      from_plan(migration::check_finished(migrations.directory(), applied, StepId{required}, id + " was not marked")));
   const auto is_required = [&](const migration::AppliedStep& step) { return same_id(step.id, StepId{required}); };
   if (!required.empty() && std::ranges::none_of(applied, is_required)) {
     return exit_with(kExitPlan, "migration " + required + " is not applied in " + migrations.describe() + ", so " + id +

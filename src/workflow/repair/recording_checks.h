@@ -1,8 +1,8 @@
 // recording_checks.h - keeps a command that edits the history from recording a half-finished migration as finished.
 //
 // The history itself says what is half finished (migration/plan/applied_steps.h). Where it does not describe the
-// database, as in a copy without Syzygy's schema, the catalog is asked (schema/unfinished_change.h). Every error has the
-// reason HALF_FINISHED, or is one of the database.
+// database, as in a copy without Syzygy's schema, the catalog is asked (schema/unfinished_change.h). Every error has
+// the reason HALF_FINISHED, or is one of the database.
 #pragma once
 
 #include <optional>

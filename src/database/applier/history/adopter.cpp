@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "applier/history/errors.h"
-#include "base/escaping.h"
 #include "base/kill_point.h"
+#include "base/name.h"
 #include "history/captured_table.h"
 #include "history/foreign.h"
 #include "migration/source/step_identity.h"
@@ -191,19 +191,19 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_restored(const history::Snapshot
     applied.pop_back();
     SYZYGY_TRY(write_revert(snap, id, who));
     if (kept == snap.foreign.end() || migration::is_later_step(id)) continue;
-    std::ranges::move(history::queries_to_keep(db_, {kept->tool, kept->table},
-                                               {id, Direction::kDown, Stage::kUnknown, "", true}, directory, applied,
-                                               Duration{0}, std::string(who)),
-                      std::back_inserter(rows.queries));
+    std::ranges::move(
+        history::queries_to_keep(db_, {kept->tool, kept->table}, {id, Direction::kDown, Stage::kUnknown, "", true},
+                                 directory, applied, Duration{0}, std::string(who)),
+        std::back_inserter(rows.queries));
   }
   const db::RunOptions waits{};  // must outlive the deferred write
   if (!rows.queries.empty()) SYZYGY_TRY(db_.write_foreign(rows, waits));
   // The position of a step that has begun describes the tables that are gone.
   for (const history::BegunStep& mark : snap.begun) SYZYGY_TRY(ledger_.forget_begun(mark.id));
   SYZYGY_TRY(ledger_.write_tables(who));
-  SYZYGY_TRY(ledger_.write_audit({"adopt", *at,
-                                  "the schema was restored, and lacks " + std::to_string(adoption.reverted.size()) + " steps",
-                                  std::string(who), "", Instant{}, snap.claim.token}));
+  SYZYGY_TRY(ledger_.write_audit(
+      {"adopt", *at, "the schema was restored, and lacks " + std::to_string(adoption.reverted.size()) + " steps",
+       std::string(who), "", Instant{}, snap.claim.token}));
   SYZYGY_TRY(db_.commit());
   return Result<Adoption>{std::move(adoption)};
 }

@@ -104,7 +104,8 @@ db::Sql<Result<void>> HistoryEditor::forget_removed_steps(const migration::Steps
     const auto idle = SYZYGY_TRY(db_.step_lock_free(db::StepLock::kExclusive));
     if (!idle) return Result<void>{std::unexpected(step_runs(db_.describe(), "accept " + correction.id.value))};
     if (mark.ended.empty()) {
-      return Result<void>{std::unexpected(history_error("STEP_UNFINISHED", left_unfinished(mark, options_.command_flags)))};
+      return Result<void>{
+          std::unexpected(history_error("STEP_UNFINISHED", left_unfinished(mark, options_.command_flags)))};
     }
     SYZYGY_TRY(ledger_.forget_begun(mark.id));
   }

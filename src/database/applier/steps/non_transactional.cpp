@@ -147,7 +147,8 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
   db_.rollback();  // a transaction that the file itself began
   // The mark stays as it is, which says that the outcome is unknown.
   if (refused.unfinished) return runner_.result_of(refused, Leftover::kUnknownPart);
-  const bool untouched = finished == 0 && !index_begun_ && error.kind == db::SqlError::Kind::kCancelled && error.message == kStopped;
+  const bool untouched =
+      finished == 0 && !index_begun_ && error.kind == db::SqlError::Kind::kCancelled && error.message == kStopped;
   // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
   const bool resumable = error.kind == db::SqlError::Kind::kCancelled && !leaves_unnamed_index(step_, finished);
   std::string reached = finished == 0 && !resumable ? "" : ReachedMarks(step_).after(finished);

@@ -47,7 +47,8 @@ std::string PostgresVisibility::identities_in(std::string_view schema) const {
       "where d.refclassid = 'pg_catalog.pg_namespace'::pg_catalog.regclass and d.refobjid = n.oid "
       "and d.classid = 'pg_catalog.pg_class'::pg_catalog.regclass and c.relkind in ('r', 'p') and not c.relispartition "
       "and not exists (select from pg_catalog.pg_depend e where e.classid = d.classid and e.objid = d.objid "
-      "and e.deptype = 'e' offset 0) order by c.oid limit {}))::text from pg_catalog.pg_namespace n where n.nspname = {})",
+      "and e.deptype = 'e' offset 0) order by c.oid limit {}))::text from pg_catalog.pg_namespace n where n.nspname = "
+      "{})",
       kIdentifiedTablesMax, schema);
 }
 
@@ -61,8 +62,9 @@ std::string PostgresVisibility::has_table_of(std::string_view schema, std::strin
 }
 
 std::string PostgresVisibility::is_schema_of(std::string_view schema, std::string_view identities) const {
-  return fmt::format("exists (select from pg_catalog.pg_namespace where nspname = {} and oid = ({}::pg_catalog.oid[])[1])",
-                     schema, identities);
+  return fmt::format(
+      "exists (select from pg_catalog.pg_namespace where nspname = {} and oid = ({}::pg_catalog.oid[])[1])", schema,
+      identities);
 }
 
 std::string PostgresVisibility::identity_of(std::string_view table) const {

@@ -46,7 +46,8 @@ db::Query refresh_atlas(const KeptStep& kept) {
 const ForeignTool kAtlasTable{.name = "Atlas",
                               .columns = "total version type applied hash",
                               .read = read_atlas,
-                              .keep = keep_atlas, .refresh = refresh_atlas,
+                              .keep = keep_atlas,
+                              .refresh = refresh_atlas,
                               .knows = knows_atlas};
 
 }  // namespace syzygy::history

@@ -38,8 +38,9 @@ std::vector<db::Query> keep_drizzle(const KeptStep& kept) {
 
 db::Query refresh_drizzle(const KeptStep& kept) {
   const auto [when, hash] = key_in_drizzle(kept.step);
-  return {"update {table} set hash = $2 where created_at = $1 and 1 = (select count(*) from {table} where created_at = $1)",
-          {when, hash}};
+  return {
+      "update {table} set hash = $2 where created_at = $1 and 1 = (select count(*) from {table} where created_at = $1)",
+      {when, hash}};
 }
 
 }  // namespace
@@ -48,7 +49,8 @@ const ForeignTool kDrizzleTable{.name = "Drizzle",
                                 .columns = "hash id created_at",
                                 .fits = fits_drizzle,
                                 .read = read_drizzle,
-                                .keep = keep_drizzle, .refresh = refresh_drizzle,
+                                .keep = keep_drizzle,
+                                .refresh = refresh_drizzle,
                                 .knows = knows_drizzle,
                                 .key_of = key_in_drizzle,
                                 .reverts = false};

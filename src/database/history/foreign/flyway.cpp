@@ -61,9 +61,10 @@ std::vector<db::Query> keep_flyway(const KeptStep& kept) {
 }
 
 db::Query refresh_flyway(const KeptStep& kept) {
-  return {"update {table} set checksum = cast($2 as integer) where version = $1 and type = 'SQL' and installed_rank = "
-          "(select max(installed_rank) from {table} where version = $1)",
-          {kept.step.id.value, sum_of(kept.step)}};
+  return {
+      "update {table} set checksum = cast($2 as integer) where version = $1 and type = 'SQL' and installed_rank = "
+      "(select max(installed_rank) from {table} where version = $1)",
+      {kept.step.id.value, sum_of(kept.step)}};
 }
 
 }  // namespace
@@ -71,7 +72,8 @@ db::Query refresh_flyway(const KeptStep& kept) {
 const ForeignTool kFlywayTable{.name = "Flyway",
                                .columns = "installed_rank version type script checksum success",
                                .read = read_flyway,
-                               .keep = keep_flyway, .refresh = refresh_flyway,
+                               .keep = keep_flyway,
+                               .refresh = refresh_flyway,
                                .knows = knows_flyway,
                                .clears_mark = "`flyway repair`"};
 

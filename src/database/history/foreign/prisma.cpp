@@ -47,7 +47,8 @@ db::Query refresh_prisma(const KeptStep& kept) {
 const ForeignTool kPrismaTable{.name = "Prisma",
                                .columns = "migration_name rolled_back_at finished_at checksum applied_steps_count",
                                .read = read_prisma,
-                               .keep = keep_prisma, .refresh = refresh_prisma,
+                               .keep = keep_prisma,
+                               .refresh = refresh_prisma,
                                .knows = knows_prisma,
                                .key_of = key_of_name,
                                .clears_mark = "`prisma migrate resolve`"};

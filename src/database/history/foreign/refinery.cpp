@@ -65,7 +65,8 @@ const ForeignTool kRefineryTable{.name = "refinery",
                                  .columns = "applied_on version name checksum",
                                  .only_these = true,
                                  .read = read_refinery,
-                                 .keep = keep_refinery, .refresh = refresh_refinery,
+                                 .keep = keep_refinery,
+                                 .refresh = refresh_refinery,
                                  .knows = knows_refinery,
                                  .reverts = false};
 

@@ -43,7 +43,8 @@ const ForeignTool kSqlxTable{.name = "sqlx",
                              .columns = "installed_on version description success checksum execution_time",
                              .only_these = true,
                              .read = read_sqlx,
-                             .keep = keep_sqlx, .refresh = refresh_sqlx,
+                             .keep = keep_sqlx,
+                             .refresh = refresh_sqlx,
                              .knows = knows_sqlx,
                              .clears_mark = "`delete from _sqlx_migrations where not success`"};
 

@@ -50,7 +50,10 @@ db::Query refresh_supabase(const KeptStep& kept) {
 
 }  // namespace
 
-const ForeignTool kSupabaseTable{
-    .name = "Supabase", .columns = "statements version", .read = read_supabase, .keep = keep_supabase, .refresh = refresh_supabase};
+const ForeignTool kSupabaseTable{.name = "Supabase",
+                                 .columns = "statements version",
+                                 .read = read_supabase,
+                                 .keep = keep_supabase,
+                                 .refresh = refresh_supabase};
 
 }  // namespace syzygy::history
