@@ -172,8 +172,8 @@ class Abandon(StepsTest):
         self.ends(0, project.run("withdraw", "0002", "--reason", "the app reads it"), f"removed {STEPS}")
         self.ends(0, project.run("check", "--base", "main"), "(withdrawn)")
         refused = self.ends(65, self.deploy(project, "--pre-deploy"), "was withdrawn", "begun the earlier steps")
-        in_use = self.ends(65, project.shell(self.suggestion(refused, "abandon")))
-        self.ends(0, project.shell(self.suggestion(in_use, "abandon")))
+        self.assertIn("first stop every instance", refused.err)
+        self.ends(0, project.shell(self.suggestion(refused, "abandon")))
         self.ends(0, self.deploy(project), "1 applied")
         self.assertEqual(self.schema(project), before)
 

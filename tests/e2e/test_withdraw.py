@@ -188,6 +188,14 @@ class Databases(Branch):
                 self.migrate(0)
                 self.assertEqual(self.at.sql("SELECT n FROM users ORDER BY id"), rows)
 
+    def test_pausing_a_backfill_does_not_let_its_withdrawal_pass(self):
+        self.merged(True, m0002_fill="-- syzygy:backfill\nUPDATE users SET n = n + 1 / (2 - id);")
+        self.ends(80, self.git.run("syzygy migrate --local --batch-rows 1"))
+        self.git.must("syzygy backfill pause 0002 --reason test")
+        self.withdrawn()
+        self.repair("syzygy backfill cancel", "has begun the earlier backfill")
+        self.migrate(0, "1 applied")
+
 
 class Formats(ProjectTest):
     def add(self, git, root, format, sql):

@@ -397,6 +397,23 @@ class MarkedBackfillTest(OnlineTest):
         self.manage("migrate", "shop", "0001")
         self.assert_nothing_is_left()
 
+    def test_a_row_that_moves_to_an_earlier_page_is_filled(self) -> None:
+        self.execute("INSERT INTO shop_order (note) SELECT NULL FROM generate_series(1, 9000); DELETE FROM shop_order WHERE id <= 3000")
+        self.execute("VACUUM shop_order")
+        # After the first batch, a row leaves its full page for the free space that the batch has passed.
+        self.execute(
+            "CREATE TABLE moved (place tid); CREATE FUNCTION move() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN"
+            " IF pg_trigger_depth() = 1 AND NOT EXISTS (SELECT FROM moved) THEN"
+            "   WITH one AS (UPDATE shop_order SET id = -id WHERE id = 8000 RETURNING ctid) INSERT INTO moved SELECT * FROM one;"
+            " END IF; RETURN NULL; END $$;"
+            "CREATE TRIGGER move AFTER UPDATE ON shop_order FOR EACH STATEMENT EXECUTE FUNCTION move()"
+        )
+        self.marked("UPDATE shop_order SET note = 'filled' WHERE note IS NULL;")
+        self.manage("syzygysplit", "shop.0002")
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT place < '(4,0)' FROM moved"), [(True,)])
+        self.assertEqual(self.shop.query("SELECT id FROM shop_order WHERE note IS NULL"), [])
+
     def test_what_a_resumed_run_could_repeat_is_refused(self) -> None:
         for sql in (
             "UPDATE shop_order SET note = note || 'a'",
