@@ -13,7 +13,7 @@ from .support.steps import CONVERT, INDEX, RENAME, SOURCE, STEPS, USERS, StepsTe
 LOCAL = ("migrate", "--local")
 LATE = ("--stage", "post_deploy")
 REASON = ("--reason", "test")
-ADD = "ALTER TABLE users ADD COLUMN nick text;\n"
+ADD = "ALTER TABLE users ADD COLUMN nick int;\n"
 DROP = "ALTER TABLE users DROP COLUMN age;\n"
 GOOSE = "-- +goose Up\n"
 
@@ -120,7 +120,7 @@ class Corrections(HalfFinishedTest):
     def test_removing_a_pending_drop_finishes_the_migration(self):
         project = self.halfway(ADD + DROP)
         commit(project)
-        project.sql("UPDATE users SET nick = 'kept'")
+        project.sql("UPDATE users SET nick = 7")
         git(project, "switch", "--create", "keep")
         (project.root / SOURCE).write_text(ADD)
         self.ends(0, project.run("withdraw", "0002", "--corrected", *REASON))
@@ -128,7 +128,7 @@ class Corrections(HalfFinishedTest):
             self.ends(0, project.run("split", SOURCE, "--bridge-renames"))
         self.ends(0, project.run("check", "--base", "main"), "(corrected)")
         self.ends(0, project.run(*LOCAL), "nothing to do")
-        self.assertEqual(project.sql("SELECT nick, age FROM users WHERE id = 1"), [("kept", "36")])
+        self.assertEqual(project.sql("SELECT nick, age FROM users WHERE id = 1"), [(7, "36")])
         for file in project.dir.iterdir():
             file.unlink()
         (project.dir / "0003_squash.sql").write_text("CREATE TABLE users (id int);\n")
@@ -144,7 +144,7 @@ class Corrections(HalfFinishedTest):
     def test_accept_is_advised_where_abandon_would_refuse(self):
         project = self.halfway(ADD + "ALTER TABLE users DROP COLUMN fax;\n")
         commit(project)
-        project.sql("UPDATE users SET nick = 'kept'")
+        project.sql("UPDATE users SET nick = 7")
         self.split(project, ADD + "ALTER TABLE users DROP COLUMN name;\n")
         refused = self.ends(65, project.run(*LOCAL), "cannot be taken back", "remove from it what must not run")
         self.assertNotIn("syzygy abandon", refused.err)
@@ -157,7 +157,7 @@ class Corrections(HalfFinishedTest):
         self.ends(0, project.run("drift"))
         git(project, "checkout", "--", "migrations")
         self.ends(0, project.run(*LOCAL), "nothing to do")
-        self.assertEqual(project.sql("SELECT nick, fax FROM users WHERE id = 1"), [("kept", "a")])
+        self.assertEqual(project.sql("SELECT nick, fax FROM users WHERE id = 1"), [(7, "a")])
 
     def test_accept_does_not_complete_a_migration_whose_steps_file_is_missing(self):
         for change, answers in ((CONVERT, LATE), (ADD + DROP, [])):
@@ -182,7 +182,7 @@ class Corrections(HalfFinishedTest):
 
     def test_check_refuses_other_answers_for_merged_steps(self):
         project = self.started()
-        self.split(project, "ALTER TABLE users ADD COLUMN nick text NOT NULL;\n", "--default", "nick=''")
+        self.split(project, "ALTER TABLE users ADD COLUMN nick int NOT NULL;\n", "--default", "nick=''")
         commit(project)
         git(project, "switch", "--create", "other")
         self.ends(0, project.run("split", SOURCE, "--default", "nick='none'"))
@@ -192,7 +192,7 @@ class Corrections(HalfFinishedTest):
 class OtherSchemas(HalfFinishedTest):
     BASE = (
         USERS
-        + "CREATE UNIQUE INDEX users_visits ON users (visits); ALTER TABLE users ADD CONSTRAINT seen CHECK (visits > 0);\n"
+        + "CREATE UNIQUE INDEX users_visits ON users (visits);\n"
         + "CREATE SCHEMA archive; CREATE TABLE archive.users (id int PRIMARY KEY, name text, age text, fax text NOT NULL, visits int);\n"
     )
     PATH = "SET search_path TO archive;\n"
@@ -211,7 +211,7 @@ class OtherSchemas(HalfFinishedTest):
         for path in (self.PATH, "SET search_path TO archive, public;\n"):
             for change, answers in (
                 (INDEX + DROP, []),
-                ("ALTER TABLE users ADD CONSTRAINT seen CHECK (visits > 0);\n" + DROP, ["--stage", "pre_deploy"]),
+                ("ALTER TABLE users ADD CONSTRAINT users_visits UNIQUE (visits);\n" + DROP, ["--stage", "pre_deploy"]),
                 ("ALTER TABLE users DROP COLUMN fax;\n", []),
                 (RENAME, ["--bridge-renames"]),
             ):

@@ -27,7 +27,7 @@ class TenantsTest(StepsTest):
         return self.run_for(project, "migrate", "--local", *flags, tenant=tenant)
 
     def dump(self, project: Project, *flags: str) -> bytes:
-        command = [Postgres.program("pg_dump"), "--clean", *flags, project.site.database]
+        command = [Postgres.program("pg_dump"), "--clean", "--if-exists", *flags, project.site.database]
         return subprocess.run(command, capture_output=True, check=True, timeout=BOUND).stdout
 
     def restore(self, project: Project, dump: bytes) -> None:
