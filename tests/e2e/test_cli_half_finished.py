@@ -241,7 +241,9 @@ class OtherSchemas(HalfFinishedTest):
 class KilledDuringAnIndex(HalfFinishedTest):
     def kill(self, project: Project, completes: bool, *flags: str) -> None:
         """The server then completes the statement, or ends it."""
-        waiting = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND query ~ '^\\w+ INDEX CONC' AND state = 'active'"
+        waiting = (
+            "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND query ~ '^[A-Z ]+INDEX CONC' AND state = 'active'"
+        )
         with psycopg.connect(project.site.database) as writer:
             writer.execute("UPDATE users SET visits = visits")
             job = project.site.start(*project.site.migrate("eu-west", "--lease", "2s", *flags, quorum=1), name="job")
