@@ -37,6 +37,7 @@ class GuardedTarget final : public Target {
   Result<std::string> rebind(std::string_view who, std::string_view reason) override {
     return setup_.rebind(who, reason);
   }
+  Result<void> record_tables(std::string_view who) override { return setup_.record_tables(who); }
 
   Result<Fencing> fencing() override { return claimer_.fencing(); }
   ClaimResult claim(const ClaimRequest& request, const OnProgress& progress, std::stop_token stop) override {
@@ -75,6 +76,11 @@ class GuardedTarget final : public Target {
   Result<std::string> accept(const StepId& step, const std::string& content, std::string_view who,
                              std::string_view reason) override {
     return editor_.accept(step, content, who, reason);
+  }
+  Result<void> correct_steps(const migration::StepsCorrection& correction,
+                             const std::vector<history::KnownStep>& directory, std::string_view who,
+                             std::string_view reason) override {
+    return editor_.correct_steps(correction, directory, who, reason);
   }
   Result<std::vector<history::BegunStep>> settle_begun(const history::RunInfo& run, const std::vector<StepId>& steps,
                                                        std::string_view reason) override {

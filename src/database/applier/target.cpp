@@ -11,6 +11,7 @@
 #include "db/pacing.h"
 #include "history/captured_table.h"
 #include "history/foreign.h"
+#include "migration/plan/applied_steps.h"
 #include "migration/source/step_identity.h"
 
 namespace syzygy::applier {
@@ -77,6 +78,19 @@ std::optional<Error> refuses_changed_table(const history::Snapshot& snapshot,
   const auto found = history::tool_drift(snapshot, directory);
   if (!found) return std::nullopt;
   const history::Drift& drift = found->drift;
+  const std::string adopt = migration::suggest(migration::suggested::kHistoryAdopt, flags);
+  const auto half_finished = migration::whole_migrations({}, history::applied_steps(snapshot)).half_finished;
+  for (const StepId& id : drift.reverted) {
+    if (!half_finished.contains(id)) continue;
+    return foreign_table_error(
+        {found->tool, found->table}, "HISTORY_NOT_ADOPTED",
+        found->tool + " has reverted " + id.value + " outside Syzygy (" + found->table +
+            ") while that migration was half finished. Nothing was applied. Its down migration was written for the "
+            "finished change, so it may have damaged rows, and a column that the steps added may hold the only correct "
+            "values.\nCheck the rows and repair them. Remove what the applied steps have left, which the steps file "
+            "lists. Then, to make the migration pending again, run: " +
+            adopt + ".");
+  }
   std::vector<StepId> added;
   for (const history::KnownStep& step : drift.applied) added.push_back(step.id);
   std::string what = added.empty() ? "" : "has applied " + first_ids(added);
@@ -84,8 +98,7 @@ std::optional<Error> refuses_changed_table(const history::Snapshot& snapshot,
     what += (what.empty() ? "has reverted " : " and has reverted ") + first_ids(drift.reverted);
   return foreign_table_error({found->tool, found->table}, "HISTORY_NOT_ADOPTED",
                              found->tool + " " + what + " outside Syzygy (" + found->table +
-                                 "). To record that in Syzygy's history, run: " +
-                                 migration::suggest(migration::suggested::kHistoryAdopt, flags) + ".");
+                                 "). To record that in Syzygy's history, run: " + adopt + ".");
 }
 
 // Other tools' tables are ignored here: the records say which one belongs to the directory.
@@ -172,6 +185,22 @@ std::optional<Error> refuses_other_schema(const std::string& place, const db::Ta
   if (!snapshot.other_schema || snapshot.other_schema->recorded.empty()) return std::nullopt;
   const std::string recorded = escape_controls(snapshot.other_schema->recorded);
   const std::string current = escape_controls(snapshot.other_schema->current);
+  if (snapshot.other_schema->restored) {
+    const auto adopt_at = [&](const std::string& id) {
+      return migration::suggest(migration::suggested::kHistoryAdopt, options.command_flags, {"--at", id});
+    };
+    return Error{ErrorCode::kFailedPrecondition,
+                 "SCHEMA_RESTORED",
+                 "The tables of schema " + recorded + " in " + place +
+                     " were replaced, as by a restore from a dump, but the history of application " +
+                     options.application +
+                     " was not. It may list migrations that these tables lack. Nothing was applied.\nFind the last "
+                     "migration or step that was applied before the dump was taken; the times are in the output of " +
+                     migration::suggest(migration::suggested::kHistory, options.command_flags) +
+                     "\nThen make the later ones pending again: " + adopt_at("ID"),
+                 {{"recorded", recorded}},
+                 std::nullopt};
+  }
   if (const std::string& ours = snapshot.other_schema->surviving_history; !ours.empty()) {
     // A kept table in a schema of its own has survived too, and would be offered for adoption.
     const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);

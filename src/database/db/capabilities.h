@@ -74,6 +74,8 @@ class Recovery {
   virtual std::optional<std::uint64_t> transactions_begun() = 0;
   // The statement that completes this one, if it was interrupted and cannot be repeated.
   virtual Sql<std::optional<std::string>> rest_of(const migration::Analysis& analysis) = 0;
+  // Whether the index that the statement builds is there and valid, or the one that it drops is gone.
+  virtual Sql<bool> is_index_done(const migration::Analysis& analysis) = 0;
   // The session that is building the statement's index right now. The index is INVALID until then, and must stay.
   virtual Sql<std::optional<Blocker>> index_builder(const migration::Analysis& analysis) = 0;
   // Drops the INVALID indexes that a failed run of the statement left, and returns their names.
@@ -125,6 +127,14 @@ class Visibility {
   [[nodiscard]] virtual std::string empty_search_path() const = 0;
   // A condition: the schema that the SQL expression names has a table or view that belongs to no extension.
   [[nodiscard]] virtual std::string has_tables(std::string_view schema) const = 0;
+  // An expression for text that identifies that schema and its oldest tables, as objects and not by name. A failover
+  // and pg_upgrade keep the identity of a table; a restore from a dump does not.
+  [[nodiscard]] virtual std::string identities_in(std::string_view schema) const = 0;
+  // Conditions on such text: that schema has one of the tables; it is the same schema.
+  [[nodiscard]] virtual std::string has_table_of(std::string_view schema, std::string_view identities) const = 0;
+  [[nodiscard]] virtual std::string is_schema_of(std::string_view schema, std::string_view identities) const = 0;
+  // An expression for the identity of one table, given as SQL spells it.
+  [[nodiscard]] virtual std::string identity_of(std::string_view table) const = 0;
   virtual Sql<bool> has_schema(const std::string& name) = 0;
   // Creates the schemas that the project's settings name, in the caller's transaction.
   virtual Sql<void> make_project_schemas() = 0;

@@ -9,6 +9,8 @@
 #include "base/sha256.h"
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/planned_steps.h"
+#include "migration/plan/undo_schemas.h"
+#include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/generated/validation.h"
 
@@ -18,14 +20,14 @@ namespace {
 std::unexpected<Error> cannot_abandon(const Migration& migration, const StepId& step, const std::string& obstacle,
                                       const CommandFlags& flags) {
   const std::string& path = original_of(migration).up.path;
-  return planning::refuse("CANNOT_ABANDON",
-                          "migration " + migration.id.value + " cannot be abandoned: step " + step.value + " " +
-                              sanitize_line(obstacle) +
-                              ". Nothing was changed. Apply the remaining steps, and undo the change in a new "
-                              "migration. To correct a step that has not begun, edit " +
-                              path + " and run syzygy split again.\nOr undo the applied steps by hand, and then run: " +
-                              suggest(suggested::kAbandon, flags, {migration.id.value, "--by-hand"}),
-                          {{"id", migration.id.value}, {"file", path}});
+  return planning::refuse(
+      "CANNOT_ABANDON",
+      "migration " + migration.id.value + " cannot be abandoned: step " + step.value + " " + sanitize_line(obstacle) +
+          ". Nothing was changed. Apply the remaining steps, and undo the change in a new "
+          "migration. To correct a step that has not begun, edit " +
+          path + " and run syzygy split again.\nOr undo the applied steps by hand, and then run: " +
+          suggest(suggested::kAbandon, flags, {migration.id.value, "--by-hand"}),
+      {{"id", migration.id.value}, {"file", path}, {"obstacle", "step " + step.value + " " + sanitize_line(obstacle)}});
 }
 
 std::string run_if(const std::string& query, const std::string& statement) {
@@ -46,6 +48,27 @@ std::string undo_of_failure(const Undo& undo) {
   return sql;
 }
 
+// Earlier versions of split left out the schema of some objects, and their undo is recorded as they wrote it.
+void add_schemas(const std::vector<Migration>& migrations, const Migration& abandoned,
+                 const std::vector<AppliedStep>& steps, std::map<StepId, Undo, IdOrder>& undos) {
+  Schema before;
+  for (const Migration* earlier = migrations.data(); earlier != &abandoned; ++earlier) {
+    const Migration& written = original_of(*earlier);
+    if (earlier->step <= 1)
+      replay(Dialect::kPostgres, statements_of(Dialect::kPostgres, written.up), before, written.schema);
+  }
+  for (auto& [id, undo] : undos) {
+    if (!belongs_to(id, abandoned.id)) continue;
+    const Migration* step = find_migration(migrations, id);
+    const auto row = std::ranges::find(steps, id, &AppliedStep::id);
+    if (step != nullptr && step->step > 0 && (row == steps.end() || same_file(row->content, step->up.content))) {
+      undo = with_schemas(std::move(undo), step->up.text, before);
+    } else if (const auto older = row == steps.end() ? std::nullopt : older_object_in(undo, before)) {
+      undo = {.obstacle = "was recorded without the schema of " + *older + ", and an earlier migration has one too"};
+    }
+  }
+}
+
 // The statements that take back the steps, last step first.
 Result<Undo> undo_of_steps(const Migration& migration, const std::vector<AppliedStep>& steps,
                            const Abandonment& abandonment, const CommandFlags& flags) {
@@ -56,7 +79,7 @@ Result<Undo> undo_of_steps(const Migration& migration, const std::vector<Applied
     if (!is_later_step(id) || undo == abandonment.undos.end()) continue;
     if (!undo->second.obstacle.empty())
       return cannot_abandon(migration, id, "has begun, and it " + undo->second.obstacle, flags);
-    all.sql += undo_of_failure(undo->second);
+    all.sql += std::ranges::count(abandonment.building, id) > 0 ? undo->second.sql : undo_of_failure(undo->second);
   }
   for (const AppliedStep& step : std::views::reverse(steps)) {
     const auto undo = abandonment.undos.find(step.id);
@@ -140,7 +163,7 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   std::vector<AppliedStep> steps = applied;
   std::erase_if(steps, [&](const AppliedStep& row) { return !same_id(migration_id(row.id), migration->id); });
   const bool ran_in_steps = !steps.empty() && read_step_checksum(steps.front().content).has_value();
-  if (abandonment.by_hand ? !ran_in_steps : whole_migrations(steps).half_finished.empty()) {
+  if (abandonment.by_hand ? !ran_in_steps : whole_migrations(migrations, steps).half_finished.empty()) {
     return planning::refuse(
         "NOT_HALF_FINISHED",
         "migration " + migration->id.value +
@@ -148,7 +171,9 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
                            : " is completely applied. Undo it in a new migration, or revert it with --revert-to"),
         {{"id", migration->id.value}});
   }
-  const auto undo = SYZYGY_TRY(undo_of_steps(*migration, steps, abandonment, request.command_flags));
+  Abandonment resolved = abandonment;
+  if (request.dialect == Dialect::kPostgres) add_schemas(migrations, *migration, steps, resolved.undos);
+  const auto undo = SYZYGY_TRY(undo_of_steps(*migration, steps, resolved, request.command_flags));
   if (!abandonment.by_hand && !abandonment.ignore_gate && may_be_needed(migrations, steps, undo)) {
     return planning::refuse(
         "ABANDON_IN_USE",

@@ -20,9 +20,11 @@ struct Abandonment {
   std::vector<StepId> begun;  // its steps that have run in part
   bool ignore_gate = false;   // no release that has the migration is running
   bool by_hand = false;       // an operator has undone the steps, however many were applied; only the history changes
+  std::vector<StepId> building = {};  // those of `begun` that were interrupted, and may have completed their index
 };
 
-// Errors: STEP_UNKNOWN, NOT_HALF_FINISHED, CANNOT_ABANDON, ABANDON_IN_USE. REQUIRES: match_history().
+// Errors: STEP_UNKNOWN, NOT_HALF_FINISHED, CANNOT_ABANDON (metadata "obstacle"), ABANDON_IN_USE.
+// REQUIRES: match_history().
 Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations,
                                         const std::vector<AppliedStep>& applied, const Abandonment& abandonment,
                                         const PlanRequest& request);
