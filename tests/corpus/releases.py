@@ -18,7 +18,7 @@ from .program import REFUSED, Fault, Program
 from .rehearsal import Rehearsal
 from .workload import Nulls
 
-REFUSAL_OF_GUARD = re.compile(r"ERROR: (.*) HINT: .*restore the original file")
+REFUSAL_OF_GUARD = re.compile(r"ERROR: (.*) HINT: Remove the cause and rerun this migration, or ")
 MAX_ATTEMPTS = 24  # for one migration; each answer can lead to another question
 
 

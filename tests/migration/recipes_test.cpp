@@ -424,6 +424,24 @@ TEST(Conversions, MayDependOnlyOnTheRow) {
   }
 }
 
+TEST(Conversions, OnlyACopyIntoAWiderTypeCannotFail) {
+  const Schema schema = schema_after(
+      "CREATE DOMAIN amount AS bigint;"
+      "CREATE TABLE t (i int, k serial, n numeric(5,2), s text, j json, d date, a int[], c cidr)");
+  const auto only_copies = [&](const char* expression, const char* type) {
+    return analyze_conversion(schema, {ObjectKind::kTable, "", "t"}, expression, type).only_copies;
+  };
+  using Cases = std::vector<std::pair<const char*, const char*>>;
+  const Cases safe{{"i", "int8"}, {"t.i::bigint", "int8"}, {"k", "int8"},   {"i", "numeric"},
+                   {"i", "text"}, {"n", "numeric(9,4)"},   {"a", "int8[]"}, {"j", "json"}};
+  const Cases fallible{{"i", "int2"},   {"i::int2", "int8"},   {"i + 1", "int8"},   {"i", "numeric(3)"},
+                       {"i", "amount"}, {"n", "numeric(5,3)"}, {"s::int", "int4"},  {"s", "varchar(9)"},
+                       {"j", "jsonb"},  {"d", "timestamp"},    {"c", "varchar(3)"}, {"unknown", "int8"}};
+  for (const auto& [expression, type] : safe) EXPECT_TRUE(only_copies(expression, type)) << expression << " " << type;
+  for (const auto& [expression, type] : fallible)
+    EXPECT_FALSE(only_copies(expression, type)) << expression << " " << type;
+}
+
 constexpr const char* kWiden = "ALTER TABLE t ALTER v TYPE bigint";
 constexpr const char* kRename = "ALTER TABLE t RENAME v TO w";
 constexpr const char* kVolatileDefault = "ALTER TABLE t ADD u uuid DEFAULT gen_random_uuid()";

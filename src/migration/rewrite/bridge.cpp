@@ -2,13 +2,20 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
+
 #include "base/escaping.h"
-#include "migration/rewrite/conversion.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/source/formats.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
+namespace {
+
+constexpr std::string_view kBackfillSignal = "'backfill'";
+
+}  // namespace
 
 std::string Bridge::install() const {
   // The function runs in the application's sessions, whose search_path may not find the types that it names.
@@ -25,12 +32,15 @@ $syzygy_function$)",
     sql += fmt::format(";\nALTER TABLE {} ALTER COLUMN {} SET DEFAULT {}", table, column, column_default);
   }
   // ALWAYS: sessions with session_replication_role = replica skip ordinary triggers.
+  // WHEN reads no column. It therefore cannot fail on a value or overlook a change, and does not keep later migrations
+  // from altering the columns that the function reads.
   for (const Trigger& trigger : triggers) {
     sql += fmt::format(R"(;
-CREATE TRIGGER {0} BEFORE {1} ON {2} FOR EACH ROW EXECUTE FUNCTION {3}({4});
+CREATE TRIGGER {0} BEFORE {1} ON {2} FOR EACH ROW
+  WHEN ({5} IS DISTINCT FROM {6}) EXECUTE FUNCTION {3}({4});
 ALTER TABLE {2} ENABLE ALWAYS TRIGGER {0})",
                        trigger.name, trigger.event, table, function,
-                       trigger.argument.empty() ? "" : as_sql_text(trigger.argument));
+                       trigger.argument.empty() ? "" : as_sql_text(trigger.argument), read_signal(), kBackfillSignal);
   }
   return sql;
 }
@@ -42,6 +52,9 @@ std::string Bridge::drop_triggers() const {
 }
 
 std::string Bridge::remove() const { return drop_triggers() + ";\nALTER TABLE " + table + " DROP COLUMN " + column; }
+
+// As a subquery, it is evaluated once per statement.
+std::string Bridge::bypass() const { return "(SELECT " + set_signal(kBackfillSignal) + ") <> ''"; }
 
 Validation Bridge::verification(std::string_view also) const {
   const std::string update = fmt::format("UPDATE {} SET {} WHERE NOT ({});", table, backfill, condition);
@@ -98,8 +111,20 @@ std::string rename_caveat(std::string_view original, std::string_view copy) {
       original, copy);
 }
 
-std::string over_new_row(std::string_view expression, std::string_view table) {
+std::string field_name(std::string_view column) {
+  static constexpr auto kReserved = std::to_array<std::string_view>(
+      {"begin", "by", "declare", "execute", "foreach", "if", "loop", "strict", "while"});
+  return std::ranges::count(kReserved, column) > 0 ? fmt::format("\"{}\"", column) : sql_name(column);
+}
+
+std::string over_new_row(std::string_view expression, const Conversion& conversion, std::string_view table) {
+  if (conversion.only_copies) return "NEW." + field_name(conversion.columns.front());
   return fmt::format("(SELECT {} FROM (SELECT NEW.*) AS {})", expression, table);
+}
+
+std::string with_handler(const Conversion& conversion, std::string_view statements, std::string_view handler) {
+  if (conversion.only_copies) return std::string(statements);
+  return fmt::format("  BEGIN\n{}  EXCEPTION WHEN OTHERS THEN\n{}  END;\n", statements, handler);
 }
 
 std::string differs_sql(std::string_view left, std::string_view right) {

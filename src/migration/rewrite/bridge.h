@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "migration/rewrite/conversion.h"
 #include "migration/sql/generated/validation.h"
 
 namespace syzygy::migration {
@@ -30,7 +31,7 @@ struct Bridge {
   // PostgreSQL fires triggers in the order of their names. The last one has no argument, and sees what the table's own
   // triggers leave in the row. The others run before those.
   std::vector<Trigger> triggers;
-  std::string signal;      // a transaction-local setting, by which a default or a trigger informs a later trigger
+  std::string signal;      // a transaction-local setting, by which defaults, triggers and the backfill inform triggers
   std::string backfill;    // the SET clause
   std::string condition;   // holds for each row that the bridge has handled
   std::string repair;      // corrects the rows that fail verification; empty: the backfill does
@@ -43,6 +44,10 @@ struct Bridge {
   [[nodiscard]] std::string install() const;
   [[nodiscard]] std::string drop_triggers() const;
   [[nodiscard]] std::string remove() const;
+
+  // A condition for the backfill that is always true, and keeps the bridge's triggers from firing for the rest of the
+  // transaction. REQUIRES: the backfill fires no trigger of the table's own, which could change the row.
+  [[nodiscard]] std::string bypass() const;
 
   // Verifies `condition` and, if given, `also` for every row.
   [[nodiscard]] Validation verification(std::string_view also = {}) const;
@@ -64,8 +69,15 @@ std::string abandon_advice(std::string_view table, std::string_view column, std:
 std::string rename_repair(std::string_view table, std::string_view original, std::string_view copy);
 std::string rename_caveat(std::string_view original, std::string_view copy);
 
-// PL/pgSQL that evaluates `expression` over the trigger's row, in which the table is called `table`.
-std::string over_new_row(std::string_view expression, std::string_view table);
+// A column's name as SQL that may also follow NEW. in PL/pgSQL, which reserves further words.
+std::string field_name(std::string_view column);
+
+// PL/pgSQL that evaluates `expression` over the trigger's row, in which the table is called `table`. `conversion` is
+// its analysis.
+std::string over_new_row(std::string_view expression, const Conversion& conversion, std::string_view table);
+
+// The statements, with `handler` for any error if the conversion can fail. A handler costs a subtransaction per row.
+std::string with_handler(const Conversion& conversion, std::string_view statements, std::string_view handler);
 
 // Whether two values of one type differ. It is never NULL, and needs no equality operator.
 std::string differs_sql(std::string_view left, std::string_view right);

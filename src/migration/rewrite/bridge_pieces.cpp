@@ -150,7 +150,7 @@ Bridge Rewriter::bridge_for(const Action& action, const std::string& column, con
   Bridge bridge;
   bridge.in_steps_file = options_.writes_steps;
   bridge.table = table_of(action);
-  bridge.column = sql_name(helper);
+  bridge.column = field_name(helper);
   bridge.type = std::move(type);
   bridge.function = name_beside(action, made_name({"syzygy", action.object.name, column, "sync"}));
   bridge.triggers = {{trigger_name('~', action, column, "sync"), "INSERT OR UPDATE", ""}};
@@ -174,9 +174,11 @@ Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditio
                                          const std::string& guard, const Bridge& bridge, const Validation& verification,
                                          std::string finish, Stage end) const {
   const std::string& subject = action.is<op::Rename>() ? new_name_of(action) : preconditions.column;
+  // Unless the author has accepted some of the table's triggers, the guard makes sure that the backfill fires none.
+  const bool may_fire_triggers = options_.allow_triggers && !update_triggers(schema_, action.object).empty();
   const Backfill fill{.table = bridge.table,
                       .set = bridge.backfill,
-                      .where = "NOT (" + bridge.condition + ")",
+                      .where = "NOT (" + bridge.condition + ")" + (may_fire_triggers ? "" : " AND " + bridge.bypass()),
                       .triggers = backfill_triggers(preconditions)};
   Piece backfill = backfill_piece(action, subject, fill);
   backfill.text.insert(

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "migration/schema/types.h"
 #include "migration/source/formats.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/postgres/columns.h"
@@ -65,6 +66,7 @@ class ConversionAnalyzer {
 
   Conversion analyze(const JsonValue& expression, std::string_view type) {
     cast(infer(expression), group_of(type));
+    result_.only_copies = is_column_of_type(expression, type) && always_fits(result_.columns.front(), type);
     return std::move(result_);
   }
 
@@ -78,6 +80,22 @@ class ConversionAnalyzer {
   [[nodiscard]] TypeGroup group_of(std::string_view type) const {
     if (type.ends_with("[]")) type.remove_suffix(2);
     return group_of_name(type_named(schema_.stored_as(type)).name);
+  }
+
+  // A column, which may be cast to the type that it is assigned to.
+  static bool is_column_of_type(const JsonValue& expression, std::string_view type) {
+    const JsonValue& written_cast = child(expression, "TypeCast");
+    if (written_cast.empty()) return expression.contains("ColumnRef");
+    return postgres::type_name(child(written_cast, "typeName")) == type &&
+           child(written_cast, "arg").contains("ColumnRef");
+  }
+
+  // Other changes that lose nothing can still fail: json to jsonb on \u0000, or a domain on its constraints.
+  [[nodiscard]] bool always_fits(const std::string& name, std::string_view type) const {
+    const KnownColumn* known = schema_.column(table_, name);
+    if (known == nullptr || known->type.empty() || schema_.stored_as(type) != type) return false;
+    const bool is_lenient = is_one_of(type_named(type).name, {"int4", "int8", "numeric", "float8", "text"});
+    return known->type == type || (is_lenient && !type_change(schema_, known->type, type).narrows);
   }
 
   void cast(TypeGroup from, TypeGroup to) {

@@ -17,8 +17,9 @@ struct Conversion {
   std::string problem;
   bool varies = false;  // it reads the clock or calls a volatile function, so two evaluations differ
   bool has_subquery = false;
-  std::vector<std::string> columns;    // that it reads
-  std::vector<std::string> untyped;    // those among them whose type is not known
+  bool only_copies = false;          // it is a single column, and every value of that fits the type, so it cannot fail
+  std::vector<std::string> columns;  // that it reads
+  std::vector<std::string> untyped;  // those among them whose type is not known
   std::vector<std::string> functions;  // user-defined ones; only the database can confirm that they are IMMUTABLE
 };
 

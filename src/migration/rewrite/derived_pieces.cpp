@@ -77,31 +77,32 @@ std::string decide_on_update(const Derivation& derivation) {
 }
 
 // Old code must not fail on a row that has no value. Verification finds the row, and the migration stops.
-std::string trigger_body(const Derivation& derivation, const Bridge& bridge, bool marks_omission) {
+std::string compute_column(const Derivation& derivation, const Conversion& conversion) {
+  const std::string column = "NEW." + derivation.column;
+  const std::string statements = fmt::format(
+      R"(    syzygy_value := {value};
+    IF syzygy_follows THEN {column} := {assigned}; END IF;
+    NEW.{state} := CASE WHEN {same} THEN 'c' {otherwise}ELSE 'w' END;
+)",
+      fmt::arg("value", derivation.value), fmt::arg("column", column), fmt::arg("state", derivation.state),
+      fmt::arg("assigned", derivation.not_null ? "coalesce(syzygy_value, " + column + ")" : "syzygy_value"),
+      fmt::arg("same", same_value(column, "syzygy_value")),
+      fmt::arg("otherwise", derivation.not_null ? "WHEN syzygy_follows THEN NULL " : ""));
+  const std::string reset = derivation.not_null ? "" : "    IF syzygy_follows THEN " + column + " := NULL; END IF;\n";
+  return with_handler(conversion, statements,
+                      reset + "    NEW." + derivation.state + " := CASE WHEN NOT syzygy_follows THEN 'w' END;\n");
+}
+
+std::string decide_whether_to_follow(const Derivation& derivation, const Bridge& bridge, bool marks_omission) {
   return fmt::format(
       R"(  IF TG_NARGS > 0 THEN
-{first}    RETURN NEW;
+{}    RETURN NEW;
   ELSIF TG_OP = 'INSERT' THEN
-{insert}  ELSE
-{update}  END IF;
-  BEGIN
-    syzygy_value := {value};
-    IF syzygy_follows THEN NEW.{column} := {assigned}; END IF;
-    NEW.{state} := CASE WHEN {same} THEN 'c' {otherwise}ELSE 'w' END;
-  EXCEPTION WHEN OTHERS THEN
-{reset}    NEW.{state} := CASE WHEN NOT syzygy_follows THEN 'w' END;
-  END;
+{}  ELSE
+{}  END IF;
 )",
-      fmt::arg("first", note_named_column(derivation, bridge, marks_omission)),
-      fmt::arg("insert", decide_on_insert(derivation)), fmt::arg("update", decide_on_update(derivation)),
-      fmt::arg("value", derivation.value), fmt::arg("column", derivation.column), fmt::arg("state", derivation.state),
-      fmt::arg("assigned", derivation.not_null ? "coalesce(syzygy_value, NEW." + derivation.column + ")"
-                                               : std::string("syzygy_value")),
-      fmt::arg("same", same_value("NEW." + derivation.column, "syzygy_value")),
-      fmt::arg("otherwise", derivation.not_null ? "WHEN syzygy_follows THEN NULL " : ""),
-      fmt::arg("reset", derivation.not_null
-                            ? std::string()
-                            : "    IF syzygy_follows THEN NEW." + derivation.column + " := NULL; END IF;\n"));
+      note_named_column(derivation, bridge, marks_omission), decide_on_insert(derivation),
+      decide_on_update(derivation));
 }
 
 }  // namespace
@@ -148,10 +149,10 @@ Rewriter::Replacement Rewriter::derive_column(const Action& action, const std::s
   auto guard = SYZYGY_TRY(guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
                                     "Pass --stage post_deploy to fill the column only after the deployment"));
 
-  Derivation derivation{.column = sql_name(name),
+  Derivation derivation{.column = field_name(name),
                         .state = sql_name(helper),
                         .type = type_sql(schema_.stored_as(added.column().type)),
-                        .value = over_new_row(value, sql_name(action.object.name)),
+                        .value = over_new_row(value, conversion, sql_name(action.object.name)),
                         .dropped = {},
                         .witnesses = {},
                         .not_null = added.column().not_null,
@@ -162,9 +163,9 @@ Rewriter::Replacement Rewriter::derive_column(const Action& action, const std::s
       staying.push_back(input);
       continue;
     }
-    derivation.dropped.push_back(sql_name(input));
+    derivation.dropped.push_back(field_name(input));
     const KnownColumn* known = schema_.column(action.object, input);
-    if (known != nullptr && !known->has_default) derivation.witnesses.push_back(sql_name(input));
+    if (known != nullptr && !known->has_default) derivation.witnesses.push_back(field_name(input));
   }
   if (!staying.empty()) {
     notes_.push_back(
@@ -189,7 +190,7 @@ Rewriter::Replacement Rewriter::derive_column(const Action& action, const std::s
                           {trigger_name('!', action, name, "sync"),
                            (marks_omission ? "INSERT OR UPDATE OF " : "UPDATE OF ") + column, "n"}});
   bridge.declarations = "  syzygy_follows boolean;\n  syzygy_value " + derivation.type + ";\n";
-  bridge.body = trigger_body(derivation, bridge, marks_omission);
+  bridge.body = decide_whether_to_follow(derivation, bridge, marks_omission) + compute_column(derivation, conversion);
   bridge.backfill = bridge.column + " = 'c', " + column + " = " + value;
   bridge.condition = bridge.column + " IS NOT NULL AND (" + bridge.column + " = 'w' OR " +
                      same_value(column, "(" + value + ")::" + derivation.type) + ")";

@@ -274,7 +274,7 @@ class EnumWriter {
            fmt::format(
                R"(  IF ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = {0}::regtype ORDER BY enumsortorder) <> ARRAY[{1}] THEN
     RAISE EXCEPTION 'type % has other values, or another order, than split expected', {0}
-      USING HINT = 'Restore the original file, and apply it unsplit during a maintenance window.';
+      USING HINT = 'Apply the original migration unsplit during a maintenance window.';
   END IF;
 )",
                as_sql_text(type()), as_literals(its_.new_values));

@@ -164,7 +164,7 @@ bool Rewriter::is_partitioned(const ObjectName& table) const {
   return known != nullptr && known->partitioned;
 }
 
-void Rewriter::remember(const Action& action, const ClassifiedAction& classified, bool treated) {
+void Rewriter::remember(const Action& action, const ClassifiedAction& classified, bool is_replaced) {
   if (action.is<op::DropConstraint>()) {
     dropped_constraints_[apart_key(action.object, action.part)] =
         classified.classification.verdict == Verdict::kPostDeploy;
@@ -172,7 +172,7 @@ void Rewriter::remember(const Action& action, const ClassifiedAction& classified
   if (sets(action, "timezone")) utc_ = is_utc(action.get<op::Set>().value);
   if (sets(action, "search_path")) own_.clear();
   const bool makes = action.is<op::AddColumn>() || creates_new(action);
-  if (makes && treated) apart_.insert(apart_key(action.object, action.part));
+  if (makes && is_replaced) apart_.insert(apart_key(action.object, action.part));
   for (Added& added : added_) {
     if (!action.is<op::SetDefault>() || &added != added_column(action.object, action.part)) continue;
     added.expression = default_of(statement_, action.position).value_or(added.expression);
@@ -191,7 +191,7 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   line_ = line;
   options_.unclear = given_.stage_for(line);
   answer_ = answered_ || given_.answers.contains(line) ? options_.unclear : std::nullopt;
-  std::vector<std::optional<Pieces>> treated(analysis.actions.size());
+  std::vector<std::optional<Pieces>> replacements(analysis.actions.size());
   bool any = false;
   const bool postgres = options_.dialect == Dialect::kPostgres;
   const bool rewrites = postgres && !options_.organize;
@@ -205,10 +205,10 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     const auto i = static_cast<std::size_t>(action - analysis.actions.data());
     order.push_back(i);
     if (options_.organize) continue;
-    treated[i] =
-        SYZYGY_TRY(postgres ? treat(*action, classified.actions[i]) : treat_in_sqlite(*action, classified.actions[i]));
-    any = any || treated[i].has_value();
-    if (postgres) remember(*action, classified.actions[i], treated[i].has_value());
+    replacements[i] = SYZYGY_TRY(postgres ? replace_action(*action, classified.actions[i])
+                                          : replace_in_sqlite(*action, classified.actions[i]));
+    any = any || replacements[i].has_value();
+    if (postgres) remember(*action, classified.actions[i], replacements[i].has_value());
     if (analysis.alters_table) schema_.apply(*action);
   }
   if (!analysis.alters_table) schema_.apply(analysis);
@@ -261,9 +261,9 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   }
   for (const std::size_t i : order) {
     ++commands_;
-    if (treated[i]) {
-      for (Piece& piece : *treated[i]) piece.command = commands_;
-      std::ranges::move(*treated[i], std::back_inserter(pieces));
+    if (replacements[i]) {
+      for (Piece& piece : *replacements[i]) piece.command = commands_;
+      std::ranges::move(*replacements[i], std::back_inserter(pieces));
       continue;
     }
     const auto alone = analysis.actions.size() == 1 ? statement : only_command(statement, analysis.actions[i].position);
@@ -295,7 +295,7 @@ Result<Piece> Rewriter::as_it_is(const Classification& classification, const std
   return kept;
 }
 
-Rewriter::Replacement Rewriter::treat(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::replace_action(const Action& action, const ClassifiedAction& classified) {
   const bool drops = action.is<op::DropColumn, op::Drop>();
   if (drops && apart_.contains(apart_key(action.object, action.part))) return drop_made_apart(action, classified);
   if (classified.use != Use::kInUse) return std::nullopt;
@@ -315,10 +315,10 @@ Rewriter::Replacement Rewriter::treat(const Action& action, const ClassifiedActi
   if (action.is<op::Update>()) return fill(action, classified);
   if (action.is<op::CreateIndex>()) return create_index(action, classified);
   if (action.is<op::Drop>() && action.object.kind == ObjectKind::kIndex) return drop_index(action, classified);
-  return action.object.kind == ObjectKind::kTable ? treat_table_change(action, classified) : std::nullopt;
+  return action.object.kind == ObjectKind::kTable ? replace_table_change(action, classified) : std::nullopt;
 }
 
-Rewriter::Replacement Rewriter::treat_table_change(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::replace_table_change(const Action& action, const ClassifiedAction& classified) {
   if (action.is<op::DropColumn>()) return drop_column(action);
   if (action.is<op::DropDefault>()) return drop_default(action, classified);
   if (action.is<op::SetNotNull>()) return set_not_null(action, classified);

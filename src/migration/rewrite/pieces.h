@@ -171,10 +171,11 @@ class Rewriter {
   static bool is_pre(const ClassifiedAction& classified) {
     return classified.classification.verdict == Verdict::kPreDeploy;
   }
-  static std::string apart_key(const ObjectName& object, const std::string& column);  // in apart_
+  // Identifies a column or constraint of the object in the sets below; with an empty name, the object itself.
+  static std::string apart_key(const ObjectName& object, const std::string& column);
 
-  Replacement treat(const Action& action, const ClassifiedAction& classified);
-  Replacement treat_table_change(const Action& action, const ClassifiedAction& classified);
+  Replacement replace_action(const Action& action, const ClassifiedAction& classified);
+  Replacement replace_table_change(const Action& action, const ClassifiedAction& classified);
   Result<Piece> as_it_is(const Classification& classification, const std::string& text);
   // column_pieces.cpp
   Replacement add_column(const Action& action);
@@ -212,7 +213,7 @@ class Rewriter {
   Result<void> check_column_users(const Action& action, const Preconditions& preconditions);
   Result<std::string> check_conversion(const Action& action, const Preconditions& preconditions);
   [[nodiscard]] Bridge converting_bridge(const Action& action, const std::string& copy, const ColumnType& type,
-                                         const std::string& value) const;
+                                         const std::string& value, const Conversion& conversion) const;
   [[nodiscard]] bool becomes_not_null(const Action& action) const;
   [[nodiscard]] bool copies_after_deployment(const Action& action) const;
   [[nodiscard]] std::vector<std::string> recreated_views() const;
@@ -286,7 +287,7 @@ class Rewriter {
                                   std::string_view purpose);
   static std::string constraint_name(const Action& action, const std::string& subject, std::string_view purpose);
   // sqlite_pieces.cpp
-  Replacement treat_in_sqlite(const Action& action, const ClassifiedAction& classified);
+  Replacement replace_in_sqlite(const Action& action, const ClassifiedAction& classified);
   Replacement add_column_in_sqlite(const Action& action);
   Replacement drop_column_in_sqlite(const Action& action);
   Replacement rename_in_sqlite(const Action& action);
@@ -317,7 +318,7 @@ class Rewriter {
   [[nodiscard]] bool changes_rows_later(const ObjectName& table) const;
   // The last default that a later statement gives the column; empty if it cannot be read.
   [[nodiscard]] std::optional<std::string> later_default(const ObjectName& table, const std::string& column) const;
-  void remember(const Action& action, const ClassifiedAction& classified, bool treated);
+  void remember(const Action& action, const ClassifiedAction& classified, bool is_replaced);
 
   SplitOptions options_;  // with the `unclear` of the current statement
   Schema schema_;

@@ -6,8 +6,10 @@
 #include <set>
 
 #include "base/join.h"
+#include "base/sha256.h"
 #include "base/text.h"
 #include "migration/rewrite/deparse.h"
+#include "migration/rewrite/swap.h"
 #include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
@@ -221,6 +223,68 @@ std::string positional_routines_query(const LayoutChange& change, const std::str
       as_sql_text(list + " from " + table + "($|[ ;)])"), as_sql_text(table_sql));
 }
 
+std::string query_for(const char* query, const Preconditions& preconditions, const Tolerated& tolerated,
+                      const std::vector<std::string>& names = {}) {
+  return fmt::format(fmt::runtime(query), fmt::arg("table", as_sql_text(preconditions.table_sql)),
+                     fmt::arg("column", as_sql_text(preconditions.column)),
+                     fmt::arg("helper", as_sql_text(preconditions.helper)),
+                     fmt::arg("firing", tolerated.skipped_triggers ? "IN ('A', 'R')" : "<> 'D'"),
+                     fmt::arg("names", text_array(names)));
+}
+
+// These search all routines and publications, so their time grows with the database. A lock on the table would keep
+// neither from changing.
+Queries database_queries(const Preconditions& preconditions, const Tolerated& tolerated) {
+  const auto change = layout_change(preconditions);
+  if (!change) return {};
+  Queries queries{positional_routines_query(*change, preconditions.table_sql)};
+  if (!tolerated.publications) queries.push_back(query_for(kPublications, preconditions, tolerated));
+  return queries;
+}
+
+Queries table_queries(const Preconditions& preconditions, const Tolerated& tolerated) {
+  Queries queries;
+  const auto add = [&](const char* query, const std::vector<std::string>& names = {}) {
+    queries.push_back(query_for(query, preconditions, tolerated, names));
+  };
+  const Recipe recipe = preconditions.recipe;
+  const Conversion& conversion = preconditions.conversion;
+  for (const char* query : {kInheritance, kRowSecurity, kRules}) add(query);
+  add(kFiredTriggers, tolerated.triggers);
+  if (layout_change(preconditions)) {
+    for (const char* query : {kTriggerOrder, kPositionalTriggers}) add(query);
+  }
+  if (recipe == Recipe::kRename) add(kFunctionAhead);
+  if (recipe == Recipe::kRename || recipe == Recipe::kConvert) {
+    for (const char* query : {kUnsupportedColumn, kPartitionKey, kColumnTriggers}) add(query);
+  }
+  if (recipe == Recipe::kConvert) {
+    queries.push_back(dependents_query(preconditions, ""));
+    add(kForeignGrantor);
+    if (!preconditions.not_null) add(kNotNull);
+  }
+  if (!conversion.columns.empty()) add(kGeneratedSource, conversion.columns);
+  if (!conversion.untyped.empty()) add(kSessionType, conversion.untyped);
+  if (!conversion.functions.empty()) add(kMutableFunction, conversion.functions);
+  return queries;
+}
+
+// Runs `guard` once per transaction: in the block's preparation (see kPrepareSwapSetting), or else with the block.
+std::string before_the_lock(const Preconditions& preconditions, const std::string& guard) {
+  constexpr std::size_t kHashDigits = 12;
+  const std::string subject = preconditions.table_sql + '\n' + preconditions.helper;
+  return fmt::format(R"(-- syzygy migrate does this part first, before it locks the table.
+IF current_setting('{passed}', true) IS DISTINCT FROM 'on' THEN
+{guard}END IF;
+IF current_setting('{prepares}', true) = 'on' THEN
+  PERFORM set_config('{passed}', 'on', true);
+  RETURN;
+END IF;
+)",
+                     fmt::arg("passed", "syzygy.guard_" + sha256_hex(subject).substr(0, kHashDigits)),
+                     fmt::arg("guard", guard), fmt::arg("prepares", kPrepareSwapSetting));
+}
+
 }  // namespace
 
 std::string unsupported_feature(const Schema& schema, const Preconditions& preconditions) {
@@ -273,39 +337,15 @@ std::string with_column_sql(const std::string& table_sql, const std::string& col
 }
 
 std::string guard_sql(const Preconditions& preconditions, const Tolerated& tolerated) {
-  Queries queries;
-  const auto add = [&](const char* query, const std::vector<std::string>& names = {}) {
-    queries.push_back(fmt::format(fmt::runtime(query), fmt::arg("table", as_sql_text(preconditions.table_sql)),
-                                  fmt::arg("column", as_sql_text(preconditions.column)),
-                                  fmt::arg("helper", as_sql_text(preconditions.helper)),
-                                  fmt::arg("firing", tolerated.skipped_triggers ? "IN ('A', 'R')" : "<> 'D'"),
-                                  fmt::arg("names", text_array(names))));
-  };
-  const Recipe recipe = preconditions.recipe;
-  const Conversion& conversion = preconditions.conversion;
-  for (const char* query : {kInheritance, kRowSecurity, kRules}) add(query);
-  add(kFiredTriggers, tolerated.triggers);
-  if (const auto change = layout_change(preconditions)) {
-    for (const char* query : {kTriggerOrder, kPositionalTriggers}) add(query);
-    queries.push_back(positional_routines_query(*change, preconditions.table_sql));
-    if (!tolerated.publications) add(kPublications);
-  }
-  if (recipe == Recipe::kRename) add(kFunctionAhead);
-  if (recipe == Recipe::kRename || recipe == Recipe::kConvert) {
-    for (const char* query : {kUnsupportedColumn, kPartitionKey, kColumnTriggers}) add(query);
-  }
-  if (recipe == Recipe::kConvert) {
-    queries.push_back(dependents_query(preconditions, ""));
-    add(kForeignGrantor);
-    if (!preconditions.not_null) add(kNotNull);
-  }
-  if (!conversion.columns.empty()) add(kGeneratedSource, conversion.columns);
-  if (!conversion.untyped.empty()) add(kSessionType, conversion.untyped);
-  if (!conversion.functions.empty()) add(kMutableFunction, conversion.functions);
   const std::string summary = "cannot backfill column " + preconditions.column + " of " + preconditions.table_sql;
-  return raise_on_first(preconditions, preconditions.column, queries, summary,
-                        "Remove the cause and rerun this migration, or restore the original file and run syzygy split "
-                        "on it with --database.") +
+  const auto guard = [&](const Queries& queries) {
+    return raise_on_first(
+        preconditions, preconditions.column, queries, summary,
+        "Remove the cause and rerun this migration, or split the original migration again with --database.");
+  };
+  const Queries searches = database_queries(preconditions, tolerated);
+  return (searches.empty() ? "" : before_the_lock(preconditions, guard(searches))) +
+         guard(table_queries(preconditions, tolerated)) +
          (tolerated.skipped_triggers ? require_skipping_triggers(preconditions, summary) : "");
 }
 

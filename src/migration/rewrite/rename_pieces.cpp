@@ -93,7 +93,7 @@ std::string require_same_type(const std::string& table, const std::string& colum
   return fmt::format(R"(  IF (SELECT count(DISTINCT (atttypid, atttypmod)) FROM pg_attribute
       WHERE attrelid = {0}::regclass AND attname IN ({1}, {2})) <> 1 THEN
     RAISE EXCEPTION 'column % of % does not have the type that split expected', {1}, {0}
-      USING HINT = 'Restore the original file and run syzygy split on it with --database.';
+      USING HINT = 'Split the original migration again with --database.';
   END IF;
 )",
                      as_sql_text(table), as_sql_text(column), as_sql_text(copy));
@@ -105,7 +105,7 @@ std::string require_same_type(const std::string& table, const std::string& colum
 // An INSERT has no earlier values, and cannot tell a default in the original column from a given value. It therefore
 // signals the value that it has copied: if its ON CONFLICT clause then names the original column, it had named both.
 std::string rename_body(const Bridge& bridge, const Action& rename, const KnownColumn& known) {
-  const std::string original = sql_name(rename.part);
+  const std::string original = field_name(rename.part);
   const bool marks_omission = !bridge.column_default.empty();
   const auto changed = [](const std::string& column) { return differs_sql("NEW." + column, "OLD." + column); };
   const std::string token = "statement_timestamp() || ROW(NEW." + bridge.column + ")::text";

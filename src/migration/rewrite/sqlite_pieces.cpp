@@ -8,7 +8,7 @@
 
 namespace syzygy::migration {
 
-Rewriter::Replacement Rewriter::treat_in_sqlite(const Action& action, const ClassifiedAction& classified) {
+Rewriter::Replacement Rewriter::replace_in_sqlite(const Action& action, const ClassifiedAction& classified) {
   if (classified.use != Use::kInUse) return std::nullopt;
   if (action.is<op::DropColumn>()) return drop_column_in_sqlite(action);
   if (action.of_rebuild) return std::nullopt;

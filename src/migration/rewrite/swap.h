@@ -30,10 +30,11 @@ struct Swap {
 std::string swap_sql(const Swap& swap, const Bridge& bridge, const Preconditions& preconditions);
 
 // While this setting is on, a swap only reads the catalog, and keeps the result until the transaction ends. The applier
-// thus takes the exclusive locks after the reading, also for several swaps in a row.
+// thus takes the exclusive locks after the reading, also for several swaps in a row. The block that installs a
+// bridge heeds the setting too, and then runs only the slow part of its guard.
 inline constexpr std::string_view kPrepareSwapSetting = "syzygy.prepare_swap";
 
-// Whether the statement is a swap that heeds that setting.
+// Whether the statement is a block that heeds that setting.
 bool is_preparable_swap(std::string_view statement);
 
 // A DO statement for the down migration, which gives the column's sequence the type that the column has again.

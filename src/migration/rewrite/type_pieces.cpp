@@ -199,16 +199,12 @@ Result<std::string> Rewriter::check_conversion(const Action& action, const Preco
 }
 
 Bridge Rewriter::converting_bridge(const Action& action, const std::string& copy, const ColumnType& type,
-                                   const std::string& value) const {
+                                   const std::string& value, const Conversion& conversion) const {
   Bridge bridge = bridge_for(action, action.part, copy, type.name + type.collation);
   // Old code must not fail on a value that does not convert. Verification finds the row, and the migration stops.
-  bridge.body = fmt::format(R"(  BEGIN
-    NEW.{0} := {1};
-  EXCEPTION WHEN OTHERS THEN
-    NEW.{0} := NULL;
-  END;
-)",
-                            bridge.column, over_new_row(value, sql_name(action.object.name)));
+  const auto assign = [&](const std::string& copied) { return "    NEW." + bridge.column + " := " + copied + ";\n"; };
+  bridge.body =
+      with_handler(conversion, assign(over_new_row(value, conversion, sql_name(action.object.name))), assign("NULL"));
   bridge.backfill = bridge.column + " = " + value;
   bridge.condition = same_value(bridge.column, "(" + value + ")::" + type.name);
   if (const std::string stored = schema_.stored_as(action.get<op::AlterColumnType>().type); has_length_limit(stored)) {
@@ -302,7 +298,7 @@ Rewriter::Replacement Rewriter::change_type(const Action& action, const Classifi
   // The questions come last, because no answer overcomes the refusals above.
   SYZYGY_TRY(ask_about_swap(action, followers, stage));
 
-  const Bridge bridge = converting_bridge(action, copy, *type, value);
+  const Bridge bridge = converting_bridge(action, copy, *type, value, preconditions.conversion);
   Swap swap = swap_with(followers, action);
   swap.copy = copy;
   swap.verified_by = constraint_name(action, action.part, "verify");
