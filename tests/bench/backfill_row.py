@@ -43,28 +43,28 @@ def backfill(bench: Bench) -> None:
                 tools.remove(PGROLL)
             if not tools:
                 continue
-            _psql(postgres, "postgres", f"CREATE DATABASE table{number}")
-            _psql(postgres, f"table{number}", *shape.setup())
+            psql(postgres, "postgres", f"CREATE DATABASE table{number}")
+            psql(postgres, f"table{number}", *shape.setup())
             for tool in tools:
                 database = f"backfill{len(results)}"
-                _psql(postgres, "postgres", f"CREATE DATABASE {database} TEMPLATE table{number} STRATEGY file_copy")
-                results[shape, tool] = _measure(bench, postgres, database, _prepare(bench, daemon, postgres, database, shape, tool))
-                if tool != NOTHING and int(_psql(postgres, database, f"SELECT count(*) FROM orders WHERE {shape.left_out}")) != 0:
+                psql(postgres, "postgres", f"CREATE DATABASE {database} TEMPLATE table{number} STRATEGY file_copy")
+                results[shape, tool] = measure(bench, postgres, database, _prepare(bench, daemon, postgres, database, shape, tool))
+                if tool != NOTHING and int(psql(postgres, database, f"SELECT count(*) FROM orders WHERE {shape.left_out}")) != 0:
                     raise Failed(f"{shape.name}: {tool} left out rows")
-                _psql(postgres, "postgres", f"DROP DATABASE {database} WITH (FORCE)")
+                psql(postgres, "postgres", f"DROP DATABASE {database} WITH (FORCE)")
                 _report(bench, shape, tool, results)
     bench.raw["backfill"] = {f"{shape.name}: {tool}": asdict(figures) for (shape, tool), figures in results.items()}
 
 
 def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, shape: Shape, tool: str) -> list[object]:
     """Returns the command to measure."""
-    url, directory = _url(postgres, database), daemon.root / database
+    url, directory = url_of(postgres, database), daemon.root / database
     directory.mkdir()
     if tool == PGROLL:  # it fills a column only while adding it
         for command in pgroll_peer.preparation(pgroll_peer.program(), url, directory):
             run(*command)
         return [*pgroll_peer.migration(pgroll_peer.program(), url, directory, "a filled column")]
-    _psql(postgres, database, "ALTER TABLE orders ADD COLUMN cents bigint")
+    psql(postgres, database, "ALTER TABLE orders ADD COLUMN cents bigint")
     file = directory / "0001_cents.sql"
     file.write_text(f"-- syzygy:backfill\n{shape.statement};\n")
     party = ["--daemon", daemon.grpc, "--target", database, "--party", "eu", "--quorum", "1"]
@@ -75,10 +75,11 @@ def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, sh
     }[tool]
 
 
-def _measure(bench: Bench, postgres: Postgres, database: str, command: list[object]) -> Figures:
-    _psql(postgres, database, "CHECKPOINT")
+def measure(bench: Bench, postgres: Postgres, database: str, command: list[object], rows: int = FILL.rows) -> Figures:
+    """Runs the command beside an application that uses the first `rows` rows of `orders`."""
+    psql(postgres, database, "CHECKPOINT")
     log = bench.directory / "backfill.log"
-    application = (bench.program("stall_bench"), _url(postgres, database), QUERIES_PER_SECOND, 0)
+    application = (bench.program("stall_bench"), url_of(postgres, database), QUERIES_PER_SECOND, 0, rows)
     with Process(*application, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as load, open(log, "w") as output:
         if load.line() != "ready":
             raise Failed("stall_bench failed")
@@ -126,10 +127,10 @@ def _ratio(bench: Bench, name: str, ratio: float, limit: float) -> None:
     bench.line(name, f"{ratio:.2f} times", "", f"≤ {limit:g} times", ratio <= limit)
 
 
-def _url(postgres: Postgres, database: str) -> str:
+def url_of(postgres: Postgres, database: str) -> str:
     return f"{postgres.url.rsplit('/', 1)[0]}/{database}?sslmode=disable"
 
 
-def _psql(postgres: Postgres, database: str, *statements: str) -> str:
+def psql(postgres: Postgres, database: str, *statements: str) -> str:
     commands = [word for statement in statements for word in ("-c", statement)]
-    return run(postgres.bin / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *commands, _url(postgres, database))
+    return run(postgres.bin / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *commands, url_of(postgres, database))

@@ -1,7 +1,7 @@
-"""pgroll's migrations for the rows "stall" and "backfill": the operations that its documentation has for these changes.
+"""pgroll's migrations for the rows "stall", "backfill" and "type change": the operations that its documentation has for these changes.
 
 It keeps the old and the new form of a table side by side: what changes a column copies it, and keeps both equal by triggers, until
-`complete` drops the old one, once nobody reads it any more. This application does, so only what takes nothing away is completed here.
+`complete` drops the old one, once nobody reads it any more. This application does, so only what it survives is completed here.
 
 SYZYGY_BENCH_PGROLL names a pgroll program to measure instead of the pinned version.
 """
@@ -44,8 +44,9 @@ OPERATIONS = {
             "down": "amount::numeric",
         }
     },
+    "a wider integer": {"alter_column": {"table": "orders", "column": "amount", "type": "bigint", "up": "amount", "down": "amount"}},
 }
-COMPLETED = ("a column", "a filled column", "an index")
+COMPLETED = ("a column", "a filled column", "an index", "a wider integer")
 
 
 def program() -> str:

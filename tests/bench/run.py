@@ -33,6 +33,7 @@ import new_database_row
 import round_rows
 import schema_row
 import stall_row
+import type_change_row
 import verify_row
 from figures import Bench, Failed
 
@@ -54,6 +55,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),
+        "type change": lambda: type_change_row.type_change(bench),
         "key": lambda: key_row.key(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),

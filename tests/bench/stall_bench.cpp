@@ -1,6 +1,6 @@
 // An application at work on the tables orders and customers, which knows nothing of migrations.
 //
-//   stall_bench URL QUERIES_A_SECOND REPORT_MS
+//   stall_bench URL QUERIES_A_SECOND REPORT_MS [ROWS]
 //
 // Queries fall due at a fixed pace, whether those before them were answered or not: what one waits is counted from when
 // it was due. One in four changes a row. REPORT_MS above 0: a transaction that has read both tables stays open for so
@@ -23,7 +23,7 @@ namespace syzygy::bench {
 namespace {
 
 constexpr int kConnections = 24;
-constexpr std::int64_t kRows = 1'000'000;  // of orders, by id
+constexpr std::int64_t kRows = 1'000'000;  // of orders, by id, unless ROWS is given
 
 using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
 
@@ -42,7 +42,7 @@ Connection connect(const char* url) {
   return connection;
 }
 
-int stall(const char* url, std::int64_t rate, std::int64_t report_ms) {
+int stall(const char* url, std::int64_t rate, std::int64_t report_ms, std::int64_t rows) {
   std::atomic<std::int64_t> next{0};
   std::atomic<bool> over{false};
   std::mutex mutex;
@@ -77,7 +77,7 @@ int stall(const char* url, std::int64_t rate, std::int64_t report_ms) {
         const std::int64_t due = began + number * 1'000'000'000 / rate;
         if (const std::int64_t early = due - now_ns(); early > 0) pause_ns(early);
         if (over) break;
-        const std::string row = std::to_string(number * 7'919 % kRows + 1);
+        const std::string row = std::to_string(number * 7'919 % rows + 1);
         ask(connection, number % 4 == 3 ? "update orders set amount = amount + 1 where id = " + row
                                         : "select customer_id, amount from orders where id = " + row);
         mine.push_back(now_ns() - due);
@@ -101,6 +101,7 @@ int stall(const char* url, std::int64_t rate, std::int64_t report_ms) {
 }  // namespace syzygy::bench
 
 int main(int argc, char** argv) {
-  if (argc != 4) syzygy::bench::give_up("usage: stall_bench URL QUERIES_A_SECOND REPORT_MS");
-  return syzygy::bench::stall(argv[1], std::atol(argv[2]), std::atol(argv[3]));
+  if (argc != 4 && argc != 5) syzygy::bench::give_up("usage: stall_bench URL QUERIES_A_SECOND REPORT_MS [ROWS]");
+  const std::int64_t rows = argc == 5 ? std::atol(argv[4]) : syzygy::bench::kRows;
+  return syzygy::bench::stall(argv[1], std::atol(argv[2]), std::atol(argv[3]), rows);
 }
