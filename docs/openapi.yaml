@@ -6,7 +6,7 @@ openapi: "3.0.3"
 info:
   title: Syzygy
   version: v1
-  description: "Coordinates schema migrations across clusters: waits for a quorum, elects one cluster to apply the plan, and reports the outcome to all. Names in paths are percent-encoded (a slash is %2F). Errors are application/problem+json with a stable reason. Unknown fields and query parameters are rejected."
+  description: "Coordinates schema migrations across regions: waits for a quorum, elects one region to apply the plan, and reports the outcome to all. Names in paths are percent-encoded (a slash is %2F). Errors are application/problem+json with a stable reason. Unknown fields and query parameters are rejected."
   license:
     name: See the LICENSE file of the project
 servers:

@@ -151,7 +151,7 @@ DESCRIPTIONS = {
     "syzygy": ("client for " + SUMMARY, "Recommends: ca-certificates, git\nSuggests: syzygyd\n", """\
  Syzygy coordinates schema migrations for applications that run in several
  clusters and share one database. Run "syzygy migrate" in each cluster's
- pipeline: when a quorum has joined with the same plan, one cluster applies it
+ pipeline: when a quorum has joined with the same plan, one region applies it
  and all receive the same outcome. The client also lints migration files and
  splits them into pre-deploy (expand) and post-deploy (contract) stages.
  .

@@ -307,7 +307,7 @@ std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response,
                          "VOTES_UNKNOWN",
                          "The daemon (syzygyd " + link().daemon_version() +
                              ") is older than this syzygy and does not support votes, so this party has left the "
-                             "round. Upgrade syzygyd, or run all clusters together without --vote.",
+                             "round. Upgrade syzygyd, or run all regions together without --vote.",
                          {},
                          std::nullopt}};
   }

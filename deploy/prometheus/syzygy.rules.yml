@@ -90,7 +90,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "a background backfill has had no worker for {{ $value | humanizeDuration }}"
-          runbook: "Run syzygy status for the target. Start syzygy backfill run in any cluster, or pause the backfill."
+          runbook: "Run syzygy status for the target. Start syzygy backfill run in any region, or pause the backfill."
       - alert: SyzygyBackfillFailed
         expr: max(syzygy_failed_backfills) > 0
         labels: {severity: ticket}

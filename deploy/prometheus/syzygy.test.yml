@@ -242,7 +242,7 @@ tests:
           - exp_labels: {"severity": "ticket"}
             exp_annotations:
               summary: "a background backfill has had no worker for 30m 0s"
-              runbook: "Run syzygy status for the target. Start syzygy backfill run in any cluster, or pause the backfill."
+              runbook: "Run syzygy status for the target. Start syzygy backfill run in any region, or pause the backfill."
   - name: SyzygyBackfillWithoutWorker, not firing
     interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-"""Django's ``migrate`` in many clusters at once, on a Syzygy daemon.
+"""Django's ``migrate`` in many regions at once, on a Syzygy daemon.
 
 The import name differs from django-syzygy's ``syzygy``, so that both can be installed. As a Django app, this package provides ``migrate``,
 ``makemigrations`` and the ``syzygy*`` commands. :class:`syzygy_client.quorum.SyzygyQuorum` is a quorum backend for django-syzygy.

@@ -67,7 +67,7 @@ def _refusing_our_options(app: str, theirs: Any) -> Any:
             if options.pop("syzygy_option", None) is not None:
                 raise ConfigurationError(
                     f"the migrate command of {app} does not extend Django's, so it cannot use rounds, stages or the release gate. "
-                    f"Run migrate in one cluster, without {', '.join(_OUR_OPTIONS)}"
+                    f"Run migrate in one region, without {', '.join(_OUR_OPTIONS)}"
                 )
             return super().handle(*args, **options)
 
@@ -83,7 +83,7 @@ def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
         found.append(
             checks.Warning(
                 f'migrate is the command of "{chained}", which does not extend Django\'s: it has no quorum and no release gate.',
-                hint="Run it in one cluster. With django-tenants, set TENANT_BASE_MIGRATE_COMMAND to "
+                hint="Run it in one region. With django-tenants, set TENANT_BASE_MIGRATE_COMMAND to "
                 f'"{APP}.management.commands.migrate.Command" for the fence and the lock handling.',
                 id="syzygy_client.W003",
             )

@@ -30,7 +30,7 @@ ASK_AGAIN_SECONDS = 1.0  # while the release gate waits for the sidecars
 REJOIN_SECONDS = 10.0  # for the join with a prefix, and for the one with the rest, even after the timeout
 LATE_PREFIXES_MAX = 3  # followed after the timeout without one succeeding; the next offer ends the wait
 VOTES_UNKNOWN = (
-    "the daemon is older than this package, and does not support votes. Upgrade syzygyd, or run all clusters "
+    "the daemon is older than this package, and does not support votes. Upgrade syzygyd, or run all regions "
     "together without --vote and --hold"
 )
 
@@ -323,7 +323,7 @@ class Session:
         """For a success that this database lacks, because it was restored or recreated since."""
         if now() >= self._deadline:
             raise RoundEnded(
-                f"{after.text}, but this database lacks the migrations, and the daemon has not opened a new round. Check that every cluster uses the same database, then rerun this command",
+                f"{after.text}, but this database lacks the migrations, and the daemon has not opened a new round. Check that every region uses the same database, then rerun this command",
                 rules.EXIT_ELSEWHERE,
             )
         self._looked, self._member = True, False

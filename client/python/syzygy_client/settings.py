@@ -293,7 +293,7 @@ def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> Ro
         targets = {"": source.checked("target", given)}
     if not targets:
         raise ConfigurationError(
-            f'{source.named("target")} is missing: set it to the name that all clusters use for this database, e.g. "target": "orders-prod"'
+            f'{source.named("target")} is missing: set it to the name that all regions use for this database, e.g. "target": "orders-prod"'
         )
     on_blocked = source.text("on_blocked") or RoundSettings.on_blocked
     if on_blocked not in ("wait", "terminate"):

@@ -7,7 +7,7 @@ image: # the full Syzygy image; the client-only image lacks the shell and kubect
   pullPolicy: IfNotPresent
 imagePullSecrets: [] # for the Jobs, for example [{name: registry}]; the application's pods use their own
 
-target: "" # required: the name that all clusters share, for example orders-prod
+target: "" # required: the name that all regions share, for example orders-prod
 region: "" # required: this cluster's name, for example eu-west
 party: "" # the earlier name of `region`. Leave it empty: a value here overrides `region`, even one from --set
 release: "" # template; default: the tag or digest of migrations.image. Required if that is `latest` or missing
