@@ -6,6 +6,15 @@ build_pid=
 
 configure() { [ -f "build/$1/build.ninja" ] || cmake --preset "$1" >/dev/null; }
 
+# The preset `quick` has no tests until they are asked for. Adding them recompiles nothing.
+configure_with_tests() {
+  configure "$1"
+  ! grep -q '^BUILD_TESTING:[A-Z]*=OFF' "build/$1/CMakeCache.txt" || cmake -S . -B "build/$1" -DBUILD_TESTING=ON >/dev/null
+}
+
+# The tree that the demo and the core tests share. build/dev follows an edit quickly, but build/quick compiles from nothing in half the time.
+quickest_preset() { if [ -e build/dev/build.ninja ]; then echo dev; else echo quick; fi; }
+
 build() {
   local preset=$1
   shift

@@ -12,7 +12,7 @@ scripts       | -          | linters and type checker for Python, shell and Java
 tidy-changed  | on request | clang-tidy on the files that differ from SYZYGY_TIDY_BASE
 tidy          | -          | clang-tidy on every file
 analyzer      | -          | the clang static analyzer
-test          | -          | ./dev test with a fresh seed
+test          | -          | ./dev test --all without the next three checks, with a fresh seed
 tools         | -          | the tests beside goose, golang-migrate, tern and the other tools that Go or npm installs
 charts        | -          | the Helm charts, rendered and run as local processes
 dashboard     | -          | the dashboard in Chromium
@@ -44,7 +44,7 @@ fuzz          | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_F
 asan          | -          | the tests under AddressSanitizer and UndefinedBehaviorSanitizer
 tsan          | -          | the tests under ThreadSanitizer
 gcc           | -          | the build with g++, and the tests that need no server
-quick         | -          | the build that a first ./dev demo uses
+quick         | -          | the build and the tests of a first ./dev demo and ./dev test
 kubernetes    | -          | the Helm charts on a real API server
 package       | -          | each package and image in an empty system; needs root
 '
@@ -59,9 +59,9 @@ prepare_programs() {
   scratch_in_memory
 }
 
-check_test() { ./dev test; }
+check_test() { test_suite "$slow_labels|$costly_labels"; }
 
-# run_labelled LABEL: end-to-end tests that ./dev test leaves out for the cost of their tools.
+# run_labelled LABEL: end-to-end tests that the check `test` leaves out for the cost of their tools.
 run_labelled() {
   prepare_programs dev
   run_tests dev --label-regex "^$1\$" --label-exclude "^($slow_labels)\$"
@@ -300,6 +300,7 @@ check_gcc() {
 check_quick() {
   install_packages build
   build quick syzygy syzygyd
+  test_core quick
 }
 
 # SYZYGY_TEST_KUBERNETES names a directory with etcd, kube-apiserver, kube-controller-manager and kubectl to use instead of conda-forge's.

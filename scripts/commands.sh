@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The short commands of ./dev. It runs command_NAME for `./dev NAME`; test, check and format have files of their own.
+# The short commands of ./dev. It runs command_NAME for `./dev NAME`; test, costs, check and format have files of their own.
 
 command_demo() {
   local argument installed='' mode=()
@@ -23,15 +23,12 @@ demo_with_installed_programs() {
   exec demo/run "$client" "$daemon" "$@"
 }
 
-# Uses build/dev if it exists, because a small edit is quickly built there. Otherwise build/quick compiles in half the time.
 demo_from_source() {
-  local tree=dev
+  local tree
+  tree=$(quickest_preset)
   install_packages build
-  if [ ! -e build/dev/build.ninja ]; then
-    tree=quick
-    [ -x build/quick/daemon/syzygyd ] || say "building the two programs, once: about two minutes on two cores"
-  fi
-  start_build build_in_one_line $tree syzygy syzygyd
+  [ "$tree" = dev ] || [ -x build/quick/daemon/syzygyd ] || say "building the two programs, once: about two minutes on two cores"
+  start_build build_in_one_line "$tree" syzygy syzygyd
   install_packages run demo
   finish_build
   exec demo/run "$PWD/build/$tree/client/cli/syzygy" "$PWD/build/$tree/daemon/syzygyd" "$@"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Runs the tests through CTest, selected by the labels that tests/CMakeLists.txt defines. Sourced by ./dev.
 
-slow_labels='long|planted|compare'  # what ./dev test leaves to ./dev check
+slow_labels='long|planted|compare'  # what ./dev test --all leaves to ./dev check
 costly_labels='needs-migration-tools|needs-helm|browser'  # the checks tools, charts and dashboard, whose programs take minutes to install
 scratch=
 
@@ -38,12 +38,13 @@ labels_of() { ctest --test-dir "build/$1" --print-labels "${@:2}" | sed -n 's/^ 
 
 # install_tools LABELS: installs the virtual environment and the third-party programs that tests with these labels need.
 install_tools() {
-  local tools
+  local tools venv=(--core build/venv)
   grep -qx e2e <<<"$1" || return 0
   ! grep -qx browser <<<"$1" || install_packages browser
   ! grep -qx needs-migration-tools <<<"$1" || install_packages tools
+  ! grep -qx full-venv <<<"$1" || venv=(build/venv)
   mapfile -t tools < <(sed -n 's/^needs-//p' <<<"$1")
-  in_venv -m tests.e2e.support.tools "${tools[@]}"
+  python3 -B tests/e2e/in_venv.py "${venv[@]}" -B -m tests.e2e.support.tools "${tools[@]}"
 }
 
 # run_tests PRESET CTEST_ARGUMENT...
@@ -58,7 +59,8 @@ run_tests() {
   python3 -m compileall -qq client/python/syzygy_client >/dev/null || true
   scratch_in_memory
   rm -f "$log"
-  GTEST_BRIEF=1 ctest --test-dir "build/$preset" --output-on-failure --parallel $((jobs * 3)) --no-tests=error "$@" | without_passed && return
+  GTEST_BRIEF=1 ctest --test-dir "build/$preset" --output-on-failure --parallel $((jobs * 3)) --no-tests=error \
+    --output-junit "$PWD/build/$preset/results.xml" "$@" | without_passed && return
   if [ "${SYZYGY_TEST_RERUN:-1}" = 0 ] || grep -q '^SYZYGY_SANITIZE:[A-Z]*=.' "build/$preset/CMakeCache.txt"; then return 1; fi
   failed=$(sed 's/^[0-9]*://' "$log" 2>/dev/null | sort | paste -sd ' ') || return 1
   [ -n "$failed" ] && [ "$(wc -l <"$log")" -le 10 ] || return 1
@@ -70,27 +72,51 @@ run_tests() {
   printf -- '-- flaky: failed once, passed when repeated: %s\n' "$failed"
 }
 
-# ./dev test [unit | --all] [REGEX]
-# Any argument also selects from the costly tests. They mostly wait, so --all takes less time than their checks would after the suite.
-command_test() {
-  local selection labels left_out=$slow_labels
-  export SYZYGY_SEED=${SYZYGY_SEED:-1}
+# build_and_test PRESET TARGET SECTION CTEST_ARGUMENT...: SECTION of packages.txt has the programs that the selected tests start.
+build_and_test() {
+  local preset=$1 target=$2 section=$3 labels
+  shift 3
   install_packages build unit
   say "building"
-  if [ "${1:-}" = unit ]; then
-    selection=(--label-regex '^unit$' ${2:+--tests-regex "$2"})
-    build dev unit_test_programs
-  else
-    [ $# -gt 0 ] || left_out+="|$costly_labels"
-    [ "${1:-}" != --all ] || shift
-    selection=(--label-exclude "^($left_out)\$" ${1:+--tests-regex "$1"})
-    configure dev
-    labels=$(labels_of dev "${selection[@]}")  # before the build starts to rewrite the lists of tests
-    start_build build dev test_programs
-    install_packages run test demo
-    install_tools "$labels"
-    finish_build
-  fi
+  configure_with_tests "$preset"
+  labels=$(labels_of "$preset" "$@")  # before the build starts to rewrite the lists of tests
+  start_build build "$preset" "$target"
+  install_packages run demo "$section"
+  install_tools "$labels"
+  finish_build
   say "testing"
-  run_tests dev "${selection[@]}"
+  run_tests "$preset" "$@"
 }
+
+# test_suite LABELS [REGEX]: runs the tests that have none of these labels.
+test_suite() { build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"}; }
+
+test_core() {
+  local modules
+  build_and_test "$1" core_test_programs core --label-regex '^core$'
+  modules=$(ctest --test-dir "build/$1" --show-only --label-regex '^e2e$' --label-exclude "^(core|$slow_labels)\$" | sed -n 's/^Total Tests: //p')
+  say "the core tests passed (tests/selection/core.cmake)"
+  echo "Left out: $modules end-to-end modules, the simulations, the fuzz corpus and the other test programs. ./dev test --all runs them."
+}
+
+test_unit() {
+  install_packages build unit
+  say "building"
+  build dev unit_test_programs
+  say "testing"
+  run_tests dev --label-regex '^unit$' ${1:+--tests-regex "$1"}
+}
+
+# ./dev test [unit | --all] [REGEX]
+# The costly tests mostly wait, so --all takes less time than their checks would after the suite.
+command_test() {
+  export SYZYGY_SEED=${SYZYGY_SEED:-1}
+  case ${1:-} in
+    '') test_core "$(quickest_preset)" ;;
+    unit) test_unit "${2:-}" ;;
+    --all) test_suite "$slow_labels" "${2:-}" ;;
+    *) test_suite "$slow_labels" "$1" ;;
+  esac
+}
+
+command_costs() { python3 -B tests/selection/record_costs.py "${1:-build/dev/results.xml}" tests/selection/costs.txt; }

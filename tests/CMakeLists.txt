@@ -9,19 +9,23 @@ target_compile_definitions(syzygy_test_paths PRIVATE SYZYGY_SOURCE_DIR="${CMAKE_
 link_libraries(syzygy_test_paths)
 
 add_custom_target(unit_test_programs)  # what ./dev test unit builds
-add_custom_target(test_programs)  # what ./dev test builds
+add_custom_target(core_test_programs)  # what ./dev test builds
+add_custom_target(test_programs)  # what ./dev test --all builds
+include(selection/core.cmake)
 
 # ./dev selects tests by these labels:
+#   core            what a plain ./dev test runs (selection/core.cmake)
 #   unit            needs no server, browser or third-party tool (./dev test unit)
-#   long, planted   too slow for ./dev test; ./dev check long runs them
+#   long, planted   too slow for ./dev test --all; ./dev check long runs them
 #   claims, compare, verify
-#                   what the check of that name runs; ./dev test leaves out compare
+#                   what the check of that name runs; ./dev test --all leaves out compare
 #   cpu-bound       too slow without optimisation or under a sanitizer
 #   no-sanitizer    a sanitizer would learn nothing from it
 #   no-tsan         the same for ThreadSanitizer only, or it cannot pass there
+#   full-venv       needs all of tests/e2e/requirements.txt
 #   needs-TOOL      TOOL is installed first (tests/e2e/support/tools.py)
 #   needs-migration-tools, needs-helm, browser
-#                   the checks tools, charts and dashboard; ./dev test runs them only with --all or a REGEX
+#                   the checks tools, charts and dashboard, which the check test leaves out
 #
 # syzygy_label(LABEL TEST...): adds a label to tests of the current directory.
 function(syzygy_label label)
@@ -31,7 +35,7 @@ endfunction()
 # syzygy_test(NAME LINK lib... SOURCES file... [LABELS label...] [NO_TSAN case...] [WHOLE] [PARTS test=filter...])
 # One GoogleTest program, with a CTest test for each case. Add a file to its component's program instead of adding a program: each unity file
 # parses the project's headers and instantiates their templates again.
-#   WHOLE    one test for the whole program, because its cases share a server or run long. Such tests start first (COST).
+#   WHOLE    one test for the whole program, because its cases share a server or run long. Such a test starts early until its cost is recorded.
 #   PARTS    the cases that match a GoogleTest filter form one test of that name, and are left out of the program's other tests
 #   NO_TSAN  cases that cannot pass under ThreadSanitizer
 # A program without LABELS that does not link syzygy_test_support, which starts PostgreSQL and Redis, gets the label `unit`.
@@ -86,13 +90,17 @@ endif()
 if(SYZYGY_SANITIZE STREQUAL "thread")
   list(REMOVE_ITEM folders base address round migration sim)
 endif()
+get_directory_property(defined_tests DIRECTORY ${CMAKE_SOURCE_DIR}/client/python TESTS)
 foreach(folder IN LISTS folders)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
+    get_directory_property(names DIRECTORY ${folder} TESTS)
+    list(APPEND defined_tests ${names})
   endif()
 endforeach()
+add_subdirectory(selection)  # must be the last
 
-# test_programs holds every program except those that ./dev test never runs. The target `all` still builds those.
+# test_programs holds every program except those that ./dev test --all never runs. The target `all` still builds those.
 syzygy_targets_below(targets ${CMAKE_SOURCE_DIR})
 foreach(target IN LISTS targets)
   get_target_property(type ${target} TYPE)

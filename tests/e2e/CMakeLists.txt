@@ -5,9 +5,16 @@ option(SYZYGY_FORBID_SKIPS "Fail a module that skips a test; set by the long pre
 
 # e2e_command(NAME ARGUMENT...): runs Python in the virtual environment under build/, with SYZYGY and SYZYGYD naming the programs.
 function(e2e_command name)
+  set(labels python server e2e)
+  set(venv build/venv)
+  if(name IN_LIST core_tests)
+    list(PREPEND venv --core)
+  else()
+    list(APPEND labels full-venv)
+  endif()
   add_test(NAME ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
-    COMMAND ${Python3_EXECUTABLE} -B tests/e2e/in_venv.py build/venv -B ${ARGN})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 1800 COST 20 LABELS "python;server;e2e"
+    COMMAND ${Python3_EXECUTABLE} -B tests/e2e/in_venv.py ${venv} -B ${ARGN})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 1800 COST 20 LABELS "${labels}"
     ENVIRONMENT "SYZYGYD=$<TARGET_FILE:syzygyd>;SYZYGY=$<TARGET_FILE:syzygy>")
 endfunction()
 
@@ -67,9 +74,4 @@ syzygy_label(no-tsan e2e_capture_oracle e2e_continuous_delivery e2e_fault_oracle
 syzygy_label(no-tsan e2e_advice_oracle e2e_cli_answers e2e_backfill_oracle e2e_split_oracle e2e_real_shapes e2e_row_data e2e_verify_clients e2e_verify_findings e2e_verify_scratch
   e2e_schema_down e2e_schema_drift e2e_schema_drift_oracle e2e_schema_rows e2e_schema_rows_oracle e2e_schema_schema_file
   e2e_cli_advice e2e_cli_bad_input e2e_cli_branch e2e_cli_disagreement e2e_cli_formats e2e_cli_json e2e_cli_lint e2e_cli_local e2e_cli_plan
-  e2e_cli_split e2e_cli_split_keys e2e_cli_split_recovery e2e_cli_split_released e2e_cli_split_stages e2e_cli_split_verification e2e_cli_split_writes)
-
-# The slowest start first, also when CTest has no timings yet.
-set_tests_properties(e2e_tools PROPERTIES COST 200)
-set_tests_properties(e2e_replicas e2e_restore e2e_django_rounds_failures e2e_django_migrate e2e_store_trouble e2e_cli_split PROPERTIES COST 60)
-set_tests_properties(e2e_django_lint e2e_cli_migrate e2e_django_package PROPERTIES COST 30)
+  e2e_cli_split e2e_cli_split_keys e2e_cli_split_recovery e2e_cli_split_released e2e_cli_split_stages e2e_cli_split_triggers e2e_cli_split_verification e2e_cli_split_writes)

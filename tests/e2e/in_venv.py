@@ -1,10 +1,10 @@
-"""in_venv.py DIRECTORY ARGUMENT...: runs that virtual environment's Python with these arguments.
+"""in_venv.py [--core] DIRECTORY ARGUMENT...: runs that virtual environment's Python with these arguments.
 
-Makes the environment first if it is not there, or if requirements.txt or the Python has changed. Many may ask at the same time.
+First installs what the environment lacks of requirements.txt; with --core, only of the lines marked `core`. The environment is created
+again if a pin or the Python has changed. Safe to run from several processes at once.
 """
 
 import fcntl
-import hashlib
 import os
 import shutil
 import subprocess
@@ -16,42 +16,58 @@ PYTHON = os.path.realpath("/usr/bin/python3" if os.path.exists("/usr/bin/python3
 
 
 def main() -> int:
-    if len(sys.argv) < 3:
+    core_only = sys.argv[1:2] == ["--core"]
+    arguments = sys.argv[2:] if core_only else sys.argv[1:]
+    if len(arguments) < 2:
         print(__doc__, file=sys.stderr)
         return 2
-    directory = os.path.abspath(sys.argv[1])
-    status = make(directory)
+    directory = os.path.abspath(arguments[0])
+    status = make(directory, requirements(core_only))
     if status == 0:
         python = os.path.join(directory, "bin", "python")
-        os.execv(python, [python, *sys.argv[2:]])
+        os.execv(python, [python, *arguments[1:]])
     return status
 
 
-def make(directory: str) -> int:
+def requirements(core_only: bool) -> set[str]:
+    with open(REQUIREMENTS) as file:
+        lines = [line.partition("#") for line in file]
+    return {pin.strip() for pin, _, mark in lines if pin.strip() and (mark.strip() == "core" or not core_only)}
+
+
+def reusable_packages(stamp: str) -> set[str]:
+    """The pins that the environment has. Empty if it must be created again, because the Python or one of them has changed."""
+    try:
+        with open(stamp) as file:
+            python, _, pins = file.read().partition("\n")
+    except FileNotFoundError:
+        return set()
+    installed = set(pins.split())
+    return installed if python == PYTHON and installed <= requirements(core_only=False) else set()
+
+
+def make(directory: str, wanted: set[str]) -> int:
     stamp = os.path.join(directory, "made-from")
-    with open(REQUIREMENTS, "rb") as file:
-        wanted = hashlib.sha256(file.read() + PYTHON.encode()).hexdigest()
     os.makedirs(os.path.dirname(directory), exist_ok=True)
     with open(directory + ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        try:
-            with open(stamp) as file:
-                if file.read() == wanted:
-                    return 0
-        except FileNotFoundError:
-            pass
-        shutil.rmtree(directory, ignore_errors=True)
-        status = subprocess.run([PYTHON, "-m", "venv", directory]).returncode
-        if status != 0:
-            print(f"error: could not create {directory}\nhint: run ./dev install test, then rerun the command.", file=sys.stderr)
-            return status
+        installed = reusable_packages(stamp)
+        if wanted <= installed:
+            return 0
+        if not installed:
+            shutil.rmtree(directory, ignore_errors=True)
+            status = subprocess.run([PYTHON, "-m", "venv", directory]).returncode
+            if status != 0:
+                print(f"error: could not create {directory}\nhint: run ./dev install test, then rerun the command.", file=sys.stderr)
+                return status
+        pins = sorted(wanted | installed)
         pip = [os.path.join(directory, "bin", "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
-        status = subprocess.run([*pip, "-r", REQUIREMENTS]).returncode
+        status = subprocess.run([*pip, *pins]).returncode
         if status != 0:
             print(f"{REQUIREMENTS} could not be installed; these tests need Python's package index", file=sys.stderr)
             return status
         with open(stamp, "w") as file:
-            file.write(wanted)
+            file.write("\n".join([PYTHON, *pins]))
     return 0
 
 

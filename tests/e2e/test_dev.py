@@ -15,6 +15,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 PRESETS = """{"version": 6, "configurePresets": [
   {"name": "dev", "generator": "Ninja", "binaryDir": "${sourceDir}/build/${presetName}", "cacheVariables": {"SYZYGY_SANITIZE": ""}},
+  {"name": "quick", "inherits": "dev", "cacheVariables": {"BUILD_TESTING": "OFF"}},
   {"name": "asan", "inherits": "dev", "cacheVariables": {"SYZYGY_SANITIZE": "address,undefined"}},
   {"name": "tsan", "inherits": "dev", "cacheVariables": {"SYZYGY_SANITIZE": "thread"}}]}
 """
@@ -22,23 +23,24 @@ PRESETS = """{"version": 6, "configurePresets": [
 PROJECT = """
 cmake_minimum_required(VERSION 3.25)
 project(syzygy VERSION 1.2.3 LANGUAGES NONE)
-enable_testing()
-foreach(target test_programs unit_test_programs)
+include(CTest)
+foreach(target test_programs core_test_programs unit_test_programs)
   add_custom_target(${target} COMMAND echo ${target} >>${CMAKE_SOURCE_DIR}/events)
 endforeach()
-foreach(name parser e2e_capture e2e_charts e2e_dashboard e2e_tools)
+foreach(name parser e2e_capture e2e_charts e2e_dashboard e2e_gate e2e_tools)
   add_test(NAME ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND sh -c "echo ${name} >>events; ! rm fail-${name}")
 endforeach()
-set_tests_properties(parser PROPERTIES LABELS unit)
-set_tests_properties(e2e_charts PROPERTIES LABELS "e2e;needs-helm;no-sanitizer")
-set_tests_properties(e2e_capture PROPERTIES LABELS "e2e;needs-alembic;no-sanitizer")
-set_tests_properties(e2e_dashboard PROPERTIES LABELS "e2e;browser")
-set_tests_properties(e2e_tools PROPERTIES LABELS "e2e;needs-migration-tools;no-sanitizer")
+set_tests_properties(parser PROPERTIES LABELS "unit;core")
+set_tests_properties(e2e_gate PROPERTIES LABELS "e2e;core;no-sanitizer")
+set_tests_properties(e2e_charts PROPERTIES LABELS "e2e;full-venv;needs-helm;no-sanitizer")
+set_tests_properties(e2e_capture PROPERTIES LABELS "e2e;full-venv;needs-alembic;no-sanitizer")
+set_tests_properties(e2e_dashboard PROPERTIES LABELS "e2e;full-venv;browser")
+set_tests_properties(e2e_tools PROPERTIES LABELS "e2e;full-venv;needs-migration-tools;no-sanitizer")
 """
 IN_VENV = """
 import os, sys
 with open("events", "a") as events:
-    print("install", *sys.argv[5:], file=events)
+    print("install", *(["core"] if sys.argv[1] == "--core" else sys.argv[5:]), file=events)
 sys.exit(os.path.exists("fail-install"))
 """
 
@@ -145,9 +147,38 @@ class SelectionTest(MiniatureProject):
         self.assertEqual(self.events(), ["unit_test_programs", "parser"])
 
     def test_tools_are_installed_before_any_test_starts(self) -> None:
+        self.execute("./dev", "check", "test")
+        self.assertEqual(set(self.events()[:-3]), {"install alembic", "test_programs"})
+        self.assertEqual(set(self.events()[-3:]), {"parser", "e2e_capture", "e2e_gate"})
+
+    def test_the_default_builds_installs_and_runs_only_the_core(self) -> None:
+        self.record_packages()
+        output = self.execute("./dev", "test")
+        packages = {f"package {section}" for section in ("build", "unit", "run", "demo", "core")}
+        self.assertEqual(set(self.events()), packages | {"core_test_programs", "install core", "parser", "e2e_gate"})
+        self.assertRegex(output.splitlines()[-1], r"^Left out: 4 end-to-end modules, .* \./dev test --all runs them")
+
+    def test_the_default_uses_the_tree_of_the_demo_until_there_is_one_for_development(self) -> None:
+        self.write("CMakeLists.txt", PROJECT.replace("unit_test_programs", "syzygy syzygyd"))
+        self.write("demo/run", "#!/bin/sh")
+        self.execute("./dev", "demo")
         self.execute("./dev", "test")
-        self.assertEqual(set(self.events()[:-2]), {"install alembic", "test_programs"})
-        self.assertEqual(set(self.events()[-2:]), {"parser", "e2e_capture"})
+        self.assertEqual([tree.name for tree in (self.root / "build").iterdir()], ["quick"])
+        self.execute("./dev", "build")
+        self.execute("./dev", "test")
+        self.assertTrue((self.root / "build/dev/results.xml").exists())
+
+    def test_costs_are_recorded_for_the_tests_that_passed(self) -> None:
+        self.write("tests/selection/record_costs.py", (ROOT / "tests/selection/record_costs.py").read_text())
+        self.write("tests/selection/costs.txt", "  70 e2e_gate\n  80 e2e_tools\n  90 parser\n")
+        self.assertIn("run ./dev test --all", self.execute("./dev", "costs", status=1))
+        self.write("fail-e2e_gate", "")
+        self.execute("./dev", "test", "parser|gate")
+        results = self.root / "build/dev/results.xml"
+        results.write_text(re.sub(r'time="[^"]*"', 'time="12.4"', results.read_text()))
+        self.execute("./dev", "costs")
+        records = (self.root / "tests/selection/costs.txt").read_text().splitlines()[1:]
+        self.assertEqual(records, ["  70 e2e_gate", "  80 e2e_tools", "  12 parser"])
 
     def record_packages(self) -> None:
         with open(self.root / "scripts/system.sh", "a") as script:
@@ -162,6 +193,7 @@ class SelectionTest(MiniatureProject):
         together = {"install alembic helm migration-tools"}
         for command, expected in (
             ("test", set()),
+            ("check test", set()),
             ("test charts", charts),
             ("check charts", charts),
             ("check dashboard", dashboard),
@@ -191,7 +223,7 @@ class SelectionTest(MiniatureProject):
         self.write("demo/run", "#!/bin/sh\necho demo >>events")
         self.execute("./dev", "test", status=1)
         self.execute("./dev", "demo", status=1)
-        self.assertEqual(self.events(), ["install alembic"])
+        self.assertEqual(self.events(), ["install core"])
 
     def test_the_demo_uses_installed_programs(self) -> None:
         self.write("demo/run", '#!/bin/sh\necho "$@"')

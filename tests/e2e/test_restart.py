@@ -2,7 +2,7 @@
 
 Each case kills one process (the daemon, the applier, a waiter) by a real SIGKILL at a named kill point, which only the test build
 has (src/shared/base/kill_point.h). A killed daemon is started again; a killed party's pipeline runs its command again, as a Job would. The
-target's own ledger tells how often each step took effect. `./dev test` runs one case per process and state, with SYZYGY_LONG=1 all of
+target's own ledger tells how often each step took effect. The suite runs one case per process and state, with SYZYGY_LONG=1 all of
 them; either way it prints how often each moment was hit, and fails where one was not reached.
 
 Not here: states that only several daemons or the release gate can show; they come with those.
@@ -34,7 +34,7 @@ class Case(NamedTuple):
     story: str  # one of STORIES
     victim: str  # "daemon" or "client"
     point: str
-    quick: bool = False  # also in ./dev test
+    quick: bool = False  # also in ./dev test --all
 
     def name(self) -> str:
         return f"{self.story}, {self.victim} at {self.point}"

@@ -80,7 +80,7 @@ class DjangoTest(FromGitTest):
 
     def create_project(self, http: str) -> None:
         """A project with one migration and the settings that the client's README shows. $PARTY names the cluster."""
-        (django,) = re.findall(r"^Django==.*", Path(ROOT, "tests/e2e/requirements.txt").read_text(), re.MULTILINE)
+        (django,) = re.findall(r"^Django==\S+", Path(ROOT, "tests/e2e/requirements.txt").read_text(), re.MULTILINE)
         self.shell(f"pip install {django} && django-admin startproject project . && python manage.py startapp shop")
         settings = code_block("client/python/README.md", "SYZYGY_STAGES = True ").replace("127.0.0.1:7410", http)
         settings = settings.replace("...]", '"shop"]').replace('"eu-west"', 'os.environ["PARTY"]')
