@@ -156,7 +156,7 @@ class SelectionTest(MiniatureProject):
         output = self.execute("./dev", "test")
         packages = {f"package {section}" for section in ("build", "unit", "run", "demo", "core")}
         self.assertEqual(set(self.events()), packages | {"core_test_programs", "install core", "parser", "e2e_gate"})
-        self.assertRegex(output.splitlines()[-1], r"^Left out: 4 end-to-end modules, .* \./dev test --all runs them")
+        self.assertRegex(output, r"the core tests passed.*\nLeft out: 4 end-to-end modules, .* \./dev test --all runs them")
 
     def test_the_default_uses_the_tree_of_the_demo_until_there_is_one_for_development(self) -> None:
         self.write("CMakeLists.txt", PROJECT.replace("unit_test_programs", "syzygy syzygyd"))

@@ -18,6 +18,6 @@ set(core_tests
   # the release gate
   e2e_gate e2e_region_votes e2e_run
   # Django
-  python_client_${Python3_VERSION_MAJOR}.${Python3_VERSION_MINOR} e2e_django_migrate e2e_django_stages e2e_django_gate
+  python_client_${Python3_VERSION_MAJOR}.${Python3_VERSION_MINOR} e2e_django_stages e2e_django_gate
   # the README and the guide
   e2e_docs_examples)
