@@ -26,6 +26,17 @@ def instances_of(daemon: Daemon, target: str) -> List[Message]:
             return instances
 
 
+def is_paused(daemon: Daemon, target: str) -> bool:
+    """Whether an operator has paused the release gate. Raises Trouble or SyzygyError."""
+    try:
+        _, answer = daemon.ask(f"/v1/targets/{segment(target)}", patience=ASK_SECONDS)
+    except Refused as refused:
+        if refused.reason == "TARGET_UNKNOWN":
+            return False
+        raise
+    return "paused" in (answer.get("target") or {})
+
+
 def why_unfinished(instances: List[Message], release: str, quorum: int, holds: bool, passed_gate: bool) -> Optional[str]:
     """None if no old code runs. `holds`: --hold was given. `passed_gate`: this process has just applied a post-deploy round."""
     others = sorted({printable(str(one.get("release"))) for one in instances if one.get("release") != release})

@@ -8,7 +8,8 @@ import os
 import socket
 import sys
 import time
-from typing import Any, Callable, Iterable, List, Mapping, Optional, Tuple, Type
+from contextlib import nullcontext
+from typing import TYPE_CHECKING, Any, Callable, Iterable, List, Mapping, Optional, Tuple, Type
 
 import django
 from django.db import connections
@@ -22,6 +23,8 @@ from .coded import coded
 from .compare import Claim
 from .daemon import Message
 from .databases import Postgres, state_of
+from .dropped.problems import NotKept
+from .dropped.step import CopyAgain
 from .fence import Busy, Changed, Name, Prerequisite, Target, Unfinished, words_of
 from .forecast import expected_locks, is_repeatable, uses_transaction
 from .lock_wait import LockNotGranted, LockWait, StartOver
@@ -30,6 +33,9 @@ from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, c
 from .progress import RECONNECTING, Progress
 from .settings import RoundSettings
 from .step_guard import StepGuard
+
+if TYPE_CHECKING:
+    from .dropped.keeper import Keeper
 
 try:
     from syzygy.exceptions import AmbiguousStage
@@ -154,6 +160,7 @@ class Run:
 
     `claim` is that of the round. Without a round it is None, and the fence only keeps two processes from applying the same migration.
     `begin` asks the release gate about the step with that index, and raises if the step may not start.
+    `guards_old_code`: a pre-deploy step may run while old code is running.
     """
 
     def __init__(
@@ -166,10 +173,13 @@ class Run:
         settings: RoundSettings,
         tell: Callable[[int, str, Progress], None],
         warn: Callable[[str], None],
+        keeper: "Keeper",
+        guards_old_code: bool,
         begin: Optional[Callable[[int], None]] = None,
     ) -> None:
         self._target, self._claim, self._who, self._settings = target, claim, who, settings
         self._tell, self._warn, self._begin = tell, warn, begin
+        self._keeper, self._guards_old_code = keeper, guards_old_code
         # Asking before the first step tells the daemon that it need not hold back instances for steps that have not begun.
         self._asks_at = {index for index, step in enumerate(plan.steps) if index >= first and step.stage != PRE_DEPLOY}
         if self._asks_at:
@@ -201,18 +211,21 @@ class Run:
                         self.progress_callback("apply_success", migration, fake)
                     return migration.mutate_state(state, preserve=False)
 
-                return run.step(migration, state, fake, apply, skip)
+                return run.step(self, migration, state, fake, apply, skip)
 
             def unapply_migration(self, state: ProjectState, migration: Migration, fake: bool = False) -> ProjectState:
                 def unapply(state: ProjectState) -> ProjectState:
                     return super(Guarding, self).unapply_migration(state, migration, fake=fake)
 
-                return run.step(migration, state, fake, unapply, lambda state: state)
+                state = run.step(self, migration, state, fake, unapply, lambda state: state)
+                run._keeper.mention_restores(migration)
+                return state
 
         return Guarding
 
     def step(
         self,
+        executor: MigrationExecutor,
         migration: Migration,
         state: ProjectState,
         fake: bool,
@@ -231,20 +244,24 @@ class Run:
         locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
         resumable = not atomic and getattr(migration, "resumable", False)  # online steps
         before = _without_apps(state)  # applying a migration changes the state, even if it fails
+        is_early = self._guards_old_code and step.stage == PRE_DEPLOY
+        copies = self._keeper.copies_of(executor, migration, step.direction == DOWN, state, is_early, lambda: self._ask_gate(index))
         losses, began = 0, time.monotonic()
         while True:
-            if self._begin is not None and index in self._asks_at:
-                self._begin(index)
+            self._ask_gate(index)
             guard = StepGuard(self._target, step, self._claim, self._prerequisite, self._who, locks, self._warn, resumable)
             try:
                 if locks is not None:
                     locks.before_attempt()
+                if copies is not None and copies.take(guard.before):
+                    continue  # the gate may have closed meanwhile
                 with guard.atomic(migration, fake, self._settings.lock_timeout if repeatable else 0) if atomic else guard.outside():
-                    state = apply(state)
+                    with copies.around(migration) if copies else nullcontext():
+                        state = apply(state)
                 break
             except (Busy, Unfinished) as error:
                 self._wait(index, step, error, guard)
-            except StartOver:
+            except (StartOver, CopyAgain):
                 pass
             except LockNotGranted:
                 raise
@@ -265,12 +282,18 @@ class Run:
                 state = _without_apps(before)
         assert guard.recorded is not None
         self._prerequisite, self.done = guard.recorded, index + 1
+        if copies is not None:
+            copies.finish(guard.after)
         return state
 
     def finish(self) -> None:
         """After post_migrate: makes the run durable, and records the round's success."""
         if self._prerequisite.seq:
             self._target.finish(self._claim, self._prerequisite, SETTLE_SECONDS)
+
+    def _ask_gate(self, index: int) -> None:
+        if self._begin is not None and index in self._asks_at:
+            self._begin(index)
 
     def _lock_wait(
         self, index: int, step: Step, migration: Migration, state: ProjectState, atomic: bool, repeatable: bool
@@ -330,6 +353,8 @@ class Run:
 
     def why(self, error: BaseException) -> Tuple[str, Message]:
         """For the other parties: what failed and how, as text and as a coded message."""
+        if isinstance(error, NotKept):
+            return error.summary, error.coded_message
         place = _place_in_migration(error)
         what = "post_migrate" if self.done == self._count else self.at or "migrate"
         text = f"{what} failed with {type(error).__name__}{place and ' at ' + place}"

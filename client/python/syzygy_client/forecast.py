@@ -31,13 +31,18 @@ def _is_repeatable(operation: Any) -> bool:
 
 def is_plain_sql(operation: Any) -> bool:
     """True if it only sends SQL, within the migration's transaction."""
-    methods = (type(operation).database_forwards, type(operation).database_backwards)
-    if isinstance(operation, migrations.RunPython) or any(_package(method) not in _SQL_ONLY_PACKAGES for method in methods):
+    if isinstance(operation, migrations.RunPython) or not is_built_in(type(operation)):
         return False
     if isinstance(operation, migrations.RunSQL):
         texts = [(sql, statements(sql)) for sql in (*scripts(operation.sql), *scripts(operation.reverse_sql))]
         return not any(controls_transaction(parts) or handles_errors(sql, parts) for sql, parts in texts)
     return True
+
+
+def is_built_in(operation_class: Any) -> bool:
+    """Whether its database methods are those of Django or of a Syzygy package."""
+    methods = (getattr(operation_class, name, None) for name in ("database_forwards", "database_backwards"))
+    return all(_package(method) in _SQL_ONLY_PACKAGES for method in methods)
 
 
 def _package(function: Any) -> str:

@@ -46,10 +46,10 @@ def keeping_removals(base: Type[MigrationExecutor], warn: Optional[Callable[[str
     """`base` derives from that of :func:`~.kept_defaults.keeping_defaults`, which provides the old state."""
 
     class Keeping(base):
+        keeps_removals = True
+
         def apply_migration(self, state: ProjectState, migration: Any, fake: bool = False, fake_initial: bool = False) -> ProjectState:
-            key, operations = (migration.app_label, migration.name), migration.operations
-            if not fake and is_made_pre_deploy(self.connection, key):
-                operations = [_Kept.of(one) if can_keep(self.loader.graph, key, one, self.old_state) else one for one in operations]
+            operations = migration.operations if fake else operations_as_run(self, migration)
             kept = [f"{one.model_name_lower}.{one.name}" for one in operations if isinstance(one, _Kept)]
             if kept and warn:
                 warn(f"{migration} keeps {', '.join(kept)} until the post-deploy stage. Old code reads None there from new code's rows")
@@ -57,6 +57,14 @@ def keeping_removals(base: Type[MigrationExecutor], warn: Optional[Callable[[str
                 return super().apply_migration(state, migration, fake=fake, fake_initial=fake_initial)
 
     return Keeping
+
+
+def operations_as_run(executor: Any, migration: Any) -> List[Any]:
+    """With the removals replaced that this executor keeps."""
+    key = (migration.app_label, migration.name)
+    if not getattr(executor, "keeps_removals", False) or not is_made_pre_deploy(executor.connection, key):
+        return list(migration.operations)
+    return [_Kept.of(one) if can_keep(executor.loader.graph, key, one, executor.old_state) else one for one in migration.operations]
 
 
 def restoring_removals(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
@@ -83,15 +91,24 @@ def kept_removals(connection: Any) -> List[Tuple[str, str]]:
 
 
 def drop_kept_removals(connection: Any) -> None:
-    """Requires that no migration is pending. A release that still has the field, as after a rollback, leaves its column."""
+    """Requires that no migration is pending."""
+    with connection.schema_editor() as editor:
+        for statement in due_removals(connection):
+            editor.execute(statement, None)
+
+
+def due_removals(connection: Any) -> List[str]:
+    """The statements that drop the kept columns. A release that still has the field, as after a rollback, leaves its column."""
+    kept = kept_removals(connection)
+    if not kept:
+        return []
     models = MigrationLoader(connection).project_state().apps.get_models()
     columns = {
         model._meta.db_table: {field.column for field in model._meta.local_concrete_fields} for model in models if not model._meta.proxy
     }
-    with connection.schema_editor() as editor:
-        for table, column in kept_removals(connection):
-            if table in columns and column not in columns[table]:
-                editor.execute(editor.sql_delete_column % {"table": editor.quote_name(table), "column": editor.quote_name(column)}, None)
+    template, quote = connection.SchemaEditorClass.sql_delete_column, connection.ops.quote_name
+    due = ((table, column) for table, column in kept if table in columns and column not in columns[table])
+    return [str(template % {"table": quote(table), "column": quote(column)}) for table, column in due]
 
 
 def _names_taken(operation: Any, model: str) -> Tuple[object, ...]:

@@ -78,6 +78,23 @@ class StepGuard:
             with self._db.writing():
                 self._record()
 
+    @contextmanager
+    def before(self) -> Iterator[None]:
+        """A transaction behind the fence in which the step is still due, and no other process is running one."""
+        with self._db.writing():
+            if not self._db.step_lock_free(exclusive=True):
+                raise Busy
+            self._target.enter(self._step, self._claim, self._prerequisite, self._who)
+            yield
+
+    @contextmanager
+    def after(self) -> Iterator[None]:
+        """The same once the step is committed. Through a pooler, only a mark shows that another process is running the next one."""
+        with self._target.holding(self._claim, 0):
+            if not self._db.step_lock_free(exclusive=True) or self._target.open_marks():
+                raise Busy
+            yield
+
     def _record(self) -> None:
         self.recorded = self._target.record(self._step, self._held, self._who, time.monotonic() - self._began, self.marked)
 

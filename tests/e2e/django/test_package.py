@@ -42,6 +42,7 @@ class PackageTest(unittest.TestCase):
         self.assertEqual(sorted(name for name in os.listdir(site) if not name.endswith(".dist-info")), ["syzygy_client"])
         for name in (
             "py.typed",
+            "dropped.sql",
             "ledger.sql",
             "locks.sql",
             "mysql.sql",

@@ -1,6 +1,7 @@
 """What every way of running ``migrate`` for a target shares: its options, its executor, and the calls of Django's command."""
 
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any, Dict, Iterable, Iterator, Mapping, Optional, Sequence, Tuple, Type
 
 import django
@@ -17,6 +18,8 @@ from ..backfills import refusing_backfills
 from ..compare import Snapshot
 from ..daemon import Daemon, Message, Trouble
 from ..deployment import instances_of, why_unfinished
+from ..dropped.keeper import Keeper
+from ..dropped.problems import NotKept
 from ..errors import Refused, RoundEnded, SyzygyError
 from ..executor import DjangoPlan, Planned, files_of, names_of, plan_of, planning, step_of, user_and_host
 from ..fence import Busy, Name, NameDiffers, Target, words_of
@@ -83,6 +86,7 @@ class Migrate:
             self.executor = pre_deploy_executor(self.executor, warn, self.lacked)
         elif self.guards_old_code() and not STAGED:
             self.executor = keeping(self.executor, self.warn)
+        self.keeper = Keeper(command, options, rounds, is_used=True)
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({user_and_host()})"
@@ -104,15 +108,16 @@ class Migrate:
         return bool(asked) and not options.get("ignore_gate", True)
 
     def drop_kept(self) -> None:
-        """What stays does no harm, so an obstacle is only reported."""
+        """What stays does no harm, so an obstacle that will pass is only reported."""
         try:
             if self.plan() is not None:  # a vote leaves migrations pending
                 return
             why = self._why_old_code_may_run()
             if why is None:
-                with self.target.holding(None, self.rounds.lock_timeout) if self.target else nullcontext():
-                    drop_kept(self.connection)
-                return
+                fence = partial(self.target.holding, None, self.rounds.lock_timeout) if self.target else None
+                return self.keeper.dropping_kept(partial(drop_kept, self.connection), fence)
+        except NotKept:  # a later migrate would fail in the same way
+            raise
         except Busy:
             why = "another process is migrating"
         except (Trouble, SyzygyError) as error:

@@ -306,7 +306,8 @@ class Round(Migrate):
         steps = elected.plan.steps
         run = Run(
             self.database, elected.plan, first, claim, self.who, self.rounds,
-            lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn, lambda index: self._begin(session, index),
+            lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn,
+            self.keeper, self.pre_deploy or self.guards_old_code(), lambda index: self._begin(session, index),
         )  # fmt: skip
         self.database.limit_idle(session.lease)
         own_session = self.database.session()

@@ -2,12 +2,14 @@
 
 from contextlib import contextmanager
 from importlib import import_module
-from typing import Any, Iterator, List
+from typing import Any, ContextManager, Iterator, List
 
 from django.db import migrations, router, transaction
 from django.db.migrations.state import ProjectState
 
 from ..database_defaults import unique_default_sql
+from ..dropped.forecast import Forecast, forecast_operations
+from ..dropped.step import run_online_step
 from ..stages.operations import model_of
 from .django_sql import PLACEHOLDER, default_literals
 from .position import ALL_DONE, Position, Reached
@@ -45,9 +47,7 @@ class Online(migrations.Migration):
         position = self.position(connection)
         reached = position.read()
         if reached is None and not self._uses_steps(project_state, connection):
-            with _in_transaction(schema_editor):
-                position.move(None, Reached(self.steps, ALL_DONE, False))
-                return super().apply(project_state, schema_editor)
+            return self._apply_as_written(project_state, schema_editor, position)
         if reached and reached.done == ALL_DONE:
             return self.mutate_state(project_state, preserve=False)
         runner = Runner(self, connection)
@@ -60,12 +60,11 @@ class Online(migrations.Migration):
         with _in_transaction(schema_editor):
             if connection.vendor != "postgresql" or collect_sql:
                 return super().unapply(project_state, schema_editor, collect_sql)
-            position = self.position(connection)
-            reached = position.read()
-            if reached and self.finished_by and reached.done < len(load(self).steps):
+            if self.is_halfway(connection):
                 Runner(self, connection).undo(0)
                 return project_state
-            position.move(reached, None)
+            position = self.position(connection)
+            position.move(position.read(), None)
             super().unapply(project_state, schema_editor)
             if self.finishes and not self.is_reverted_with_finished and self.finished()._is_routed_to(project_state, connection):
                 _run_deferred_sql(schema_editor)
@@ -88,6 +87,22 @@ class Online(migrations.Migration):
 
     def position(self, connection: Any, name: str = "") -> Position:
         return Position(connection, self.app_label, name or self.name)
+
+    def is_halfway(self, connection: Any) -> bool:
+        """Whether some of its deferred steps have not run, so that a revert undoes its steps instead of its operations."""
+        reached = self.position(connection).read()
+        return bool(reached and self.finished_by and reached.done < len(load(self).steps))
+
+    def _apply_as_written(self, state: ProjectState, editor: Any, position: Position) -> ProjectState:
+        def attempt(guard: ContextManager[None]) -> ProjectState:
+            with _in_transaction(editor), guard:
+                position.move(None, Reached(self.steps, ALL_DONE, False))
+                return super(Online, self).apply(state.clone(), editor)
+
+        def forecast() -> Forecast:
+            return forecast_operations(self.app_label, self.operations, False, state, editor.connection)
+
+        return run_online_step(editor.connection, self, forecast, attempt)
 
     def _uses_steps(self, state: ProjectState, connection: Any) -> bool:
         """Whether to run the steps instead of the operations.

@@ -9,12 +9,14 @@ import time
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, Iterator, Mapping, Optional
+from typing import Any, Callable, ContextManager, Iterator, Mapping, Optional
 
 from django.db import DEFAULT_DB_ALIAS, DatabaseError, InterfaceError, transaction
 
 from ..casts import step_corrector
 from ..databases import SERIALIZATION_FAILURE, is_lock_timeout, state_of
+from ..dropped.forecast import forecast_sql
+from ..dropped.step import run_online_step
 from ..statements import statement_texts
 from .names import with_live_names
 from .position import Position, Reached
@@ -110,8 +112,11 @@ class Runner:
         return self.reached.done + self.reached.begun if self.reached else len(self.file.steps)
 
     def _transaction(self, sql: str) -> None:
-        with self._moving(Reached(self._migration.steps, self._done + 1, False)):
-            self._execute(sql)
+        def attempt(guard: ContextManager[None]) -> None:
+            with self._moving(Reached(self._migration.steps, self._done + 1, False)), guard:
+                self._execute(sql)
+
+        run_online_step(self._connection, self._migration, lambda: forecast_sql(sql), attempt)
 
     def _index(self, sql: str) -> None:
         """An interrupted build leaves an invalid index, or a valid one that was not recorded."""

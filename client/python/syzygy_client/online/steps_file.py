@@ -35,6 +35,7 @@ _WITHOUT_EFFECT_ON_SQL = {
     "finishes",
     "finished_by",
     "allow_filtered_rows",
+    "no_copy",
 }
 
 

@@ -19,6 +19,7 @@ from django.db.utils import DatabaseError
 from syzygy_client import chain, regions, rules
 from syzygy_client.daemon import Daemon, segment
 from syzygy_client.database_defaults import preserving_defaults
+from syzygy_client.dropped.keeper import Keeper
 from syzygy_client.errors import ConfigurationError, RoundEnded, SyzygyError
 from syzygy_client.executor import WAITING, Lost, Run
 from syzygy_client.fence import Changed, Target, Unfinished
@@ -99,6 +100,15 @@ class Command(_Base):
             action="store_true",
             help="Apply nothing; wait until another process has applied these migrations, for at most --quorum-timeout. Needs no daemon.",
         )
+        parser.add_argument(
+            "--keep-dropped-limit", metavar="SIZE", help="With SYZYGY_KEEP_DROPPED: the largest copy of a dropped table or column [1GB]."
+        )
+        parser.add_argument(
+            "--discard-dropped",
+            action="append",
+            metavar="NAME",
+            help="Keep no copy of this table or TABLE.COLUMN, as the database names it. Repeat it, or separate names with commas.",
+        )
         parser.set_defaults(**{name: regions.Default(parser.get_default(name)) for name in ("quorum", "quorum_timeout")})
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -129,31 +139,39 @@ class Command(_Base):
         # Django's test runner creates its databases with this command. A test with a quorum backend keeps using it.
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
-        if rounds is None or nested or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
+        looks_only = any(options.get(name) for name in LOOKS_ONLY)
+        keeper = Keeper(self, options, rounds, is_used=not (nested or looks_only or in_test or options.get("wait")))
+        if rounds is None or nested or looks_only or (in_test and not options.get("wait")):
             is_swapped = STAGED and is_pre_deploy(options)  # django-syzygy then installs an executor of its own
             module, name = (staged_migrate, "PreDeployMigrationExecutor") if is_swapped else (django_migrate, "MigrationExecutor")
-            with replaced(module, name, watching(getattr(module, name), self, options)):
+            with replaced(module, name, keeper.unfenced(watching(getattr(module, name), self, options), is_pre_deploy(options))):
                 super().handle(*args, **options)
             if not nested and _has_kept_to_drop(options):
-                drop_kept(connections[options["database"]])
+                keeper.dropping_kept(lambda: drop_kept(connections[options["database"]]))
         elif options.get("wait"):
             _Waiter(self, options, rounds).wait()
         else:
-            if rounds.regions and not options.get("ignore_gate", True):
-                options.update(regions.implied_options(rounds, options, is_pre_deploy(options)))
-                quorum, about = options["quorum"], voting(options)
-            way: Union[_Alone, Round] = Round(self, options, rounds, quorum) if quorum > 1 or about else _Alone(self, options, rounds)
-            if isinstance(way, _Alone) and way.needs_gate():
-                stages, way = way.stages, Round(self, options, rounds, 1)
-                way.stages = stages
-            with way.advising():
-                if isinstance(way, Round) and options.get("checks_rollout") and not way.may_vote():
-                    return
-                way.migrate()
-            if options.get("checks_release"):
-                way.refuse_incompatible()
-            if _has_kept_to_drop(options):
-                way.drop_kept()
+            self._migrate_target(options, rounds)
+        if is_pre_deploy(options):
+            keeper.warn_about_pending()
+        keeper.remove_expired()
+
+    def _migrate_target(self, options: Dict[str, Any], rounds: RoundSettings) -> None:
+        if rounds.regions and not options.get("ignore_gate", True):
+            options.update(regions.implied_options(rounds, options, is_pre_deploy(options)))
+        quorum = options.get("quorum") or 1
+        way: Union[_Alone, Round] = Round(self, options, rounds, quorum) if quorum > 1 or voting(options) else _Alone(self, options, rounds)
+        if isinstance(way, _Alone) and way.needs_gate():
+            stages, way = way.stages, Round(self, options, rounds, 1)
+            way.stages = stages
+        with way.advising():
+            if isinstance(way, Round) and options.get("checks_rollout") and not way.may_vote():
+                return
+            way.migrate()
+        if options.get("checks_release"):
+            way.refuse_incompatible()
+        if _has_kept_to_drop(options):
+            way.drop_kept()
 
     def execute(self, *args: Any, **options: Any) -> Any:
         # A post-deploy migration must not lose the default of a column that a later one removes.
@@ -234,12 +252,12 @@ class _Alone(Migrate):
                 self.warn(
                     f"these migrations run unfenced: the fence does not support {self.connection.vendor}. Make sure that only one process runs migrate at a time"
                 )
-            return self.django(self.executor)
+            return self.django(self.keeper.unfenced(self.executor, self.pre_deploy))
         try:
             self.target.prepare()
         except (SyzygyError, DatabaseError) as error:
             self.warn(f"these migrations run unfenced: {error}. Make sure that only one process runs migrate at a time")
-            return self.django(self.executor)
+            return self.django(self.keeper.unfenced(self.executor, self.pre_deploy))
         with Interrupts(self.cancel) as interrupts:
             try:
                 with self.target.run_lock():
@@ -267,7 +285,8 @@ class _Alone(Migrate):
                 self.warn(
                     f"migrations with atomic = False run unfenced here: {why_not}. Make sure that only one process runs migrate at a time"
                 )
-            run = Run(target, plan or Plan(), 0, None, self.who, self.rounds, self._progress, self.warn)
+            guards_old_code = self.pre_deploy or self.guards_old_code()
+            run = Run(target, plan or Plan(), 0, None, self.who, self.rounds, self._progress, self.warn, self.keeper, guards_old_code)
             try:
                 self.django(run.guarding(self.executor))
                 run.finish()

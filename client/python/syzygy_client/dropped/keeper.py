@@ -1,0 +1,223 @@
+"""The copies of one ``migrate`` command: which migrations get them, what the command says about them, and their expiry."""
+
+import shlex
+from contextlib import nullcontext, suppress
+from typing import Any, Callable, Iterator, List, Mapping, Optional, Tuple, Type
+
+from django.core.management.base import BaseCommand
+from django.db import DatabaseError, InterfaceError, connections, migrations
+from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.state import ProjectState
+
+from ..daemon import Daemon, Trouble, printable
+from ..deployment import is_paused
+from ..errors import SyzygyError
+from ..fence import words_of
+from ..first_deployment import application_tables
+from ..kept_removals import due_removals, operations_as_run
+from ..lint.sql import flat
+from ..online.migration import Online
+from ..online.steps_file import Kind, load
+from ..settings import RoundSettings
+from ..stages.inference import Inference, Origin
+from . import config, problems
+from .forecast import Forecast, drops_anything, forecast_operations, forecast_sql, keeps_no_copy
+from .reader import Loss, Reader
+from .step import Context, Copies, is_keeping
+from .store import Fence, Restorable, Store
+
+KEPT_REMOVALS = "the removal of kept columns"  # in place of a migration's name
+
+
+class Keeper:
+    """Raises ConfigurationError for an invalid option. `is_used`: False for a command that must neither take nor remove copies."""
+
+    def __init__(self, command: BaseCommand, options: Mapping[str, Any], rounds: Optional[RoundSettings], is_used: bool) -> None:
+        self._command, self._options, self._rounds = command, options, rounds
+        self._connection = connections[options["database"]]
+        self._config = config.load(options)
+        self._is_used = is_used and not is_keeping(self._connection)
+        self._keeps = self._is_used and self._config.seconds > 0 and not options.get("fake")
+        self._is_supported = self._connection.vendor == "postgresql"
+        self._is_first_deployment: Optional[bool] = None
+        defaults = rounds or RoundSettings
+        self._store = Store(self._connection, defaults.application, self._config, defaults.lock_patience)
+
+    def copies_of(
+        self,
+        executor: Any,
+        migration: Any,
+        backward: bool,
+        state: ProjectState,
+        is_early: bool,
+        ask_gate: Callable[[], None] = lambda: None,
+    ) -> Optional[Copies]:
+        """None if the migration runs without copies. `is_early`: it runs as pre-deploy, while old code may be running."""
+        if not self._keeps:
+            return None
+        if self._is_first_deployment is None:
+            self._is_first_deployment = not (executor.loader.applied_migrations or application_tables(self._connection))
+        if self._is_first_deployment:
+            return None
+        keeps = not keeps_no_copy(migration)
+        if not self._is_supported:
+            if keeps and drops_anything(migration, backward, self._connection):
+                self._warn(f"{config.KEEP} needs PostgreSQL, so no copy is kept of what {migration} drops")
+            return None
+
+        def refuse_undeclared(objects: List[str]) -> None:
+            if is_early and not backward and not _has_chosen_stage(executor.loader, self._connection, migration):
+                raise problems.undeclared(migration, objects)
+
+        context = self._context(str(migration), backward, refuse_undeclared, ask_gate)
+        return Copies(context, self._forecast(executor, migration, backward, state), keeps)
+
+    def unfenced(self, base: Type[MigrationExecutor], pre_deploy: bool) -> Type[MigrationExecutor]:
+        """An executor that takes the copies where no :class:`~syzygy_client.executor.Run` does."""
+        keeper = self
+
+        class Copying(base):
+            def apply_migration(self, state: ProjectState, migration: Any, fake: bool = False, fake_initial: bool = False) -> ProjectState:
+                apply = super().apply_migration
+                return self._copying(migration, False, state, lambda state: apply(state, migration, fake=fake, fake_initial=fake_initial))
+
+            def unapply_migration(self, state: ProjectState, migration: Any, fake: bool = False) -> ProjectState:
+                unapply = super().unapply_migration
+                state = self._copying(migration, True, state, lambda state: unapply(state, migration, fake=fake))
+                keeper.mention_restores(migration)
+                return state
+
+            def _copying(self, migration: Any, backward: bool, state: ProjectState, run: Callable[[ProjectState], Any]) -> ProjectState:
+                copies = keeper.copies_of(self, migration, backward, state, pre_deploy)
+                if copies is None:
+                    return run(state)
+
+                def attempt() -> ProjectState:
+                    with copies.around(migration):
+                        return run(state.clone())
+
+                after = copies.run(attempt)
+                copies.finish()
+                return after
+
+        return Copying
+
+    def dropping_kept(self, drop: Callable[[], None], fence: Optional[Fence] = None) -> None:
+        """Runs `drop`, which removes the columns that were kept for old code, in a transaction of `fence`."""
+        losses = forecast_sql(";".join(due_removals(self._connection))).losses if self._keeps else []
+        if not losses:
+            with fence() if fence else nullcontext():
+                return drop()
+        copies = Copies(self._context(KEPT_REMOVALS, False, lambda _: None, lambda: None), Forecast(losses, False))
+
+        def attempt() -> None:
+            with fence() if fence else self._store.db.writing(), copies.guarding():
+                drop()
+
+        copies.run(attempt, fence)
+        copies.finish(fence)
+
+    def mention_restores(self, reverted: Any) -> None:
+        found: List[Restorable] = []
+        with suppress(DatabaseError, InterfaceError):  # the revert has committed
+            if self._has_store() and not self._options.get("fake"):
+                with self._store.transaction():
+                    found = self._store.restorable(str(reverted))
+        for name, is_converted in found:
+            how = "--as NEW_NAME" if is_converted else "--into-existing"
+            self._say(
+                f"reverting {reverted} has not brought back the values of {printable(name)}. To restore them from their copy, run: "
+                f"syzygy dropped restore {shlex.quote(printable(name))} {how} --database URL"
+            )
+
+    def warn_about_pending(self) -> None:
+        """After ``--pre-deploy``: names the copies that would stop a deferred migration. It never fails."""
+        if not (self._keeps and self._is_supported):
+            return
+        try:
+            for migration, losses in self._pending_losses():
+                with self._store.transaction():
+                    copies = self._store.plan(losses).copies
+                for copy in copies:
+                    if problem := problems.foreseen(copy, self._config.limit):
+                        self._warn(
+                            f"{migration} {'will' if copy['obstacle'] else 'may'} be unable to keep a copy of {problems.listed(copy['objects'])}: "
+                            f"{problem.cause}\nhint: {problems.hint_for(copy, problem)}"
+                        )
+        except (DatabaseError, InterfaceError, SyzygyError) as error:
+            self._warn(f"could not check that the pending migrations can keep their copies: {_why(error)}")
+
+    def remove_expired(self) -> None:
+        """It never fails. A paused gate means an incident, in which a copy may be needed."""
+        try:
+            if not self._has_store():
+                return
+            with self._store.transaction():
+                if not self._store.has_expired():
+                    return
+            if self._is_gate_paused():
+                return self._say("the expired copies of dropped data stay while the release gate is paused")
+            with self._store.transaction():
+                removed = self._store.remove_expired()
+            if removed:
+                self._say(f"removed the expired cop{'y' if len(removed) == 1 else 'ies'} {problems.listed(removed)}")
+        except (DatabaseError, InterfaceError, Trouble, SyzygyError) as error:
+            self._warn(f"could not remove the expired copies of dropped data: {_why(error)}. A later migrate removes them")
+
+    def _is_gate_paused(self) -> bool:
+        """Without a party, this process takes part in no round, and the project may have no daemon."""
+        rounds = self._rounds
+        return bool(rounds and rounds.link.party and is_paused(Daemon(rounds.link), rounds.target(self._connection.alias)))
+
+    def _has_store(self) -> bool:
+        return self._is_used and self._is_supported and self._store.exists()
+
+    def _forecast(self, executor: Any, migration: Any, backward: bool, state: ProjectState) -> Forecast:
+        if not isinstance(migration, Online):
+            operations = migration.operations if backward else operations_as_run(executor, migration)
+            forecast = forecast_operations(migration.app_label, operations, backward, state, self._connection)
+            has_own_methods = any(getattr(type(migration), one) is not getattr(migrations.Migration, one) for one in ("apply", "unapply"))
+            return forecast._replace(may_hide=True) if has_own_methods else forecast
+        if not backward:  # it asks for the copies of each step itself
+            return Forecast([], False)
+        if migration.is_halfway(self._connection):
+            return forecast_sql(";\n".join(step.down or "" for step in reversed(load(migration).steps) if not step.deferred))
+        return forecast_operations(migration.app_label, migration.operations, True, state, self._connection)._replace(may_hide=True)
+
+    def _pending_losses(self) -> Iterator[Tuple[Any, List[Loss]]]:
+        executor, reader = MigrationExecutor(self._connection), Reader()
+        pending = [migration for migration, backward in executor.migration_plan(executor.loader.graph.leaf_nodes()) if not backward]
+        state = executor._create_project_state(with_applied_migrations=True) if pending else None
+        for migration in pending:
+            known = len(reader.losses)
+            finished = migration.finished() if isinstance(migration, Online) and migration.finishes else None
+            deferred = [step for step in load(finished).steps if step.deferred] if finished else []
+            for step in deferred:
+                reader.read(step.sql)
+            if any(step.kind is Kind.VERIFY for step in deferred) or (finished and keeps_no_copy(finished)):
+                known = len(reader.losses)  # a column that is still to be verified will probably need no copy
+            forecast_operations(migration.app_label, migration.operations, False, state, self._connection, reader)
+            state = migration.mutate_state(state)
+            if reader.losses[known:] and not keeps_no_copy(migration):
+                yield migration, reader.losses[known:]
+
+    def _context(self, name: str, backward: bool, refuse_undeclared: Callable[[List[str]], None], ask_gate: Callable[[], None]) -> Context:
+        return Context(self._store, self._config.limit, name, backward, self._say, self._warn, refuse_undeclared, ask_gate)
+
+    def _say(self, text: str) -> None:
+        if self._options["verbosity"]:
+            self._command.stdout.write(f"syzygy: {text}")
+
+    def _warn(self, text: str) -> None:
+        self._command.stderr.write(f"syzygy: warning: {text}")
+
+
+def _has_chosen_stage(loader: Any, connection: Any, migration: Any) -> bool:
+    code = (one for _, one in flat(migration.operations) if isinstance(one, (migrations.RunPython, migrations.RunSQL)))
+    if any(getattr(one, "stage", None) is not None for one in code):
+        return True
+    return Inference(loader, connection).origin((migration.app_label, migration.name)) is Origin.AUTHOR
+
+
+def _why(error: Exception) -> str:
+    return words_of(error) if isinstance(error, (DatabaseError, InterfaceError)) else str(error)

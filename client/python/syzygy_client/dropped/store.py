@@ -1,0 +1,183 @@
+"""Runs the statements of dropped.sql on one Django connection. They bypass its execute wrappers, which are for a migration's statements."""
+
+import json
+import re
+from contextlib import contextmanager, suppress
+from typing import Any, Callable, ContextManager, Dict, Iterator, List, NamedTuple, Optional, Sequence, Set
+
+from django.db import DatabaseError, transaction
+
+from ..databases import Postgres, is_lock_timeout, state_of
+from ..sql_files import read_statements
+from .config import Config
+from .reader import Loss
+
+Copy = Dict[str, Any]  # an element of "copies" in the result of "plan copies"
+Fence = Callable[[], ContextManager[object]]  # opens a transaction in which no other process applies a migration
+
+UNKEPT, TOO_LARGE = "SY002", "SY003"
+REMOVAL_SECONDS = 0.5  # how long the removal of an unused copy waits for its readers
+
+_SQL = read_statements("dropped.sql")
+# A step's transaction shares this lock, and a removal needs it exclusively. That protects the step's copies where there is no fence.
+_IN_USE = "pg_catalog.hashtextextended('syzygy copies in use ' || {application}, 0)"
+_SETTINGS = "select name, pg_catalog.current_setting(name) from pg_catalog.pg_settings where context in ('user', 'superuser')"
+
+
+class CopyPlan(NamedTuple):
+    copies: List[Copy]
+    covered: Dict[str, str]
+    undeclared: List[str]
+
+
+class Taken(NamedTuple):
+    objects: List[str]
+    name: str
+    rows: int
+    expires_at: str
+
+
+class Restorable(NamedTuple):
+    name: str  # as ``syzygy dropped restore`` takes it
+    is_converted: bool
+
+
+class Store:
+    """The copies of one application. Every method raises DatabaseError. `patience`: the seconds to wait for a lock, or 0 for no limit."""
+
+    def __init__(self, connection: Any, application: str, config: Config, patience: float) -> None:
+        self.db = Postgres(connection, application)
+        self._config, self._patience = config, patience
+        self._own = {"application": application}
+        self._in_use = _IN_USE.format(application=_literal(application))
+
+    @contextmanager
+    def transaction(self, fence: Optional[Fence] = None) -> Iterator[None]:
+        """Every method needs one, except those for the step's own transaction."""
+        db = self.db
+        db.connection.ensure_connection()
+        callers = dict(map(tuple, db.raw(_SETTINGS, fetch=True))) if db.in_transaction() else {}
+        with fence() if fence else transaction.atomic(using=db.connection.alias):
+            if not fence and not callers:
+                db.raw(f"set transaction isolation level read committed, read write; select {db.idle_limit()}")
+            db.raw(f"set local lock_timeout = {round(self._patience * 1000)}; {_statement('copy settings')}")
+            yield
+        for name, value in db.raw(_SETTINGS, fetch=True) if callers else ():  # a savepoint does not end local settings
+            if callers.get(name, value) != value:
+                db.raw("select pg_catalog.set_config(%s, %s, true)", [name, callers[name]])
+
+    def exists(self) -> bool:
+        """Whether a copy was ever taken in this database. It needs no transaction."""
+        connection = self.db.connection
+        if connection.connection is not None and not connection.in_atomic_block and not connection.is_usable():
+            connection.close()  # it may have been idle during a long wait for other regions
+        return bool(self._value("select pg_catalog.to_regnamespace('syzygy_dropped') is not null"))
+
+    def plan(self, losses: Sequence[Loss], found: Sequence[object] = ()) -> CopyPlan:
+        plan = json.loads(self._value(_statement("plan copies", {"losses": losses, "found": found, "discard": self._config.discard})))
+        return CopyPlan(*(plan[field] for field in CopyPlan._fields))
+
+    def take(self, copy: Copy, migration: str, direction: str) -> Optional[Taken]:
+        """None if there is no value to keep."""
+        about = {"migration": migration, "direction": direction, "seconds": self._config.seconds, "limit": self._config.limit}
+        self.db.commit_synchronously()
+        result = self._call("take copy", {**copy, **self._own, **about})
+        return Taken(copy["objects"], result["name"], result["rows"], result["expires_at"]) if result else None
+
+    def remove_unused(self) -> None:
+        """A copy that cannot be dropped now, as during a pg_dump, stays until it expires."""
+        if not self._value(f"select pg_try_advisory_xact_lock({self._in_use})"):
+            return
+        try:
+            with transaction.atomic(using=self.db.connection.alias):
+                self.db.raw(
+                    f"set local lock_timeout = {round(REMOVAL_SECONDS * 1000)}; {_request(self._own)}; "
+                    f"{_do(_statement('remove unused copies'))}; set local lock_timeout = {round(self._patience * 1000)}"
+                )
+        except DatabaseError as error:
+            if not is_lock_timeout(error):
+                raise
+
+    def remaining(self, taken: Sequence[Taken]) -> List[Taken]:
+        return [one for one in taken if self._value(f"select to_regclass({_literal(one.name)}) is not null")]
+
+    def restorable(self, migration: str) -> List[Restorable]:
+        """What the migration has destroyed when it was applied."""
+        about = json.dumps({**self._own, "migration": migration, "direction": "up"})
+        rows = self.db.raw(f"select description::text from {_statement('copies')} kept where description @> {_literal(about)}", fetch=True)
+        found: Set[Restorable] = set()
+        for description in (json.loads(text) for (text,) in rows):
+            table = description["table"] if description["schema"] == "public" else f"{description['schema']}.{description['table']}"
+            names = [f"{table}.{column['name']}" for column in description["columns"] if column["is_lost"]]
+            found.update(Restorable(name, description["loss"] == "convert") for name in names or [table])
+        return sorted(found)
+
+    def has_expired(self) -> bool:
+        self.db.raw(_request(self._own))
+        return bool(self._value(f"select exists {_statement('expired copies')}"))
+
+    def remove_expired(self) -> List[str]:
+        return list(self._call("remove expired copies", self._own))
+
+    # ---- in the step's own transaction
+
+    def protect(self, taken: Sequence[Taken]) -> bool:
+        """Keeps other processes from removing the copies until the transaction ends. Returns whether they are still whole."""
+        self.db.raw(f"select pg_catalog.pg_advisory_xact_lock_shared({self._in_use})")
+        return bool(self._value(f"select {_statement('copies are whole', [one.name for one in taken])}"))
+
+    @contextmanager
+    def protecting_session(self) -> Iterator[None]:
+        """Extends that protection over a step without a transaction. A pooler cannot hold the lock."""
+        if self.db.why_no_step_lock():
+            yield
+            return
+        self.db.raw(f"select pg_catalog.pg_advisory_lock_shared({self._in_use})")
+        try:
+            yield
+        finally:
+            if not self.db.is_closed():
+                with suppress(DatabaseError):  # the lock ends with the session
+                    self.db.raw(f"select pg_catalog.pg_advisory_unlock_shared({self._in_use})")
+
+    def watch(self) -> None:
+        self.db.raw(_statement("watch losses"))
+
+    def check(self, covered: Dict[str, str]) -> List[object]:
+        """What has gone since :meth:`watch` and is not covered. If anything has, the transaction is aborted.
+
+        A migration that has ended its transaction has also closed the cursor, and cannot be checked."""
+        is_watching = "exists (select from pg_catalog.pg_cursors where name = 'syzygy_before')"
+        try:
+            self.db.raw(f"{_request(covered)}; " + _do(f"begin if {is_watching} then {_statement('check losses')}; end if; end"))
+        except DatabaseError as error:
+            if state_of(error) != UNKEPT:
+                raise
+            cause: Any = error.__cause__
+            return list(json.loads(cause.diag.message_detail))
+        return []
+
+    def _value(self, sql: str) -> Any:
+        return self.db.raw(sql, fetch=True)[0][0]
+
+    def _call(self, block: str, request: object) -> Any:
+        self.db.raw(f"{_request(request)}; {_do(_statement(block))}")
+        return json.loads(self._value("select current_setting('syzygy.result')"))
+
+
+def _statement(name: str, argument: object = None) -> str:
+    """With the statements that it names, and with `argument` as JSON for $1."""
+    sql = re.sub(r"\{([a-z ]+)\}", lambda found: _statement(found[1]) if found[1] in _SQL else found[0], _SQL[name])
+    return sql if argument is None else sql.replace("$1", _literal(json.dumps(argument, ensure_ascii=False)))
+
+
+def _request(request: object) -> str:
+    return f"select pg_catalog.set_config('syzygy.request', {_literal(json.dumps(request, ensure_ascii=False))}, true)"
+
+
+def _do(block: str) -> str:
+    return f"do {_literal(block)}"
+
+
+def _literal(text: str) -> str:
+    return "E'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
