@@ -31,6 +31,10 @@ class DroppedTest(OnlineTest):
         """The rows of each."""
         return [self.shop.query(f"SELECT * FROM {name} ORDER BY 1") for (name,) in self.shop.query(COPIES)]
 
+    def pause(self):
+        gate = f"{self.daemon.url}/v1/targets/{self.shop.target}/gate"
+        post_json(gate, {"request": {"incarnation": "operator", "sequence": "1"}, "pause": True, "reason": "a test"})
+
     def test_the_program_restores_a_field_after_a_revert(self):
         self.change(REMOVE)
         self.manage("migrate")
@@ -108,6 +112,44 @@ class DroppedTest(OnlineTest):
         self.manage("migrate", "--discard-dropped", "shop_order.note", **small)
         self.assertEqual((self.columns(), self.copies()), ([], []))
 
+    def test_row_security_stops_the_migration_until_the_advice_is_followed(self):
+        self.execute(
+            "CREATE ROLE keeper LOGIN; CREATE SCHEMA syzygy_dropped AUTHORIZATION keeper; GRANT ALL ON SCHEMA public, syzygy TO keeper; "
+            "GRANT ALL ON ALL TABLES IN SCHEMA public, syzygy TO keeper; "
+            "ALTER TABLE shop_order OWNER TO keeper, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"
+        )
+        self.shop.write("settings.py", STAGES + KEEP + 'DATABASES["default"]["USER"] = "keeper"\n')
+        self.change(REMOVE)
+        self.execute(self.manage("migrate", code=1).partition("administrator run: ")[2].partition(";")[0])
+        self.manage("migrate")
+        self.assertEqual(self.copies(), [NOTES])
+
+    def test_the_gate_is_asked_again_after_the_copy(self):
+        self.change(REMOVE)
+        with self.postgres.connect(self.shop.database) as reader:
+            reader.execute("BEGIN; SELECT FROM shop_order")
+            process = self.shop.migrate("eu", "--release", "v2", "--quorum-timeout", "1", quorum=1)
+            self.shop.waits(process, "waiting for a lock")
+            self.pause()
+            reader.execute("COMMIT")
+        self.assertEqual(process.wait(), 86, process.output())
+        self.assertEqual((self.columns(), self.copies()), (["note"], [NOTES]))
+
+    def test_concurrent_processes_leave_one_copy(self):
+        self.change(REMOVE)
+        for process in self.shop.together(quorum=0).values():
+            self.assertEqual(process.wait(), 0, self.shop.said())
+        self.assertEqual(self.copies(), [NOTES])
+
+    def test_a_callers_transaction_keeps_its_settings(self):
+        self.change(REMOVE)
+        code = (
+            "from django.core.management import call_command; from django.db import connection, transaction\n"
+            "with transaction.atomic(): call_command('migrate'); print(connection.introspection.table_names())"
+        )
+        self.assertIn("'shop_order'", self.manage("shell", "-c", code))
+        self.assertEqual(self.copies(), [NOTES])
+
     def test_a_retry_replaces_the_copy_and_no_copy_removes_it(self):
         self.change(f'{REMOVE}, migrations.RunSQL("SELECT 1 / 0")')
         self.manage("migrate", code=1)
@@ -128,8 +170,7 @@ class DroppedTest(OnlineTest):
 
         self.shop.step("0003_delete", 'migrations.DeleteModel("Order")', "0002_change")
         self.manage("migrate", **no_daemon)
-        gate = f"{self.daemon.url}/v1/targets/{self.shop.target}/gate"
-        post_json(gate, {"request": {"incarnation": "operator", "sequence": "1"}, "pause": True, "reason": "a test"})
+        self.pause()
         self.assertIn("while the release gate is paused", self.manage("migrate"))
         self.assertEqual(len(self.copies()), 1)
 

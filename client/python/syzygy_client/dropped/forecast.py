@@ -23,7 +23,8 @@ class Forecast(NamedTuple):
 
 def keeps_no_copy(migration: Any) -> bool:
     """For data that must be erased. As in an SQL migration, the marker applies to the whole file."""
-    texts = (sql for _, one in flat(migration.operations) if isinstance(one, migrations.RunSQL) for sql in scripts(one.sql))
+    operations = (one for _, one in flat(migration.operations) if isinstance(one, migrations.RunSQL))
+    texts = (sql for one in operations for sql in (*scripts(one.sql), *scripts(one.reverse_sql)))
     return bool(getattr(migration, "no_copy", False)) or any(re.search(_MARKER, sql) for sql in texts)
 
 
