@@ -699,8 +699,6 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
   if (options.catalogue != nullptr) {
     known.database = *options.catalogue;
     known.database->assume_all_tables_known();
-  } else if (options.one_plan) {
-    known.database = known.directory;
   }
   const bool others_have_down =
       std::ranges::any_of(migrations, [](const Migration& migration) { return migration.down.has_value(); });
@@ -710,6 +708,7 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
       replay(migrations[i], i, options, known);
       continue;
     }
+    if (options.one_plan && !known.database) known.database = known.directory;  // they are equal up to here
     if (report.migrations++ == 0 || !options.one_plan) release_from = first_part(migrations, i, options.dialect);
     const std::size_t found_before = report.findings.size();
     File(migrations[i], options, known, report, rules).lint(i, i - release_from, others_have_down);

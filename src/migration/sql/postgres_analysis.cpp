@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "migration/sql/analysis_cache.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/newer_syntax.h"
@@ -115,7 +116,12 @@ Analysis read_nested(std::string_view statement, int depth) {
 
 }  // namespace postgres
 
-Analysis read_postgres(std::string_view statement) { return postgres::read_nested(statement, 0); }
+Analysis read_postgres(std::string_view statement) {
+  if (const Analysis* known = AnalysisCache::find(statement)) return *known;
+  Analysis analysis = postgres::read_nested(statement, 0);
+  AnalysisCache::keep(statement, analysis);
+  return analysis;
+}
 
 std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
   std::vector<Analysis> analyses;
@@ -124,6 +130,10 @@ std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
   std::vector<std::size_t> begins;
   while (analyses.size() < statements.size()) {
     const std::size_t first = analyses.size();
+    if (const Analysis* known = AnalysisCache::find(statements[first].text)) {
+      analyses.push_back(*known);
+      continue;
+    }
     text.clear();
     begins.clear();
     for (std::size_t i = first; i < statements.size(); ++i) {
@@ -137,6 +147,7 @@ std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
         for (const JsonValue& one : parsed->root()) {
           const std::size_t i = analyses.size();
           analyses.push_back(postgres::read_tree(*one.find("stmt"), {statements[i].text, begins[i - first]}, 0));
+          AnalysisCache::keep(statements[i].text, analyses.back());
         }
       }
     }

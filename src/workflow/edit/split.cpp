@@ -15,6 +15,7 @@
 #include "migration/rewrite/split_verdict.h"
 #include "migration/rewrite/steps_layout.h"
 #include "migration/source/text.h"
+#include "migration/sql/analysis_cache.h"
 #include "workflow/check/git.h"
 #include "workflow/edit/schema_before.h"
 #include "workflow/edit/split_guards.h"
@@ -339,6 +340,7 @@ Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const Spl
 }  // namespace
 
 Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args, const AskDefault& ask) {
+  const migration::AnalysisCache cache;
   const Config& config = context.config;
   auto options = SYZYGY_TRY(or_exit(kExitUsage, split_options_of(config, args)));
   auto listing = SYZYGY_TRY(from_plan(migration::list_directory(config.dir, source_options(config))));
