@@ -4,8 +4,10 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
+#include "migration/source/drizzle.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
+#include "migration/source/non_atomic.h"
 #include "migration/source/order.h"
 
 namespace syzygy::migration {
@@ -41,7 +43,7 @@ Result<Marked> read_whole(const SourceFile& file, const SourceOptions& options, 
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked.depends_line,
                     "-- syzygy:depends is not allowed in a down migration; put it in the up migration");
   }
-  // Both tools send the file unchanged, so a single statement runs outside a transaction.
+  // A statement that is sent by itself runs outside a transaction.
   marked.up.no_transaction = marked.up.no_transaction || only_outside_transaction(options.dialect, marked.up);
   return marked;
 }
@@ -109,6 +111,11 @@ Result<std::vector<Migration>> read_prisma(const Listing& listing, const SourceO
   std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
     return compare_as_javascript(a.script, b.script, false) < 0;
   });
+  // Since 7.4, Prisma commits each statement. Drizzle uses one transaction.
+  const auto is_drizzles = [](const SourceFile& file) { return file.text.contains(kDrizzleBreakpoint); };
+  if (options.dialect == Dialect::kPostgres &&
+      (certainly_prisma(listing) || std::ranges::none_of(listing.files, is_drizzles)))
+    mark_non_atomic(migrations);
   return migrations;
 }
 

@@ -1,13 +1,13 @@
 #include "migration/source/formats.h"
 
 #include <algorithm>
-#include <array>
 
 #include "base/join.h"
 #include "base/name.h"
 #include "base/sha384.h"
 #include "base/text.h"
 #include "migration/source/markers.h"
+#include "migration/source/non_atomic.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/statements.h"
@@ -170,16 +170,7 @@ Migration sqlx_migration(const NumberedName& named, const SourceFile& file, Mark
 }
 
 bool only_outside_transaction(Dialect dialect, const Script& script) {
-  if (dialect != Dialect::kPostgres) return false;
-  // Every such statement contains one of these words, so the others need no parsing.
-  static constexpr std::array kWords = {"CONCURRENTLY", "VACUUM",     "REINDEX", "CLUSTER",
-                                        "DATABASE",     "TABLESPACE", "SYSTEM",  "SUBSCRIPTION"};
-  Lexer lexer(dialect, script.text);
-  bool possible = false;
-  while (const auto token = lexer.next_visible()) {
-    possible = possible || std::ranges::any_of(kWords, [&](const char* word) { return token->is(word); });
-  }
-  if (!possible) return false;
+  if (dialect != Dialect::kPostgres || !may_refuse_transaction(script.text)) return false;
   const auto statements = split_statements(dialect, script.text, script.path, script.first_line);
   if (!statements || statements->empty()) return false;
   return std::ranges::all_of(*statements, [&](const Statement& statement) {
