@@ -272,7 +272,7 @@ TEST_F(Formats, FlywaysPlaceholdersAreNotGuessed) {
               AllOf(HasSubstr("V1__a.sql:2"), HasSubstr("\"${prefix}\" is a placeholder")));
   EXPECT_THAT(refusal_of("V1__a.sql", "SELECT '${x'"), HasSubstr("placeholder"));
   EXPECT_THAT(refusal_of("V1__a.sql", "-- see ${project.version}\nSELECT 1;"), HasSubstr("${project.version}"));
-  EXPECT_THAT(refusal_of("V1__a.sql", "SELECT '${flyway:timestamp}';"), HasSubstr("from cluster to cluster"));
+  EXPECT_THAT(refusal_of("V1__a.sql", "SELECT '${flyway:timestamp}';"), HasSubstr("from region to region"));
   write("V1__a.sql", "SELECT '${x}';");
   write("V1__a.sql.conf", "placeholderReplacement = false");
   EXPECT_EQ(read().size(), 1u);
@@ -347,6 +347,17 @@ TEST_F(Formats, FlywayNeedsNoDescriptionAndIgnoresOtherFiles) {
   EXPECT_THAT(notes, ElementsAre(HasSubstr("afterthoughts.sql is skipped"), HasSubstr("seed.sql is skipped")));
   EXPECT_THAT(refusal_of("afterMigrate__grants.sql", "SELECT 1;"),
               HasSubstr("exclude = [\"afterMigrate__grants.sql\"]"));
+}
+
+TEST_F(Formats, FlywaysOtherCallbacksAndScriptsAreNoted) {
+  for (const char* name : {"V1__a.sql", "afterMigrate.sh", "V2__b.py", "build.sh"}) write(name, "");
+  std::vector<std::string> notes;
+  SourceOptions options;
+  options.notes = &notes;
+  options.environment["FLYWAY_CALLBACK_LOCATIONS"] = "filesystem:hooks";
+  read(options);
+  EXPECT_THAT(notes, ElementsAre(StartsWith("filesystem:hooks is skipped"), HasSubstr("V2__b.py is skipped"),
+                                 HasSubstr("afterMigrate.sh is skipped")));
 }
 
 constexpr const char* kAtlasA = "CREATE TABLE a (x int);\n";

@@ -124,6 +124,7 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
      "which this directory does not hold; name its numbers"},
     {"\" is not a supported setting; syzygy supports ", "\" is no setting that syzygy can follow; it knows "},
     {"is not a supported condition; syzygy supports ", "is no rule that syzygy can follow; it knows "},
+    {" would differ from region to region", " would differ from cluster to cluster"},
     {", or, if it is literal text, write ", ", or, if it is meant as it stands, write "},
     {" is not allowed in Flyway's format; the down migration is the file U",
      " has no place in Flyway's format; the way back is the file U"},

@@ -76,6 +76,19 @@ Result<void> skip_other_file(const Listing& listing, const SourceFile& file, con
   return {};
 }
 
+// Notes what Flyway would run besides the directory's SQL.
+void tell_other_code(const Listing& listing, const SourceOptions& options, const FlywaySettings& settings) {
+  constexpr std::string_view kNoCallbacks = "syzygy does not run Flyway's callbacks";
+  if (!settings.callback_locations.empty()) note_skipped(options, settings.callback_locations, kNoCallbacks);
+  for (const auto& [name, unused] : listing.others) {
+    for (const std::string_view ending : {".sh", ".bash", ".py", ".ps1", ".cmd", ".bat"}) {
+      if (!name.ends_with(ending)) continue;
+      if (is_callback(base_name(name))) note_skipped(options, listing.path / name, kNoCallbacks);
+      if (parse(name, ending)) note_skipped(options, listing.path / name, "syzygy does not run Flyway's scripts");
+    }
+  }
+}
+
 // refinery has V and U files too, but only with whole numbers.
 bool certainly_flyway(const Listing& listing) {
   return !listing.settings.empty() || std::ranges::any_of(listing.files, [](const SourceFile& file) {
@@ -218,7 +231,7 @@ Result<std::string> filled(const SourceFile& file, const FlywaySettings& setting
   return bad_line(
       "MIGRATIONS_FORMAT", file, static_cast<std::size_t>(line),
       "\"" + escape_controls(what) + "\" is a placeholder of Flyway that " + why +
-          (changes ? " here, since it would differ from cluster to cluster; write it out"
+          (changes ? " here, since it would differ from region to region; write it out"
                    : "; give it with --placeholder NAME=VALUE, as flyway.placeholders.NAME in flyway.conf, or as "
                      "FLYWAY_PLACEHOLDERS_NAME, or, if it is literal text, write placeholderReplacement=false into " +
                          escape_controls(base_name(file.name)) + ".conf"));
@@ -274,6 +287,7 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
     if (!is_new) return two_of_one_number(at->second.id.value, at->second.up.path, path);
   }
   const auto flyway = SYZYGY_TRY(directory_settings(listing, options));
+  tell_other_code(listing, options, flyway);
   std::set<std::string> skipped;  // versions
   std::map<std::string, std::pair<const SourceFile*, Script>> downs;
   std::vector<Migration> migrations;

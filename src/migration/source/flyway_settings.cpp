@@ -55,6 +55,8 @@ void apply(std::string_view key, const std::string& value, FlywaySettings& setti
     settings.table = value;
   } else if (key == "environment") {
     settings.environment = value;
+  } else if (key == "callbackLocations") {
+    settings.callback_locations = value;
   }
 }
 
@@ -147,6 +149,7 @@ void read_flyway_environment(const EnvironmentVariables& environment, FlywaySett
       {"FLYWAY_DEFAULT_SCHEMA", "defaultSchema"},
       {"FLYWAY_SCHEMAS", "schemas"},
       {"FLYWAY_CREATE_SCHEMAS", "createSchemas"},
+      {"FLYWAY_CALLBACK_LOCATIONS", "callbackLocations"},
       {"FLYWAY_TABLE", "table"},
       {"FLYWAY_ENVIRONMENT", "environment"}};
   for (const auto& [name, value] : environment) {

@@ -22,6 +22,7 @@ struct FlywaySettings {
   bool create_schemas = true;
   std::string table = "flyway_schema_history";
   std::string environment = "default";
+  std::string callback_locations;  // as configured
 
   // The schema of unqualified names and of Flyway's table; empty for the connection's default.
   [[nodiscard]] std::string first_schema() const {
