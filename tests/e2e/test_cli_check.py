@@ -66,6 +66,49 @@ class Check(unittest.TestCase):
                 self.assertIn("ALTER TABLE users RENAME COLUMN fax TO telefax;", report)
                 self.assertNotRegex(report, "syzygy:stage|DEFAULT|post_deploy")
 
+    def advance_main(self, files, removed=()):
+        """Commits to main, and returns to the branch, which is then behind."""
+        self.git("checkout", "main")
+        for name in removed:
+            (self.root / DIRECTORY / name).unlink()
+        for name, text in files.items():
+            (self.root / DIRECTORY / name).parent.mkdir(exist_ok=True)
+            (self.root / DIRECTORY / name).write_text(text)
+        self.git("add", ".")
+        self.git("commit", "-m", "later")
+        self.git("checkout", "feature")
+
+    def test_a_drizzle_branch_is_not_blamed_for_the_steps_file_of_main(self):
+        def journal(*tags):
+            return {"meta/_journal.json": json.dumps({"entries": [{"when": int(tag[:4]), "tag": tag} for tag in tags]})}
+
+        self.advance_main(journal("0001_users", "0002_merged"))
+        self.git("merge", "main")
+        self.advance_main({"0003_index.sql": INDEX, **journal("0001_users", "0002_merged", "0003_index")})
+        self.git("checkout", "main")
+        (self.root / "syzygy.toml").write_text("steps_files = true\n")
+        split = [os.environ["SYZYGY"], "split", f"{DIRECTORY}/0003_index.sql"]
+        subprocess.run(split, cwd=self.root, check=True, capture_output=True, timeout=BOUND)
+        self.assertTrue((self.root / DIRECTORY / "0003_index.steps").exists())
+        self.advance_main({})
+        self.migration("0004_locked", "ALTER TABLE users ADD COLUMN locked boolean;\n")
+        (self.root / DIRECTORY / "meta/_journal.json").write_text(*journal("0001_users", "0002_merged", "0004_locked").values())
+        self.assertIn("0004_locked.sql", self.check())
+
+    def test_a_branch_is_not_blamed_for_a_squash_on_main(self):
+        squashed = {"0002_squashed.sql": "CREATE TABLE users (id bigint PRIMARY KEY, email text, fax text);\n"}
+        self.advance_main(squashed, removed=["0001_users.sql", "0002_merged.sql"])
+        self.migration("0003_locked", "ALTER TABLE users ADD COLUMN locked boolean;\n")
+        self.assertIn("0003_locked.sql", self.check())
+
+    def test_a_file_that_main_has_too_is_a_conflict_only_if_it_differs(self):
+        locked = "ALTER TABLE users ADD COLUMN locked boolean;\n"
+        self.advance_main({"0003_locked.sql": locked})
+        self.migration("0003_locked", locked)
+        self.check()
+        self.migration("0003_locked", locked.replace("boolean", "int"))
+        self.assertIn("renumber this one", self.check(code=65))
+
     def test_it_finds_the_base(self):
         self.assertEqual(self.base(), "main")
         for branch in ("develop", "release"):

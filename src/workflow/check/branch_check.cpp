@@ -12,9 +12,11 @@
 #include "migration/rules/steps_lint.h"
 #include "migration/rules/verdict.h"
 #include "migration/rules/waivers.h"
+#include "migration/source/amended_files.h"
 #include "migration/source/amendment.h"
 #include "migration/source/detect.h"
 #include "migration/source/text.h"
+#include "migration/sql/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
 #include "workflow/check/inspected_target.h"
 #include "workflow/check/merged_checks.h"
@@ -39,34 +41,61 @@ CheckProblem problem_of(const Error& error) {
   return problem;
 }
 
-bool is_sql_file(std::string_view name) { return name.ends_with(".sql"); }
-
-// The directory after the merge: the work tree plus the files added to the base since the branch point.
-migration::Listing as_merged(const Config& config, migration::Listing listing, const std::string& base,
-                             const BranchFiles& files, std::vector<CheckProblem>& problems) {
-  for (const auto& [name, bytes] : files.merged) {
-    if (files.added.contains(name)) {
-      const std::string path = (fs::path(config.dir) / name).string();
-      if (is_sql_file(name)) {
-        problems.push_back({"MERGED_CHANGED", path, "1",
-                            sanitize_line(path + ": " + base + " now has a migration with the same name; rebase on " +
-                                          base + " and renumber this one")});
-      }
-      continue;
-    }
-    if (migration::may_be_steps_file(name)) listing.others[name] = bytes;
-    if (!is_sql_file(name)) continue;
-    auto text = migration::clean_text(bytes, name);
-    if (!text) continue;  // not this branch's problem
-    migration::SourceFile file{name, fs::path(config.dir) / name, std::move(*text), {}};
-    if (file.text != bytes) file.bytes = bytes;
-    listing.files.push_back(std::move(file));
+// A file that the base has with the same text, as after a cherry-pick, is no conflict.
+void add_name_conflicts(const migration::Listing& listing, const std::string& base, const BranchFiles& files,
+                        std::vector<CheckProblem>& problems) {
+  for (const migration::SourceFile& file : listing.files) {
+    const auto merged = files.merged.find(file.name);
+    if (!files.added.contains(file.name) || merged == files.merged.end()) continue;
+    if (migration::clean_text(merged->second, file.name) == file.text) continue;
+    const std::string path = file.path.string();
+    problems.push_back({"MERGED_CHANGED", path, "1",
+                        sanitize_line(path + ": " + base + " now has a migration with the same name; rebase on " +
+                                      base + " and renumber this one")});
   }
-  std::ranges::sort(listing.files, {}, &migration::SourceFile::name);
+}
+
+// The directory after the merge: the work tree, plus the migrations added to the base since the branch point. Of the
+// base's new steps files, only those of a migration that the branch changes concern it.
+migration::Listing as_merged(migration::Listing listing, const BranchFiles& files) {
+  std::set<std::string> steps_of_changed;
+  for (const std::string& name : files.changed)
+    steps_of_changed.insert({migration::steps_file_name(name, false), migration::steps_file_name(name, true)});
+  for (const auto& [name, bytes] : files.merged) {
+    if (files.added.contains(name)) continue;
+    if (name.ends_with(".sql")) {
+      migration::put_file(listing, name, bytes);
+    } else if (steps_of_changed.contains(name)) {
+      listing.others[name] = bytes;
+    }
+  }
   if (!files.merged.empty() && listing.others.contains("atlas.sum")) {
     listing.others["atlas.sum"] = migration::atlas_sum(listing);  // git reports the conflict in that file
   }
   return listing;
+}
+
+struct Directory {
+  migration::Listing listing;
+  Result<std::vector<migration::Migration>> migrations;
+};
+
+// The base's new files may need its other changes, such as a squash or a setting. If they make the directory unreadable
+// through no file of the branch, the branch is read without them.
+Directory read_as_merged(const Config& config, migration::Listing own, const BranchFiles& files) {
+  const auto read = [&](migration::Listing listing) {
+    auto migrations = migration::read_listing(listing, source_options(config));
+    return Directory{std::move(listing), std::move(migrations)};
+  };
+  const auto names_branch_file = [&](const auto& entry) {
+    const std::string name = fs::path(entry.second).lexically_relative(config.dir).string();
+    return files.added.contains(name) || files.changed.contains(name);
+  };
+  if (!files.merged.empty()) {
+    Directory merged = read(as_merged(own, files));
+    if (merged.migrations || std::ranges::any_of(merged.migrations.error().metadata, names_branch_file)) return merged;
+  }
+  return read(std::move(own));
 }
 
 bool is_pending(const Config& config, const BranchFiles& files, const migration::Migration& migration) {
@@ -248,8 +277,8 @@ Result<std::string> find_directory(const Config& config) {
 }
 
 Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args) {
-  const migration::SourceOptions source = source_options(config);
-  auto there = SYZYGY_TRY(from_plan(migration::list_directory(config.dir, source)));
+  const migration::AnalysisCache cache;
+  auto there = SYZYGY_TRY(from_plan(migration::list_directory(config.dir, source_options(config))));
   CheckReport report;
   report.directory = config.dir;
   report.strict = args.strict;
@@ -265,10 +294,10 @@ Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args
   SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(config, args.database, live, options)));
 
   report.problems = SYZYGY_TRY(or_exit(kExitUsage, check_merged(config, report.base, files, there)));
-  const migration::Listing listing = as_merged(config, std::move(there), report.base, files, report.problems);
+  add_name_conflicts(there, report.base, files, report.problems);
+  const auto [listing, migrations] = read_as_merged(config, std::move(there), files);
   report.extends_tool_history = extends_tool_history(config, files, listing);
   add_outdated_captures(config, files, listing, report.problems);
-  const auto migrations = migration::read_listing(listing, source);
   if (!migrations) {
     report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), listing)));
     return report;
