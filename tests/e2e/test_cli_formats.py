@@ -176,6 +176,26 @@ class Formats(CliTest):
         self.assertIn("could not create Drizzle's table", self.migrated(site))
         self.assertEqual(self.tables(site), ["a"])
 
+    def test_a_prisma_file_that_cannot_be_atomic_runs_statement_by_statement(self) -> None:
+        files = {
+            "1_init": "CREATE TYPE role AS ENUM ('user'); CREATE TABLE a (id int, role role DEFAULT 'user');",
+            "2_guest": "ALTER TYPE role ADD VALUE 'guest'; ALTER TABLE a ALTER role SET DEFAULT 'guest';",
+            "3_index": "ALTER TABLE a ADD note text; CREATE INDEX CONCURRENTLY a_note ON a (note);",
+        }
+        site = self.project({f"{name}/migration.sql": sql for name, sql in files.items()} | {"migration_lock.toml": ""})
+        self.migrated(site, "--pre-deploy")
+        self.assertEqual(self.sql(site, "INSERT INTO a DEFAULT VALUES RETURNING role"), ["guest"])
+        self.assertEqual(self.sql(site, "SELECT count(*) FROM _prisma_migrations WHERE finished_at IS NOT NULL"), [3])
+        self.assertEqual(self.sql(site, "SELECT indisvalid FROM pg_index WHERE indexrelid = 'a_note'::regclass"), [True])
+
+    def test_a_syntax_error_at_a_no_break_space_names_it(self) -> None:
+        site = self.project({"1_a.sql": "CREATE TABLE a (id int);\n-- syzygy:down\nDROP\u00a0TABLE a;\n"})
+        self.migrated(site)
+        self.assertIn("a no-break space (U+00A0)", site.alone("--revert-to", "zero").err)
+        self.put(site, {"2_b.sql": "ALTER\u00a0TABLE a ADD b int;\n"})
+        self.assertIn("a no-break space (U+00A0)", site.alone().err)
+        self.assertIn("a no-break space (U+00A0)", syzygy("split", f"{site.dir}/2_b.sql", "--dir", site.dir).err)
+
     def test_gooses_rows_stay_in_the_order_of_their_versions(self) -> None:
         for postgres in (True, False):
             with self.subTest(postgres=postgres):

@@ -10,6 +10,7 @@
 #include "db/quote.h"
 #include "migration/source/step_identity.h"
 #include "migration/source/steps_file.h"
+#include "migration/sql/hidden_characters.h"
 
 namespace syzygy::applier {
 namespace {
@@ -169,6 +170,10 @@ std::string FailureExplainer::explain_statement(const db::SqlError& error, std::
                     statement_excerpt(failed.statement);
   // Where filtered rows are allowed, it is the migration that has turned row_security off.
   if (error.rows_filtered) return allows_filtered_rows_ ? "" : advice_on_filtered_rows(step_);
+  const auto hidden = migration::hidden_character(migration::Dialect::kPostgres, statement.text);
+  if (hidden && error.message.contains(statement.text.substr(hidden->offset, hidden->size)))
+    return "The statement has " + hidden->name + " outside a string or comment. Replace it with " + hidden->instead +
+           ".";
   std::string advice;
   if (index < step_.analyses.size()) {
     const migration::Analysis& analysis = step_.analyses[index];
