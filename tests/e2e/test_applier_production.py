@@ -317,6 +317,35 @@ class LockTest(ApplierTest):
         output = self.migrate("--yield-after", "200ms", m0001_slow=f"{ITEMS}SELECT pg_sleep(1);\n")
         return [line for line in output.splitlines() if "warning" in line and "--yield-after" in line]
 
+    def test_a_first_run_does_not_queue_for_a_table_that_it_has_not_created(self) -> None:
+        for change in (ADD_NOTE, "DROP TABLE tags;"):
+            with self.subTest(change):
+                self.reset()
+                self.execute(ITEMS)
+                tables = "CREATE TABLE IF NOT EXISTS items (id int); CREATE TABLE tags (item int REFERENCES items);"
+                with self.report("items") as pid:
+                    run = self.start_migrate(m0001_tables=tables, m0002_change=change)
+                    self.wait_until_named(pid, run)
+                    self.assertIn("no queries are blocked", run.output())
+                self.assertEqual(run.wait(), 0, run.output())
+
+    def test_finding_the_locks_of_a_drop_reads_no_whole_catalog(self) -> None:
+        scanned = "SELECT sum(seq_tup_read)::int FROM pg_stat_sys_tables WHERE relname IN ('pg_constraint', 'pg_depend')"
+        others = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
+
+        def rows_read() -> int:
+            wait_until("the other sessions have reported their counts", lambda: not self.column(others))
+            return int(self.column(scanned)[0])
+
+        tables = 200
+        self.migrate(
+            m0001_tables=ITEMS + "".join(f"CREATE TABLE t{n} (id int REFERENCES items, n int CHECK (n > 0));" for n in range(tables))
+        )
+        self.execute("ANALYZE pg_class, pg_constraint, pg_depend")
+        before = rows_read()
+        self.migrate(m0002_drop="DROP TABLE t1 CASCADE; ALTER TABLE t2 DROP COLUMN id;")
+        self.assertLess(rows_read() - before, tables)
+
     def test_yield_after_works_through_a_pooler(self) -> None:
         self.migrate(m0001_items=f"{ITEMS}CREATE SEQUENCE attempts;")
         slow_once = f"{ADD_NOTE}SELECT pg_sleep(CASE nextval('attempts') WHEN 1 THEN {BOUND:g} ELSE 0 END);\n"

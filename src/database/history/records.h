@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,10 +47,11 @@ struct RunInfo {
   RoundId round;
   Token token;
   IncarnationId incarnation;
-  std::string who;                   // "eu-west (host ci-7, user deploy)": goes into the history
-  bool first_deployment = false;     // applies both stages; its first step records that for FirstDeployment
-  bool empty_database = false;       // at the claim, so no release can be using the tables that this run locks
-  std::vector<KnownStep> directory;  // all of it, in order: needed while another tool's table is kept
+  std::string who;                           // "eu-west (host ci-7, user deploy)": goes into the history
+  bool first_deployment = false;             // applies both stages; its first step records that for FirstDeployment
+  bool empty_database = false;               // at the claim, so no release can be using the tables that this run locks
+  std::vector<KnownStep> directory;          // all of it, in order: needed while another tool's table is kept
+  std::set<std::string> new_relations = {};  // see applier/new_relations.h
 
   [[nodiscard]] db::Grant grant() const { return {round, token, incarnation}; }
 };

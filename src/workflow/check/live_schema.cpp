@@ -241,6 +241,7 @@ Result<LiveSchema> read_live_schema(const std::string& database_url, const std::
   CatalogQueries queries(connected->connection.get());
   queries.run("SET statement_timeout = '20s'");
   queries.run("BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
+  queries.run("SET LOCAL jit = off");  // compiling a query would take longer than running it
   for (auto& [oid, table] : query_tables(queries)) live.schema.add(std::move(table));
   for (const db::Row& row : queries.run(kIndexes)) live.schema.add(index_of_row(row));
   for (const db::Row& row : queries.run(kDomains)) {

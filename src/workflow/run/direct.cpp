@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "applier/compare.h"
+#include "applier/new_relations.h"
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/single_step.h"
 #include "migration/source/step_identity.h"
@@ -192,6 +193,7 @@ class DirectRun {
     request.run.who = (config_.local ? "local: " : "break-glass: ") + claim.who;
     request.run.first_deployment = !plan->first_deployment_reason.empty() && plan->plan.stage == PlanStage::kAll;
     request.run.empty_database = started.snapshot.is_of_empty_database();
+    request.run.new_relations = applier::new_relations(started.snapshot, plan->steps);
     request.run.directory = migrations_.known();
     request.plan = plan->plan.steps;
     request.pending = plan->steps;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "applier/compare.h"
+#include "applier/new_relations.h"
 #include "base/kill_point.h"
 #include "base/name.h"
 #include "migration/plan/applied_steps.h"
@@ -199,6 +200,7 @@ Claimed NativeRunner::confirm(const happening::Elected& elected, const Plan& pla
   has_clients_ = may_have_prepared_statements(context_.config, *current);
   steps_ = std::move(current->steps);
   empty_database_ = claim.snapshot.is_of_empty_database();
+  new_relations_ = applier::new_relations(claim.snapshot, steps_);
   Claimed claimed;
   claimed.claim = v1::ConfirmRequest::CLAIM_COMPLETE;
   claimed.fenced = fenced_;
@@ -257,6 +259,7 @@ applier::RunRequest NativeRunner::run_request(const v1::Round& round, const Plan
   info.who = context_.config.party + " (" + actor_of(context_.config) + ")";
   info.first_deployment = first_deployment_;
   info.empty_database = empty_database_;
+  info.new_relations = new_relations_;
   info.directory = migrations_.known();
   request.plan = plan.steps;
   request.from = from_step;

@@ -97,6 +97,7 @@ class NativeRunner : public Runner {
   bool empty_database_ = false;
   bool has_clients_ = false;  // see reporting_observer()
   std::vector<migration::PlannedStep> steps_;
+  std::set<std::string> new_relations_;
   std::set<StepId> allow_filtered_rows_;
   std::optional<Error> disqualification_;
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "applier/execution/failure.h"
+#include "applier/new_relations.h"
 #include "applier/progress.h"
 #include "applier/statements.h"
 
@@ -48,7 +49,8 @@ LockWaiter::LockWaiter(TargetSession& session, StepReporter& reporter, const Ste
       brief_backoff_(kBriefRetryMin, kBriefRetryMax) {
   if (options_.lock_timeout.count() == 0) request_ = {};  // without a timeout, wait in the queue
   // Finding the holders of each lock takes longer than most steps on empty tables. The lock timeout still applies.
-  if (context.run.empty_database) request_ = {};
+  const auto is_new = [&](const db::LockRequest::Wanted& one) { return is_uncontended(one.lock, context.run); };
+  if (std::ranges::all_of(request_.wanted, is_new)) request_ = {};
 }
 
 std::expected<void, Rejection> LockWaiter::wait_until_free() {

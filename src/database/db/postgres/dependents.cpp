@@ -10,18 +10,19 @@ namespace syzygy::db {
 namespace {
 
 // A view depends on nothing itself, but owns a rule that does. A trigger, default, constraint, policy or index belongs
-// to its table by an automatic dependency. A reference to the outer pg_class, even to its tableoid, would repeat the
-// search for each relation.
+// to its table by an automatic dependency. The array and OFFSET 0 make the planner use indexes,
+// whatever it estimates.
 constexpr std::string_view kDependents = R"(with recursive affected (class, id, part) as ({}
   union select more.* from affected a cross join lateral (
     select classid, objid, objsubid from pg_catalog.pg_depend
       where refclassid = a.class and refobjid = a.id and a.part in (0, refobjsubid)
     union all select refclassid, refobjid, 0 from pg_catalog.pg_depend
       where classid = a.class and objid = a.id and deptype = 'i') more)
-select oid from pg_catalog.pg_class where relkind in ('r', 'p', 'v', 'm', 'f', 'S') and oid in (
+select oid from pg_catalog.pg_class where relkind in ('r', 'p', 'v', 'm', 'f', 'S') and oid = any (array(
   select id from affected where class = 'pg_catalog.pg_class'::pg_catalog.regclass
-  union select refobjid from affected join pg_catalog.pg_depend on classid = class and objid = id
-    where deptype = 'a' and refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass))";
+  union select refobjid from affected cross join lateral (
+    select refobjid from pg_catalog.pg_depend where classid = class and objid = id
+      and deptype = 'a' and refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass offset 0) owner)))";
 
 // Selects the class, OID and column number of the object. A function stands for all of its name, and a role for the
 // relations that it owns.

@@ -91,11 +91,12 @@ std::string_view word(migration::TableLock::Partners partners) {
 }
 
 // Defines `found`: the existing tables that the locks apply to, with their partitions and the tables at the other end
-// of foreign keys. An index stands for its table. `depth` orders parents before partitions.
+// of foreign keys. An index stands for its table. `depth` orders parents before partitions. The planner overestimates a
+// recursive query, so a join with pg_class or pg_inherits would read all of it; OFFSET 0 keeps a lookup for each row.
 constexpr std::string_view kFound = R"(with recursive wanted as (
-  select coalesce(i.indrelid, w.relation) as oid, w.*
+  select coalesce((select indrelid from pg_catalog.pg_index where indexrelid = w.relation), w.relation) as oid, w.*
   from ({}) w (n, relation, mode, partners, part, partitions, default_one, certain, certain_below, certain_partners)
-  left join pg_catalog.pg_index i on i.indexrelid = w.relation where w.relation is not null),
+  where w.relation is not null),
 tree (n, oid, mode, partitions, certain, certain_below, depth) as (
   (select n, oid, mode, partitions, certain, certain_below, 0 from wanted
   union all select n, case when c.conrelid = w.oid then c.confrelid else c.conrelid end, mode, true, certain_partners, false, 1
@@ -103,12 +104,14 @@ tree (n, oid, mode, partitions, certain, certain_below, depth) as (
   union all select n, p.partdefid, {}, true, false, false, 1
   from wanted w join pg_catalog.pg_partitioned_table p on p.partrelid = w.oid and p.partdefid <> 0 where default_one)
   union select n, h.inhrelid, mode, true, certain_below and c.relispartition, certain_below, depth + 1
-  from tree t join pg_catalog.pg_inherits h on h.inhparent = t.oid join pg_catalog.pg_class c on c.oid = h.inhrelid
+  from tree t cross join lateral (select inhrelid from pg_catalog.pg_inherits where inhparent = t.oid offset 0) h
+  cross join lateral (select relispartition from pg_catalog.pg_class where oid = h.inhrelid offset 0) c
   where partitions),
 found as (
   select n, t.oid, pg_catalog.max(mode) as mode, pg_catalog.bool_or(certain and c.relkind in ('r', 'p')) as certain,
     pg_catalog.min(depth) as depth
-  from tree t join pg_catalog.pg_class c on c.oid = t.oid group by n, t.oid)
+  from tree t cross join lateral (select relkind from pg_catalog.pg_class where oid = t.oid offset 0) c
+  group by n, t.oid)
 )";
 
 // Continues a WITH clause that has defined `found`.
