@@ -11,7 +11,7 @@ namespace {
 
 TEST(CachedAnalyses, EqualFreshOnes) {
   const auto statements = split_statements(Dialect::kPostgres, R"sql(
-    CREATE TABLE a (id int CHECK (id > 0)); DROP TABLE a; DROP TABLE "A"; DROP TABLE a; not SQL;
+    CREATE TABLE a (id int CHECK (id > 0)); DROP TABLE a; DROP TABLE "A"; DROP TABLE a;
     DO $$ BEGIN DROP TABLE a; DO $b$ BEGIN DROP TABLE b; END $b$; END $$; DO $b$ BEGIN DROP TABLE b; END $b$;
     CREATE FUNCTION f() RETURNS void LANGUAGE plpgsql AS $$ BEGIN DROP TABLE a; END $$)sql",
                                            "");

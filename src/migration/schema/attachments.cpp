@@ -44,6 +44,15 @@ bool may_drop_anything(const std::string& statement, const Analysis& analysis) {
   });
 }
 
+// The common statements that need no parsing. A routine depends on no column if its body is a string.
+bool attaches_nothing(const std::string& statement, const Action& first) {
+  if (!first.is<op::CreateRoutine>()) return first.is<op::Rights, op::CreateIndex, op::AddEnumValue>();
+  const auto lacks = [&](std::string_view word) {
+    return find_keyword(Dialect::kPostgres, statement, word) == std::string::npos;
+  };
+  return lacks("ATOMIC") && lacks("RETURN");
+}
+
 bool calls_nextval(const JsonValue& expression) {
   const JsonValue& name = postgres::list(postgres::child(expression, "FuncCall"), "funcname");
   return !name.empty() && postgres::view_of(name.back()) == "nextval";
@@ -72,6 +81,7 @@ void Attachments::apply(const std::string& statement, const Analysis& analysis, 
   const Action& first = analysis.actions.front();
   if (analysis.is_block || first.is<op::Write, op::Session>() || (first.is<op::Create>() && first.temporary)) return;
   if (is_trigger_function(first)) trigger_functions_[key_of(first.object)] = statement;
+  if (attaches_nothing(statement, first)) return;
   if (const auto tree = parse_postgres(statement); tree && !tree->root().empty())
     read(tree->root().front(), analysis, schema);
 }

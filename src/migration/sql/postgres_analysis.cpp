@@ -100,8 +100,17 @@ void read_statement(const JsonValue& statement, Reading& analysis) {
 }
 
 Analysis read_nested(std::string_view statement, int depth) {
+  // The depth matters only to a statement with a body, whose cached analysis is that of depth 0.
+  const auto is_cacheable = [&](const Analysis& analysis) {
+    return depth == 0 || (!analysis.is_block && !analysis.actions.back().is<op::CreateRoutine>());
+  };
+  if (const Analysis* known = AnalysisCache::find(statement); known != nullptr && is_cacheable(*known)) return *known;
   const auto tree = parse_postgres(statement);
-  if (tree) return read_tree(tree->root(), {statement}, depth);
+  if (tree) {
+    Analysis analysis = read_tree(tree->root(), {statement}, depth);
+    if (is_cacheable(analysis)) AnalysisCache::keep(statement, analysis);
+    return analysis;
+  }
   // Transaction control must be seen even where the rest of the statement is not understood: a COMMIT would end the
   // transaction that guards the step.
   const Lexeme first = Lexer(Dialect::kPostgres, statement).next_visible().value_or(Lexeme{});
@@ -116,12 +125,7 @@ Analysis read_nested(std::string_view statement, int depth) {
 
 }  // namespace postgres
 
-Analysis read_postgres(std::string_view statement) {
-  if (const Analysis* known = AnalysisCache::find(statement)) return *known;
-  Analysis analysis = postgres::read_nested(statement, 0);
-  AnalysisCache::keep(statement, analysis);
-  return analysis;
-}
+Analysis read_postgres(std::string_view statement) { return postgres::read_nested(statement, 0); }
 
 std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
   std::vector<Analysis> analyses;
