@@ -27,6 +27,7 @@ from typing import Any
 import backfill_row
 import client_rows
 import distance_row
+import history_row
 import key_row
 import load_rows
 import new_database_row
@@ -51,6 +52,8 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "crowd": lambda: load_rows.crowd(bench),
         "migrate": lambda: client_rows.migrate(bench),
         "new database": lambda: new_database_row.new_database(bench),
+        "history commands": lambda: history_row.one_new_file(bench),
+        "history database": lambda: history_row.whole_history(bench),
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),

@@ -37,6 +37,7 @@ class Project:
     replace: dict[str, str] = field(default_factory=dict)
     random: list[str] = field(default_factory=list)
     drifts: bool = False
+    releases_max: int | None = None
 
     @property
     def setup_sql(self) -> str:

@@ -68,7 +68,8 @@ class Trial:
         self.syzygy = Program(options.syzygy, self.checkout.root)
         self.server = stack.enter_context(closing(Postgres())) if project.dialect == "postgresql" else None
         self.comparison = Comparison("".join(migration.sql for migration in self.migrations), project.random)
-        self.first_release = max(1, len(self.migrations) - options.releases)  # the first migration is no release
+        releases = min(options.releases, project.releases_max or options.releases)
+        self.first_release = max(1, len(self.migrations) - releases)  # the first migration is no release
         report.migrations = len(self.migrations)
 
     def run(self) -> None:

@@ -1,0 +1,93 @@
+"""The largest history of the corpus, tutur3u/platform: `check` and `split` of one new file, and a new database beside psql.
+
+The files are downloaded as for ./dev check corpus, or read from SYZYGY_CORPUS_CLONES. The two commands are measured in processor time, with
+the git processes that they start. psql runs each file in a transaction. Each figure is the median of several runs.
+"""
+
+import os
+import resource
+import statistics
+import subprocess
+import sys
+from pathlib import Path
+
+from figures import Bench, Failed
+from servers import Postgres, environment
+from verify_row import timed
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the corpus
+
+from tests.corpus import projects
+from tests.corpus.checkout import Checkout
+
+RUNS = 3
+GOAL_SECONDS = 2
+NEW_FILE = "20990101000000_change.sql"
+CHANGES = {
+    "a new column": "ALTER TABLE public.tasks ADD COLUMN note text;\n",
+    "an index and a drop": "CREATE INDEX tasks_name ON public.tasks (name);\nALTER TABLE public.tasks DROP COLUMN start_date;\n",
+}
+
+
+def processor_seconds(command: list[str | Path], directory: Path, codes: tuple[int, ...] = (0,)) -> float:
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    done = subprocess.run(command, cwd=directory, env=environment(), capture_output=True, text=True, check=False)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    if done.returncode not in codes:
+        raise Failed(f"syzygy {command[1]} ended with {done.returncode}: {done.stdout}{done.stderr}")
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
+def check_out(bench: Bench, name: str) -> Checkout:
+    project = next(one for one in projects.load() if one.name == "tuturuuu")
+    clones = os.environ.get("SYZYGY_CORPUS_CLONES")
+    try:
+        checkout = Checkout(project, projects.read_files(project, Path(clones) if clones else None), bench.directory / name)
+        (checkout.root / "syzygy.toml").write_text(f'dir = "{checkout.directory}"\nsteps_files = true\n')
+        checkout.commit()
+    except projects.GitError as error:
+        raise Failed(str(error)) from error
+    return checkout
+
+
+def one_new_file(bench: Bench) -> None:
+    checkout = check_out(bench, "history-commands")
+    syzygy, file = bench.build / "client/cli/syzygy", Path(checkout.directory, NEW_FILE)
+    check: list[str | Path] = [syzygy, "check", "--base", "HEAD"]
+    raw = bench.raw["history commands"] = {}
+    for change, sql in CHANGES.items():
+        (checkout.root / file).write_text(sql)
+        seconds: dict[str, list[float]] = {"`check`": [], "`split`": [], "`check` after `split`": []}
+        for _ in range(RUNS):
+            seconds["`check`"].append(processor_seconds(check, checkout.root, (0, 65)))
+            seconds["`split`"].append(processor_seconds([syzygy, "split", file], checkout.root))
+            seconds["`check` after `split`"].append(processor_seconds(check, checkout.root))
+            (checkout.root / file).with_suffix(".steps").unlink(missing_ok=True)
+        for command, values in seconds.items():
+            median = statistics.median(values)
+            raw[f"{command}: {change}"] = median * 1e9
+            what = f"{command}, {change} after {len(checkout.migrations):,} files"
+            bench.line(what, f"{median:.2f} s", goal=f"< {GOAL_SECONDS} s", met=median < GOAL_SECONDS)
+
+
+def whole_history(bench: Bench) -> None:
+    checkout = check_out(bench, "history-database")
+    setup, script, output = (checkout.root / name for name in ("setup.sql", "script.sql", "output"))
+    setup.write_text(checkout.project.setup_sql)
+    script.write_text("".join(f"RESET ALL;\nBEGIN;\n{one.sql}\n;COMMIT;\n" for one in checkout.migrations))
+    migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", checkout.root / checkout.directory]
+    seconds: dict[str, list[float]] = {"psql": [], "syzygy": []}
+    for _ in range(1 if bench.quick else RUNS):
+        for name, values in seconds.items():
+            with Postgres(bench) as postgres:  # roles belong to the server
+                psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1", postgres.url, "-f"]
+                timed([*psql, setup], 0, output)
+                values.append(timed([*psql, script] if name == "psql" else [*migrate, "--database", postgres.url], 0, output))
+    theirs, ours = (statistics.median(values) for values in seconds.values())
+    bench.raw["history database"] = {"psql": theirs * 1e9, "syzygy": ours * 1e9}
+    bench.line(
+        f"a new database from {len(checkout.migrations):,} files; one psql process takes {theirs:.1f} s",
+        f"{ours:.1f} s ({ours / theirs:.1f} times)",
+        goal="≤ 2 × psql",
+        met=ours <= 2 * theirs,
+    )
