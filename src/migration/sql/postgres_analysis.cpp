@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "migration/sql/analysis_cache.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/newer_syntax.h"
@@ -99,8 +100,17 @@ void read_statement(const JsonValue& statement, Reading& analysis) {
 }
 
 Analysis read_nested(std::string_view statement, int depth) {
+  // The depth matters only to a statement with a body, whose cached analysis is that of depth 0.
+  const auto is_cacheable = [&](const Analysis& analysis) {
+    return depth == 0 || (!analysis.is_block && !analysis.actions.back().is<op::CreateRoutine>());
+  };
+  if (const Analysis* known = AnalysisCache::find(statement); known != nullptr && is_cacheable(*known)) return *known;
   const auto tree = parse_postgres(statement);
-  if (tree) return read_tree(tree->root(), {statement}, depth);
+  if (tree) {
+    Analysis analysis = read_tree(tree->root(), {statement}, depth);
+    if (is_cacheable(analysis)) AnalysisCache::keep(statement, analysis);
+    return analysis;
+  }
   // Transaction control must be seen even where the rest of the statement is not understood: a COMMIT would end the
   // transaction that guards the step.
   const Lexeme first = Lexer(Dialect::kPostgres, statement).next_visible().value_or(Lexeme{});
@@ -124,6 +134,10 @@ std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
   std::vector<std::size_t> begins;
   while (analyses.size() < statements.size()) {
     const std::size_t first = analyses.size();
+    if (const Analysis* known = AnalysisCache::find(statements[first].text)) {
+      analyses.push_back(*known);
+      continue;
+    }
     text.clear();
     begins.clear();
     for (std::size_t i = first; i < statements.size(); ++i) {
@@ -137,6 +151,7 @@ std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
         for (const JsonValue& one : parsed->root()) {
           const std::size_t i = analyses.size();
           analyses.push_back(postgres::read_tree(*one.find("stmt"), {statements[i].text, begins[i - first]}, 0));
+          AnalysisCache::keep(statements[i].text, analyses.back());
         }
       }
     }
