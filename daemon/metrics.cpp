@@ -81,8 +81,13 @@ class Metrics final : public prometheus::Collectable {
         static_cast<double>(totals.waiting_parties));
     add("syzygy_indeterminate_targets", "Targets blocked until an operator resolves an unknown outcome.",
         MetricType::Gauge, static_cast<double>(totals.indeterminate_targets));
-    add("syzygy_stuck_targets", "Targets with expired votes, or with conflicting votes or no applier for 15 minutes.",
+    add("syzygy_stuck_targets",
+        "Targets with expired votes, with conflicting votes for 15 minutes, or with a ready migration that no run has "
+        "applied for 2 hours.",
         MetricType::Gauge, static_cast<double>(totals.stuck_targets));
+    add("syzygy_failed_targets",
+        "Targets with a failed migration that was not retried successfully, withdrawn or aborted.", MetricType::Gauge,
+        static_cast<double>(totals.failed_targets));
     add("syzygy_oldest_pending_post_deploy_seconds",
         "Longest time that a post-deploy migration with a vote has been pending beyond its hold; 0 if there is none.",
         MetricType::Gauge, std::chrono::duration<double>(totals.oldest_pending_post_deploy).count());

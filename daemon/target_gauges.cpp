@@ -41,6 +41,7 @@ TargetGauges::Totals TargetGauges::totals(Instant now) const {
     for (const api::Alert& alert : seen.alerts) {
       const Duration age = now - alert.since;
       if (alert.is_stuck() && alert.from <= now) stuck = true;
+      if (alert.kind == Kind::kFailed) ++all.failed_targets;
       if (alert.kind == Kind::kIncompatible) ++all.incompatible_targets;
       if (alert.kind == Kind::kRejected) ++all.rejected_regions;
       if (alert.kind == Kind::kWaiting) all.oldest_wait = std::max(all.oldest_wait, age);

@@ -23,6 +23,7 @@ class TargetGauges {
     std::size_t waiting_parties = 0;  // processes in a round, excluding observers
     std::size_t indeterminate_targets = 0;
     std::size_t stuck_targets = 0;  // with the default patience
+    std::size_t failed_targets = 0;
     std::size_t incompatible_targets = 0;
     std::size_t rejected_regions = 0;
     std::size_t silent_instances = 0;

@@ -1295,6 +1295,27 @@ components:
         yield:
           type: boolean
           description: "the gate has closed for the step that is running: stop it where that loses nothing, and call BeginStep again"
+        suspended:
+          type: array
+          items:
+            type: string
+          description: "parties whose vote does not count, because the release that ran there last lacks the step"
+        holdRestartedBy:
+          allOf:
+            - $ref: "#/components/schemas/StoppedRelease"
+          description: "absent: no hold is running, or it started when the quorum became complete"
+    StoppedRelease:
+      type: object
+      description: "The last instance of a release that has stopped."
+      properties:
+        party:
+          type: string
+          description: "empty: unknown"
+        release:
+          type: string
+        at:
+          type: string
+          format: date-time
     GateMode:
       type: string
       description: "GATE_MODE_UNSPECIFIED: in a request: no change. GATE_MODE_ENFORCE: the default; open where no presence was ever reported. GATE_MODE_WARN: reports what would block the round, but does not block it."
@@ -1382,6 +1403,15 @@ components:
           items:
             type: string
           description: "releases not to vote for: a later pipeline has ended that vote, and the release last seen running there lacks one of their pending migrations"
+        suspendedBy:
+          type: string
+          description: "the release without a pending migration that keeps its vote from counting; empty: none"
+        idleRelease:
+          type: string
+          description: "what it last deployed or ran; empty: it has instances, or has never reported any"
+        excuseWarning:
+          type: string
+          description: "what continuing without it would break, for people; empty: nothing is known"
     PendingMigration:
       type: object
       properties:
@@ -1420,6 +1450,9 @@ components:
         rollback:
           type: string
           description: "the same in a sentence; empty: the daemon knows no earlier release"
+        pendingRelease:
+          type: string
+          description: "the newest deployed release that ships the last pending migration; empty: none is known"
     Waiver:
       type: object
       description: "An operator's statement about the release gate."
@@ -1477,6 +1510,9 @@ components:
           description: "Only in Target.running and Region.running: set if the release is known to be incompatible with the schema."
           allOf:
             - $ref: "#/components/schemas/Compatibility"
+        lacksPending:
+          type: boolean
+          description: "likewise only there: a pending post-deploy migration would break these instances"
     Attention:
       type: string
       description: "How urgently a target needs an operator. Lists are sorted by it. ATTENTION_NEEDS_SOMEBODY: action required: the round is blocked or has failed. ATTENTION_WAITS: waiting for parties or for the release gate. ATTENTION_WORKS: running a migration. ATTENTION_QUIET: idle."
@@ -1891,7 +1927,7 @@ components:
         hold:
           allOf:
             - $ref: "#/components/schemas/Duration"
-          description: "keep the gate closed for this long after the last instance of another release has stopped"
+          description: "keep the gate closed for this long after the quorum is complete and the last old instance has stopped"
         unattended:
           type: boolean
           description: "the gate stays closed while no earlier release has reported; false: the caller gets a notice"
@@ -1905,6 +1941,12 @@ components:
         preDeploy:
           type: boolean
           description: "only pre-deploy steps were requested, so a vote does not count for post-deploy steps"
+        deployed:
+          type: boolean
+          description: "the party's pipeline has finished deploying `release`, which ends a suspension of its vote. Never set it on a schedule"
+        fixedExpiry:
+          type: boolean
+          description: "running instances do not renew the vote. False: they do if `vote_for` is 7 days"
     Verdict:
       type: string
       description: "VERDICT_WAIT: the caller is a member of `round_id`: renew and watch. VERDICT_NOTHING_PENDING: the visit was recorded. VERDICT_APPLIED: already applied: by `round_id`, or recorded as an applied opaque plan. VERDICT_FAILED: this plan failed and the caller's party has not acknowledged it yet. VERDICT_INDETERMINATE: the target is blocked by a round whose outcome is unknown. VERDICT_SETTLE: nothing is pending, but a round's outcome must be determined: renew and watch, and claim if elected. VERDICT_PROCEED: Confirm: apply the steps from `from_step` on. VERDICT_STOP: Confirm: apply nothing; the round's state says why. VERDICT_DONE: accepted. VERDICT_EVIDENCE: Report, Leave: recorded without effect, because the token is stale."

@@ -189,6 +189,8 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
   join_.set_unattended(options_.unattended);
   join_.set_accepts_prefix(options_.accepts_prefix);
   join_.set_pre_deploy(options_.pre_deploy);
+  join_.set_deployed(options_.deployed);
+  join_.set_fixed_expiry(options_.fixed_expiry);
   if (pending_.manifest) *join_.mutable_manifest() = *pending_.manifest;
   if (options_.vote_for.count() > 0) *join_.mutable_vote_for() = proto_of(options_.vote_for);
   if (options_.hold.count() > 0) *join_.mutable_hold() = proto_of(options_.hold);
@@ -307,7 +309,7 @@ std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response,
                          "VOTES_UNKNOWN",
                          "The daemon (syzygyd " + link().daemon_version() +
                              ") is older than this syzygy and does not support votes, so this party has left the "
-                             "round. Upgrade syzygyd, or run all clusters together without --vote.",
+                             "round. Upgrade syzygyd, or run all regions together without --vote.",
                          {},
                          std::nullopt}};
   }

@@ -62,7 +62,7 @@ struct SessionOptions {
   bool fail_on_divergence = false;  // only shown to the others; the caller acts on Diverged
   bool again = false;
   Duration vote_for{0};  // not 0: record a vote, and end with kVoted unless this process must stay
-  Duration hold{0};      // the release gate stays closed this long after the last old instance stops
+  Duration hold{0};      // the release gate stays closed this long after the quorum and the last old instance's end
   std::string host;
   std::string client_version;
   std::string release;
@@ -80,7 +80,9 @@ struct SessionOptions {
   // The caller can apply a prefix of its pending steps. If the daemon lets only a prefix pass, the session joins with
   // it, and with the rest after it has succeeded.
   bool accepts_prefix = false;
-  bool pre_deploy = false;  // only pre-deploy steps were requested
+  bool pre_deploy = false;    // only pre-deploy steps were requested
+  bool deployed = false;      // with a vote: the pipeline has finished deploying `release`. Never set it on a schedule
+  bool fixed_expiry = false;  // running instances do not renew the vote
 };
 
 namespace happening {

@@ -66,6 +66,12 @@ groups:
         annotations:
           summary: "{{ $value }} target(s) are stuck: votes have expired or conflict, or no process applies a migration that is ready"
           runbook: "Run syzygy status for the cause. Usually, rerun the post-deploy pipeline."
+      - alert: SyzygyMigrationFailed
+        expr: max(syzygy_failed_targets) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "a migration has failed in {{ $value }} target(s)"
+          runbook: "Run syzygy status for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
       - alert: SyzygyPostDeployOverdue
         expr: max(syzygy_oldest_pending_post_deploy_seconds) > 3 * 86400
         labels: {severity: ticket}

@@ -164,6 +164,24 @@ tests:
       - {series: 'syzygy_stuck_targets{instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyTargetStuck, exp_alerts: []}
+  - name: SyzygyMigrationFailed
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyMigrationFailed
+        exp_alerts:
+          - exp_labels: {"severity": "ticket"}
+            exp_annotations:
+              summary: "a migration has failed in 1 target(s)"
+              runbook: "Run syzygy status for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+  - name: SyzygyMigrationFailed, not firing
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '0x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SyzygyMigrationFailed, exp_alerts: []}
   - name: SyzygyPostDeployOverdue
     interval: 1m
     input_series:

@@ -41,6 +41,7 @@ struct Config {
   bool fails_on_divergence = false;
   bool vote = false;
   Duration vote_for{std::chrono::hours{24 * 7}};
+  bool vote_for_given = false;  // then running instances do not renew the vote
   Duration hold{0};
   bool unattended = false;
   bool exits_when_pending = false;  // a voter exits 0 instead of waiting for the release gate or a backfill

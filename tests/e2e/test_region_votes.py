@@ -149,6 +149,81 @@ class IdleRegions(TwoRegions):
         self.shop.instance("eu", "v2")
 
 
+class FailedRollouts(TwoRegions):
+    def status(self, *said):
+        return self.ends(0, self.shop.run("", "v2", "status"), *said).out
+
+    def test_a_vote_beside_a_failed_canary_counts_only_after_a_deployment(self):
+        self.deploy("eu", "v2")
+        self.pre_deploy("us", "v2")
+        canary = self.shop.instance("us", "v2")
+        self.post_deploy("us", "v2", "pending", "voted for v2")
+        self.status("v2 (suspended)")
+        self.stop(canary)
+        self.scale_to_zero("us")
+        self.post_deploy("eu", "v2", "pending", "the vote of us is suspended, because v1 ran there last")
+        self.status("v1 (idle, rolled back from v2)", "syzygy withdraw 0003", "us last ran v1. Once it has deployed v2 again")
+        self.deployed("us", "v2", "1 applied")
+
+    def test_a_rolled_back_region_is_not_offered_an_excuse_and_one_says_what_it_breaks(self):
+        self.deploy("eu", "v2")
+        self.deploy("eu", "v1")
+        self.scale_to_zero("eu")
+        self.deploy("us", "v2")
+        self.assertNotIn("excuse", self.status("eu rolled back from v2 to v1"))
+        excuse = self.shop.run("", "v2", "target", "excuse", self.shop.site.target, "eu", "--for", "1h", "--reason", "a test")
+        self.ends(0, excuse, "eu is on v1, which cannot start once 0003 is applied")
+
+    def test_the_release_that_restarts_the_hold_is_named_everywhere(self):
+        self.shop.configure("v2", regions=["eu", "us"], hold="2h")
+        for region in ("eu", "us"):
+            self.deploy(region, "v2")
+        self.ends(0, self.shop.run("us", "v1", "run", "--", "true"))
+        self.post_deploy("eu", "v2", "pending", "because v1 last ran in us at ")
+        self.status("v1 ran again in us", "hold: v1 last ran in us at ")
+        self.assertIn("v1 ran again in us", self.shop.run("eu", "v2", "doctor").out)
+
+    def test_an_old_image_under_the_new_name_blocks_only_while_it_runs(self):
+        self.deploy("eu", "v2")
+        wrong = self.shop.start("eu", "v1", "run", "--", "sh", "-c", "echo serving; exec sleep 1000", SYZYGY_RELEASE="v2")
+        wait_until("the wrong image runs", lambda: "serving" in wrong.output())
+        self.status("An image with different migrations is running under the name v2 in eu")
+        self.deploy("us", "v2")
+        self.status("1 instance of v2 in eu is running; the name v2 has been used for images with different migrations")
+        self.stop(wrong)
+        self.post_deploy("us", "v2", "applied")
+
+    def test_a_running_release_renews_the_vote_unless_its_validity_was_given(self):
+        def vote_until():
+            return json.loads(self.shop.run("", "v2", "status", "--output", "json").out)["regions"][0]["voteUntil"]
+
+        self.deploy("eu", "v2")
+        before = vote_until()
+        self.shop.instance("eu", "v2")
+        self.assertNotEqual(vote_until(), before)
+        self.ends(0, self.shop.run("eu", "v2", "migrate", "--post-deploy", "--vote-for", "7d"))
+        before = vote_until()
+        self.shop.instance("eu", "v2")
+        self.assertEqual(vote_until(), before)
+
+    def test_a_failure_stays_through_the_next_release_until_it_is_aborted(self):
+        self.shop.release(
+            "v3", "v1", m0002_broken="-- syzygy:stage post_deploy\nINSERT INTO parcels (id) VALUES (abs(-9223372036854775807 - 1));"
+        )
+        self.shop.release("v4", "v3", m0003_pets="CREATE TABLE pets (id int);")
+        for release in ("v3", "v4"):
+            self.shop.configure(release, regions=["eu"])
+        self.scale_to_zero("eu")
+        self.scale_to_zero("us")
+        self.pre_deploy("eu", "v3")
+        self.ends(80, self.shop.run("eu", "v3", "migrate", "--post-deploy", "--deployed"))
+        self.pre_deploy("eu", "v4")
+        self.status("Action required", "at step 0002")
+        self.assertIn("at step 0002", self.shop.run("eu", "v4", "doctor").out)
+        self.ends(0, self.shop.run("", "v4", "abort", "--reason", "a test"))
+        self.assertNotIn("Action required", self.status())
+
+
 class Schedule(TwoRegions):
     """Both regions run v2 and have voted, and only a pause has kept its drop pending."""
 

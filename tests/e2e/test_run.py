@@ -264,6 +264,24 @@ class Supervision(ShopTest):
         instance = self.script("echo serving", prefix=("bash", "-c", 'exec > >(cat); exec "$@"', "entrypoint"))
         self.assertEqual(instance.wait(), 0)
 
+    def test_it_waits_for_a_daemonised_server_beside_a_child_that_it_inherited(self):
+        server = "setsid sh -c 'while [ ! -e stop ]; do sleep 0.05; done' &"
+        instance = self.script(f"{server} echo serving", prefix=("bash", "-c", 'exec > >(cat); exec "$@"', "entrypoint"))
+        wait_until("the command has exited", lambda: "waiting for the processes" in instance.output() or not instance.running())
+        self.assertEqual(self.shop.running(), [("eu", "v1")], instance.output())
+        (self.shop.checkout("v1") / "stop").touch()
+        self.assertEqual((instance.wait(), self.shop.running()), (0, []))
+
+    def test_a_crash_after_a_thread_dump_still_kills_the_descendants(self):
+        helper = "setsid sh -c 'trap \"\" TERM; echo $$ >pid; while :; do sleep 0.05; done' &"
+        until_dumped = "until [ -e dumped ]; do sleep 0.05; done"
+        instance = self.script(
+            f"trap 'touch dumped' QUIT; {helper} until [ -s pid ]; do sleep 0.05; done; echo serving; {until_dumped}; exit 3"
+        )
+        instance.popen.send_signal(signal.SIGQUIT)
+        self.assertEqual((instance.wait(), self.shop.running()), (3, []))
+        self.assertFalse(is_alive(int((self.shop.checkout("v1") / "pid").read_text())))
+
     def test_it_works_as_process_one(self):
         namespace = ("unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child")
         if subprocess.run([*namespace, "true"], capture_output=True).returncode != 0:

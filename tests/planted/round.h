@@ -167,6 +167,19 @@ namespace syzygy::round {
   X(idle_release_forgotten, "STEP_ID_IN_USE", "a hotfix takes the ID of a migration that an idle party has voted for") \
   X(retry_restores_vote, "voting", "a rollback does not bar the release that it undoes") \
   X(bar_never_lifted, "voting", "an instance that has stopped is not remembered as the last one seen") \
+  X(hold_ignores_votes, "gate", "the hold starts when old code ended, however long before the quorum") \
+  X(hold_ignores_excuse, "gate", "a quorum that an excuse or the end of a suspension completes starts no hold") \
+  X(upgrade_moves_hold, "gate", "the votes that a released daemon stored restart its hold") \
+  X(retry_restarts_hold, "gate", "each run without a vote restarts the hold") \
+  X(vote_outlives_canary, "voting", "a vote counts in a party that was left on old code") \
+  X(any_vote_ends_suspension, "voting", "a scheduled vote ends a suspension") \
+  X(rejoin_ends_suspension, "voting", "the repeated join of a waiting pipeline ends a suspension") \
+  X(service_ends_suspension, "voting", "another service counts as the newer release") \
+  X(old_code_renews, "voting", "an instance without the migration renews the vote for it") \
+  X(fixed_vote_renewed, "voting", "instances renew a vote whose validity was given") \
+  X(wrong_image_trusted, "gate", "an instance gets the present set of its name, whichever it started with") \
+  X(name_never_restored, "gate", "a wrong image blocks the true instances after it has stopped") \
+  X(failure_forgotten, "voting", "the success of another migration hides a failure") \
   X(gate_forgets, "gate", "a new store assumes that no instance is running")
 
 // Guards without a row above, and where they are held instead.

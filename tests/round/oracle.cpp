@@ -547,14 +547,18 @@ std::vector<Reply> Oracle::step(std::span<const Command> commands, Instant now) 
     if (const Grace* grace = std::get_if<Grace>(&command)) give_grace(*grace);
   }
   pass_time();
+  const std::set<Change> lacked = lacking_votes();
   for (const bool reports : {true, false}) {
     for (std::size_t i = 0; i < commands.size(); ++i) {
       if (std::holds_alternative<Report>(commands[i]) == reports) replies[i] = execute(commands[i]);
     }
   }
   pass_time();
+  restore_names();
+  note_quorums(lacked);
   elect();
   gather_for_votes();
+  note_quorums(lacked);
   return replies;
 }
 
@@ -1326,14 +1330,16 @@ Reply Oracle::stay_or_go(Game& game, Seat& seat) {
 Reply Oracle::vote_with(const Join& join, const Contents& contents, Reply reply) {
   Seat voter = new_seat(join, 0, 0);
   Quorum asked = pin_ ? *pin_ : join.quorum.value_or(Quorum{});
+  bool renews = !join.fixed_expiry && join.vote_for == rules_.vote_default;
   if (before_deploy(join) && !contents.listed.empty()) {  // "with their quorum, hold and expiry"
     const LastVote& before = votes_.at(join.party);
     asked = before.asked;
     voter.hold = before.voter.hold;
     voter.unattended = before.voter.unattended;
     voter.vote_until = before.voter.vote_until;
+    renews = before.renews;
   }
-  const bool changed = cast(voter, contents, asked);
+  const bool changed = cast(voter, contents, asked, join.deployed && !before_deploy(join), renews);
   if (reply.verdict == Verdict::kWait) {
     Game& game = *find(*reply.round);
     reply = stay_or_go(game, *std::ranges::find(game.seats, join.request.incarnation, &Seat::who));

@@ -4,7 +4,8 @@
 // no codec, no events. An Oracle and step() are given the same commands; their replies and pictures must be equal,
 // letter by letter. It never forgets a round: one that has retired is only marked so.
 //
-// oracle.cpp has the rounds, oracle_releases.cpp the release sets and ballots, and oracle_gate.cpp the release gate.
+// oracle.cpp has the rounds, oracle_releases.cpp the release sets and ballots, oracle_gate.cpp the release gate, and
+// oracle_terms.cpp what instances do to votes and to reused names.
 #pragma once
 
 #include <map>
@@ -127,6 +128,20 @@ class Oracle {
     std::map<Migration, Instant> since;
     std::vector<IncarnationId> casters;
     std::vector<IncarnationId> replaced;
+    std::optional<Instant> deployed = {};
+    bool renews = false;
+  };
+  struct Ended {  // the last instance of a name in a party
+    ReleaseName name;
+    Instant started;
+    Instant at;
+    ReleaseName vote_release = {};  // of the vote that it outlasted
+    Contents voted = {};
+  };
+  struct Era {  // of a name that has been redefined since
+    Contents contents;
+    Instant from;
+    Instant until;
   };
   using Change = std::pair<Direction, Migration>;
   struct Permit {  // an operator's statement about gated steps
@@ -208,7 +223,8 @@ class Oracle {
   bool was_for(const LastVote& vote, const Migration& one) const;
   bool backs(const LastVote& vote, const Migration& one) const;
   static Instant backed_since(const LastVote& vote, const Migration& one);
-  bool cast(const Seat& voter, const Contents& contents, const Quorum& asked);
+  bool cast(const Seat& voter, const Contents& contents, const Quorum& asked, bool deployed = false,
+            bool renews = false);
   void annul(LastVote& vote) const;
   void annul_all();
   void revoke(LastVote& vote);
@@ -220,7 +236,11 @@ class Oracle {
   std::vector<const Seat*> backers_on_roster(const Game& game, std::size_t index) const;
   bool suffice(const Game& game, std::size_t index, const std::set<PartyName>& parties) const;
   std::size_t steps_voted(const Game& game) const;
-  Instant quorum_since(const Game& game, std::size_t index) const;
+  struct Decided {
+    Instant at;
+    bool by_vote = false;
+  };
+  Decided quorum_since(const Game& game, std::size_t index) const;
   std::string releases_picture() const;
 
   static Change change(const Step& step);
@@ -241,6 +261,18 @@ class Oracle {
   void open_gate();
   void declare_compatible(const SetGate& set);
   std::string gate_picture() const;
+
+  ReleaseName release_then(const ReleaseName& name, Instant started) const;
+  void end_era(const ReleaseName& name);
+  void restore_names();
+  void remember_end(const Instance& instance, bool overridden);
+  void renew(const Instance& instance);
+  std::optional<bool> ships(const Game& game, std::size_t index, const ReleaseName& release) const;
+  bool suspended(const Game& game, std::size_t index, const Seat& seat) const;
+  bool may_hold(const Game& game) const;
+  bool has_its_votes(const Game& game, std::size_t index) const;
+  std::set<Change> lacking_votes() const;
+  void note_quorums(const std::set<Change>& lacked);
 
   void elect();
   void go_on(Game& game);
@@ -326,6 +358,10 @@ class Oracle {
   std::set<Migration> applied_;
   std::map<Migration, std::uint64_t> changed_;  // the arrival after which it was last applied or reverted
   bool knows_history_ = false;
+  std::map<PartyName, std::vector<Ended>> ended_in_;  // in the order of their ends
+  std::map<ReleaseName, std::vector<Era>> eras_;
+  std::map<ReleaseName, Contents> originals_;
+  std::map<Change, Instant> completed_;  // when the quorum became complete, where the arrivals do not show it
 };
 
 // What the oracle's picture must be equal to.

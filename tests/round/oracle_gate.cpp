@@ -35,11 +35,8 @@ std::set<ReleaseName> Oracle::named(const Game& game) const {
   return names;
 }
 
-// "Instances that started before [a redefinition] are of an unknown release."
 ReleaseName Oracle::true_release(const Instance& instance) const {
-  const bool older =
-      releases_.contains(instance.release) && instance.started < releases_.at(instance.release).redefined;
-  return older ? ReleaseName{} : instance.release;
+  return release_then(instance.release, instance.started);
 }
 
 // The table of which step breaks which release.
@@ -87,6 +84,7 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
   for (const Seat* seat : backers_on_roster(game, index)) {
     if (!seat->release.empty() && !reporters_.empty() && !reporters_.contains(seat->party)) unseen.insert(seat->party);
     if (gathers && seat->unattended && !old_code_reported && !confirmed && !overridden) found.lasting = true;
+    if (suspended(game, index, *seat)) found.lasting = true;
     hold = std::max(hold, seat->hold);
   }
   for (const PartyName& party : unseen) {
@@ -95,9 +93,11 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
   found.new_store = unsure_until_ > now_ && !overridden;
 
   // "In [warn and off], only a pause or a hold closes the gate, and the hold starts at the quorum."
-  Instant start = gathers ? quorum_since(game, index) : Instant{};
+  const Decided decided = gathers ? quorum_since(game, index) : Decided{};
+  Instant start = decided.by_vote || !last_ended || mode_ != GateMode::kEnforce ? decided.at : Instant{};
+  if (gathers && completed_.contains(change(step))) start = std::max(start, completed_.at(change(step)));
   if (mode_ == GateMode::kEnforce) {
-    start = std::max(last_ended.value_or(start), rejections_ended_);
+    start = std::max({start, last_ended.value_or(start), rejections_ended_});
   } else {
     found = {};
   }
@@ -149,7 +149,7 @@ void Oracle::seal(Game& game) {
 
 void Oracle::gone(const std::string& instance) {
   gone_[true_release(instances_.at(instance))] = now_;
-  if (opened_) opened_->instances.erase(instance);
+  remember_end(instances_.at(instance), opened_ && opened_->instances.erase(instance) > 0);
   instances_.erase(instance);
 }
 
@@ -175,6 +175,7 @@ Reply Oracle::run(const Attend& attend) {
     const auto other = instances_.find(heard.instance);
     if (other == instances_.end() || other->second.silent_since) continue;
     other->second.until = std::max(other->second.until, std::min(heard.at, now_) + rules_.presence_lease);
+    renew(other->second);
   }
   if (instances_.contains(attend.replaces) && attend.replaces != attend.instance &&
       instances_[attend.replaces].party == attend.party) {
@@ -199,6 +200,7 @@ Reply Oracle::run(const Attend& attend) {
   }
   instance.until = now_ + rules_.presence_lease;
   instance.silent_since.reset();
+  renew(instance);
   // "While a gated round holds the target and has named releases, a new instance that one of its steps breaks is held
   // back."
   const Game* held = holder();
@@ -317,6 +319,7 @@ Reply Oracle::run(const SetGate& set) {
       if (instance.party == set.forget) gone(id);
     }
     reporters_.erase(set.forget);
+    ended_in_.erase(set.forget);
     rejected_.erase(set.forget);
   }
   if (!set.exempt.empty() && set.exempt_for.count() > 0) exempt_[set.exempt] = now_ + set.exempt_for;

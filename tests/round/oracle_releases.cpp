@@ -64,8 +64,18 @@ Oracle::Contents Oracle::learn_contents(const ReleaseName& name, const std::opti
   } else {
     for (const Step& step : plan->steps) list(migration(step), step.stage);
   }
+  const auto eras_before = eras_;
   if (!name.empty()) define(name, contents, manifest.has_value());
-  if (stages_ != stages_before || releases_ != releases_before) forget_unused(contents);
+  if (stages_ == stages_before && releases_ == releases_before) return contents;
+  // The name may return to a set that it had.
+  Contents kept = contents;
+  const auto keep = [&](const Contents& other) { kept.listed.insert(other.listed.begin(), other.listed.end()); };
+  if (releases_before.contains(name)) keep(releases_before.at(name).contents);
+  for (const auto& [reused, original] : originals_) keep(original);
+  for (const auto& [reused, eras] : eras_before) {
+    for (const Era& era : eras) keep(era.contents);
+  }
+  forget_unused(kept);
   return contents;
 }
 
@@ -77,6 +87,7 @@ Oracle::Contents Oracle::learn_contents(const Join& join) {
   const bool narrows = !counts && join.manifest && before_deploy(join);
   if (!counts && !narrows && join.release.empty()) return {};
   const Contents contents = learn_contents(join.release, join.manifest, join.plan ? &*join.plan : nullptr);
+  originals_.erase(join.release);
   if (narrows && votes_.contains(join.party)) narrow(join, contents);
   if (!counts || !before_deploy(join)) return counts ? contents : Contents{};
   // "A pre-deploy vote adds no step."
@@ -115,7 +126,7 @@ bool Oracle::takes_an_id(const Join& join) const {
   if (join.plan->opaque) return false;
   for (const auto& [id, instance] : instances_) {
     const auto known = releases_.find(instance.release);
-    if (instance.silent_since || known == releases_.end() || instance.started < known->second.redefined) continue;
+    if (instance.silent_since || known == releases_.end() || true_release(instance).empty()) continue;
     for (const Migration& one : known->second.contents.listed) {
       if (clashes(known->second.contents, one)) return true;
     }
@@ -144,10 +155,7 @@ void Oracle::define(const ReleaseName& name, const Contents& contents, bool exac
   if (!exact && old_has_new) return;  // "An exact set that contains the plan stays as it is"
   const bool same = exact && new_has_old && (old_has_new || !known.exact);
   // "Any other change of a name's set redefines it."
-  if (!same && known.redefined != now_ && gone_.contains(name)) {
-    gone_[ReleaseName{}] = std::max(gone_[ReleaseName{}], gone_[name]);
-    gone_.erase(name);
-  }
+  if (!same && known.redefined != now_) end_era(name);
   known = {contents, exact, same ? known.redefined : now_};
 }
 
@@ -165,7 +173,13 @@ void Oracle::forget_unused(const Contents& newest) {
 }
 
 Reply Oracle::run(const RegisterRelease& registered) {
-  learn_contents(registered.release, registered.manifest, nullptr);
+  const ReleaseName& name = registered.release;
+  const KnownRelease before = releases_.contains(name) ? releases_.at(name) : KnownRelease{};
+  learn_contents(name, registered.manifest, nullptr);
+  if (before.exact && before.redefined != releases_.at(name).redefined) {
+    originals_.try_emplace(name, before.contents);
+    if (originals_.at(name) == releases_.at(name).contents) originals_.erase(name);
+  }
   return say(Verdict::kDone);
 }
 
@@ -218,6 +232,7 @@ void Oracle::see_history(const Join& join) {
 void Oracle::see_outcome(const Game& game, std::size_t steps_done) {
   for (std::size_t i = 0; i < steps_done && i < game.plan.steps.size(); ++i) {
     use_permits(game.plan.steps[i]);
+    completed_.erase(change(game.plan.steps[i]));
     if (game.plan.opaque) continue;
     see_step(game.plan.steps[i]);
     if (!reverts(game.plan)) continue;
@@ -275,7 +290,7 @@ void Oracle::revoke(LastVote& vote) {
   dismiss(vote);
 }
 
-bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& asked) {
+bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& asked, bool deployed, bool renews) {
   LastVote vote{voter, contents, asked, {}, {}, {}};
   vote.voter.arrival = ++arrivals_;
   vote.voter.votes_since = now_;
@@ -286,6 +301,8 @@ bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& ask
     for (const auto& [one, stage] : stages_) {
       if (pending(one) && backs(before, one) && backs(vote, one)) vote.since[one] = backed_since(before, one);
     }
+    vote.deployed = before.deployed;
+    deployed = deployed && std::ranges::count(before.casters, voter.who) == 0;
     const bool differs = before.voter.release != voter.release || before.contents != contents || before.asked != asked;
     vote.replaced = before.replaced;
     for (const IncarnationId& who : before.casters) {
@@ -293,6 +310,11 @@ bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& ask
     }
     std::erase(vote.replaced, voter.who);
     changed = differs || before.voter.vote_until <= now_;
+  }
+  vote.renews = renews;
+  if (deployed) {
+    vote.deployed = now_;
+    for (Ended& ended : ended_in_[voter.party]) ended = {ended.name, ended.started, ended.at};
   }
   keep_newest(vote.casters, voter.who);
   dismiss(vote);
@@ -360,22 +382,24 @@ std::size_t Oracle::steps_voted(const Game& game) const {
 }
 
 // The earliest time at which the parties that count for the step now were enough; the last arrival if they are not.
-Instant Oracle::quorum_since(const Game& game, std::size_t index) const {
+Oracle::Decided Oracle::quorum_since(const Game& game, std::size_t index) const {
   const Migration one = migration(game.plan.steps[index]);
   std::map<Instant, std::set<PartyName>> arrivals;
+  std::set<Instant> of_votes;
   for (const auto& [party, seat] : backers(game, index)) {
     Instant since = seat->votes_since == Instant{} ? seat->came : seat->votes_since;
-    if (borrows(game.plan) && votes_.contains(party) && backs(votes_.at(party), one)) {
-      since = std::min(since, backed_since(votes_.at(party), one));
-    }
+    const bool has_ballot = borrows(game.plan) && votes_.contains(party) && backs(votes_.at(party), one);
+    if (has_ballot) since = std::min(since, backed_since(votes_.at(party), one));
+    if (has_ballot || seat->vote_until != Instant{}) of_votes.insert(since);
     arrivals[since].insert(party);
   }
   std::set<PartyName> arrived;
   for (const auto& [since, parties] : arrivals) {
     arrived.insert(parties.begin(), parties.end());
-    if (suffice(game, index, arrived)) return since;
+    if (suffice(game, index, arrived)) return {since, of_votes.contains(since)};
   }
-  return arrivals.empty() ? now_ : arrivals.rbegin()->first;
+  const Instant last = arrivals.empty() ? now_ : arrivals.rbegin()->first;
+  return {last, of_votes.contains(last)};
 }
 
 std::string Oracle::releases_picture() const {

@@ -92,6 +92,9 @@ void Pipelines::adjust(Join& join, const Record& record) {
   join.accepts_prefix = chance(85);
   if (join.quorum && join.quorum->roster.empty() && chance(80)) join.quorum->parties = 2;
   if (chance(75)) join.vote_for = Duration{static_cast<std::int64_t>(1 + below(400'000))};
+  if (join.vote_for.count() > 0 && chance(25)) join.vote_for = Settings{}.vote_default;
+  join.deployed = chance(30);
+  join.fixed_expiry = chance(15);
   if (chance(10)) join.hold = Duration{static_cast<std::int64_t>(1 + below(30'000))};
 }
 

@@ -10,6 +10,7 @@
 #include "round/codec.h"
 #include "round/compatibility.h"
 #include "round/deployments.h"
+#include "round/failures.h"
 #include "round/step.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -191,6 +192,13 @@ class Story {
       settings_.format = static_cast<std::size_t>(number(words.at(0)));
       return {};
     }
+    if (verb == "released-daemon") {  // it stored what has happened so far, and so has left out the annex's third entry
+      Annex& annex = record_.annex;
+      annex.terms.clear();
+      annex.past_runs.clear();
+      annex.decided.clear();
+      return {};
+    }
     if (verb == "backup") {
       backup_ = record_;
       return {};
@@ -293,6 +301,8 @@ class Story {
       if (has("vote")) join.vote_for = Duration{millis(options["vote"])};
       if (has("hold")) join.hold = Duration{millis(options["hold"])};
       join.unattended = has("unattended");
+      join.deployed = has("deployed");
+      join.fixed_expiry = has("fixed");
       join.release = ReleaseName{options["release"]};
       if (has("lease")) join.lease = Duration{millis(options["lease"])};
       if (has("ships")) join.manifest = manifest();
@@ -377,6 +387,7 @@ class Story {
       } else {
         unknown(how);
       }
+      report.failed_step = StepId{options["step"]};
       report.in_target = has("in-target");
       report.session_ended = has("ended");
       return remembered(plain[0], report);
@@ -610,6 +621,9 @@ class Story {
       const std::string why = waits_for(record_, r, now_);
       if (!why.empty()) out += "; waits: " + why;
       out += "\n";
+    }
+    if (const StepFailure* failure = unresolved_failure(record_)) {
+      out += "  " + failure->step.id.value + " has failed in " + failure->party.value + "\n";
     }
     return out;
   }

@@ -1,6 +1,7 @@
 // syzygy target: lists the daemon's targets, and changes their settings.
 #include <fmt/format.h>
 
+#include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
@@ -26,6 +27,12 @@ Exit send(const Context& context, v1::SetTargetRequest request) {
                           archives ? explain_old_daemon(answer.error(), "target archive") : answer.error());
   }
   if (!answer->notice().empty()) context.reporter.info(answer->notice());
+  for (const v1::Region& region : answer->target().regions()) {
+    if (region.excused() && region.party() == request.excuse().party() && !region.excuse_warning().empty()) {
+      context.reporter.warn(escape_controls(region.excuse_warning()) +
+                            " To wait for it again, rerun this command with --end instead of --for.");
+    }
+  }
   fmt::print("{}", context.settings.output == "json"
                        ? to_json(answer->target()) + "\n"
                        : target_report(answer->target(), command_completer(context.settings)));

@@ -99,6 +99,7 @@ std::string resolve_deployment(const Flags& flags, Settings& s, Arguments& argum
   }
   auto* const args = std::get_if<MigrateArgs>(&arguments);
   if (args == nullptr && !std::holds_alternative<ExecArgs>(arguments)) return {};
+  s.vote_for_given = flags.origin("--vote-for") != Origin::kDefault;
   if (!s.regions.empty()) drop_quorum_of_file(flags, s);
   if (s.pre_deploy && flags.origin("--vote") == Origin::kFile) s.vote = false;  // a voter exits 0 without a quorum
   if (args == nullptr) return {};

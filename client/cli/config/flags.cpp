@@ -22,7 +22,7 @@ std::string variable_of(const std::string& key) {
   return name;
 }
 
-constexpr DurationRules kFlagDurations{.max = std::chrono::days{30}, .bare_seconds = true};
+constexpr DurationRules kFlagDurations{.max = kDurationMax, .bare_seconds = true};
 
 }  // namespace
 
@@ -57,8 +57,9 @@ CLI::Option* Flags::each(const std::string& flag, std::vector<std::string>& valu
   return keep(flag, app_->add_option(flag, values, help)->allow_extra_args(false)->type_name("TEXT"));
 }
 
-CLI::Option* Flags::duration(const std::string& flag, Duration& value, const std::string& help) {
-  return keep(flag, duration_argument(flag, value, help));
+CLI::Option* Flags::duration(const std::string& flag, Duration& value, const std::string& help,
+                             std::chrono::days most) {
+  return keep(flag, duration_argument(flag, value, help, most));
 }
 
 CLI::Option* Flags::size(const std::string& flag, std::uint64_t& value, const std::string& help) {
@@ -66,14 +67,15 @@ CLI::Option* Flags::size(const std::string& flag, std::uint64_t& value, const st
   return keep(flag, option->type_name("SIZE"));
 }
 
-CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, const std::string& help) {
+CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, const std::string& help,
+                                      std::chrono::days most) {
   CLI::Option* option = app_->add_option_function<std::string>(
       flag,
-      [&value, flag](const std::string& text) {
-        const auto parsed = syzygy::parse_duration(text, kFlagDurations);
+      [&value, flag, most](const std::string& text) {
+        const auto parsed = syzygy::parse_duration(text, {.max = most, .bare_seconds = true});
         if (!parsed && parsed.error() == DurationError::kTooLong) {
-          throw CLI::ValidationError(
-              flag, ascii_excerpt(text) + " is longer than the maximum of 30 days; use a shorter duration");
+          throw CLI::ValidationError(flag, ascii_excerpt(text) + " is longer than the maximum of " +
+                                               std::to_string(most.count()) + " days; use a shorter duration");
         }
         if (!parsed)
           throw CLI::ValidationError(
@@ -207,7 +209,7 @@ void add_vote(Flags& flags, Settings& s) {
   flags.yes("--vote", s.vote,
             "Record that this region's rollout is complete. Exit immediately if other regions have not voted; the "
             "last voter applies the migrations");
-  flags.duration("--vote-for", s.vote_for, "How long the vote remains valid [7d]");
+  flags.duration("--vote-for", s.vote_for, "How long the vote remains valid [7d, renewed while the release runs]");
   flags.duration(
       "--hold", s.hold,
       "Delay post-deploy migrations for this long after the last instance of an older release has stopped [0]");

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -21,6 +22,8 @@ namespace syzygy::cli {
 
 // Where a setting's value comes from, weakest first.
 enum class Origin : std::uint8_t { kDefault, kFile, kEnvironment, kCommandLine };
+
+inline constexpr std::chrono::days kDurationMax{30};
 
 // The flags of one command, with their configuration keys.
 class Flags {
@@ -69,13 +72,15 @@ class Flags {
   CLI::Option* list(const std::string& flag, std::vector<std::string>& values, const std::string& help);
   // A repeatable flag. Each value is taken literally, without splitting at commas.
   CLI::Option* each(const std::string& flag, std::vector<std::string>& values, const std::string& help);
-  CLI::Option* duration(const std::string& flag, Duration& value, const std::string& help);
+  CLI::Option* duration(const std::string& flag, Duration& value, const std::string& help,
+                        std::chrono::days most = kDurationMax);
 
   // A number of bytes with a unit, such as 20MB.
   CLI::Option* size(const std::string& flag, std::uint64_t& value, const std::string& help);
 
   // Only on the command line, for a flag whose variable and key already configure another command.
-  CLI::Option* duration_argument(const std::string& flag, Duration& value, const std::string& help);
+  CLI::Option* duration_argument(const std::string& flag, Duration& value, const std::string& help,
+                                 std::chrono::days most = kDurationMax);
 
   // Gives the flag's second name a variable and a key too. Within one source, the first name wins.
   CLI::Option* configure_alias(CLI::Option* option);

@@ -213,7 +213,9 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
       ->required();
   auto [exempt, exempt_flags] = add("exempt", "Temporarily allow a party to have no reporting instances");
   exempt->add_option("who", args.who, "The party")->required();
-  exempt_flags->duration("--for", args.exempt_for, "Duration of the exemption, e.g. 24h");
+  exempt_flags->duration("--for", args.exempt_for,
+                         "Duration of the exemption, e.g. 24h; up to 366d for a standby region",
+                         std::chrono::days{366});
   exempt_flags->yes("--end", args.end, "End the exemption now");
   exempt_flags->yes("--new-name", args.new_name, "Accept a party name that this target does not know yet");
   auto [compatible, compatible_flags] =

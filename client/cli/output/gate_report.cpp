@@ -7,6 +7,7 @@
 #include <cstddef>
 
 #include "base/name.h"
+#include "base/release_name.h"
 #include "workflow/text/messages.h"
 
 namespace syzygy::cli {
@@ -29,22 +30,28 @@ std::vector<v1::Region> regions_in(const v1::Target& target) {
 }
 
 std::string release_cell(const v1::Region& region) {
-  if (!region.rolled_back_from().empty())
-    return region.runs() + " (rolled back from " + region.rolled_back_from() + ")";
-  return region.runs().empty() ? region.release() : region.runs();
+  std::string cell = region.runs().empty() ? region.release() : region.runs();
+  std::vector<std::string> remarks;
+  if (!region.idle_release().empty()) {
+    cell = region.idle_release();
+    remarks.emplace_back("idle");
+  }
+  if (!region.rolled_back_from().empty()) remarks.push_back("rolled back from " + region.rolled_back_from());
+  return abbreviated(remarks.empty() ? cell : cell + " (" + workflow::joined(remarks) + ")");
 }
 
 std::string vote_cell(const v1::Region& region, const google::protobuf::Timestamp& now) {
   if (region.excused()) return "excused";
   if (!region.has_voted_at()) return "";
   if (region.vote_until().seconds() <= now.seconds()) return "ended";
-  return region.vote_release().empty() ? "yes" : region.vote_release();
+  const std::string vote = region.vote_release().empty() ? "yes" : abbreviated(region.vote_release());
+  return region.suspended_by().empty() ? vote : vote + " (suspended)";
 }
 
 std::string instances_cell(const v1::Region& region) {
   std::string cell;
   for (const v1::Running& running : region.running()) {
-    cell += fmt::format("{}{}: {} running", cell.empty() ? "" : "; ", running.release(), running.live());
+    cell += fmt::format("{}{}: {} running", cell.empty() ? "" : "; ", abbreviated(running.release()), running.live());
     if (running.silent() > 0) cell += fmt::format(", {} silent", running.silent());
   }
   if (region.rejected()) cell += cell.empty() ? "reports rejected" : "; reports rejected";
@@ -100,6 +107,12 @@ std::vector<std::string> gate_notes(const v1::Target& target) {
   const auto add = [&](const std::string& note) { notes.push_back(escape_controls(note)); };
   for (const v1::Running& running : target.running()) {
     if (running.has_incompatible()) add("incompatible: in " + running.party() + ", " + running.incompatible().text());
+  }
+  const auto is_restarted = [](const v1::Round& round) {
+    return round.gate().on_hold() && round.gate().has_hold_restarted_by();
+  };
+  if (const auto round = std::ranges::find_if(target.rounds(), is_restarted); round != target.rounds().end()) {
+    add("hold: " + workflow::stopped_text(round->gate().hold_restarted_by()));
   }
   if (target.gate_mode() == v1::GATE_MODE_WARN) {
     add("the release gate's mode is warn: old code is reported, but does not block migrations (" +

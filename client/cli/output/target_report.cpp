@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/name.h"
+#include "base/release_name.h"
 #include "base/text.h"
 #include "client/cli/output/gate_report.h"
 #include "migration/source/formats.h"
@@ -40,8 +41,7 @@ std::string cause_with_expiry(const v1::Target& target, const workflow::CommandC
   }
   const std::string expires = workflow::time_text(cause.gives_up_at());
   cause.clear_gives_up_at();
-  return workflow::cause_text(cause, complete) + "\nThe first vote expires at " + expires +
-         ", unless its region votes again.";
+  return workflow::cause_text(cause, complete) + "\nThe first vote expires at " + expires + ", unless it is renewed.";
 }
 
 std::string report_heading(const v1::Target& target, const workflow::CommandCompleter& complete) {
@@ -107,7 +107,7 @@ std::string member_line(const v1::Member& member) {
     return fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", escape_controls(member.party()),
                        escape_controls(member.host()), workflow::time_text(member.joined_at()),
                        workflow::time_text(member.vote_until()),
-                       member.release().empty() ? "" : "  rolled out " + escape_controls(member.release()),
+                       member.release().empty() ? "" : "  rolled out " + escape_controls(abbreviated(member.release())),
                        member.reason().empty() ? "" : "  (" + escape_controls(member.reason()) + ")");
   }
   const std::string standing =

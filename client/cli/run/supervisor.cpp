@@ -13,6 +13,7 @@
 #include <fstream>
 #include <system_error>
 
+#include "workflow/exit_codes.h"
 #include "workflow/run/child.h"
 
 namespace syzygy::cli {
@@ -128,6 +129,7 @@ void Supervisor::forward(int signal, bool from_terminal) {
   const bool stops = signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
   if (stops) {
     stopping_ = true;
+    only_quit_ = only_quit_ && signal == SIGQUIT;
     stopped_.clear();
   }
   if (from_terminal && (signal == SIGTTIN || signal == SIGTTOU)) {
@@ -157,7 +159,8 @@ bool Supervisor::reap() {
     code_ = workflow::shell_code(status);
     command_ = -1;
     job_.reclaim();
-    if (code_ != 0 && !stopping_) kill_at_ = plus(BootClock::now(), kOrphanGrace);
+    const bool was_stopped = stopping_ && (!only_quit_ || code_ == workflow::kExitSignalBase + SIGQUIT);
+    if (code_ != 0 && !was_stopped) kill_at_ = plus(BootClock::now(), kOrphanGrace);
   }
   if (pid < 0) return false;
   return command_ > 0 || inherited_.empty() || !orphans().empty();

@@ -57,6 +57,7 @@ class Supervisor {
   pid_t command_ = -1;         // until it is reaped
   std::set<pid_t> inherited_;  // children from before exec(), such as a shell's `tee`; they may wait for this process
   bool stopping_ = false;      // a signal has asked the application to stop
+  bool only_quit_ = true;      // no signal but SIGQUIT has, which a JVM takes for a request to dump its threads
   std::set<pid_t> stopped_;    // the orphans that have been told since
   std::optional<BootTime> kill_at_;  // after a failure: when the remaining orphans are killed
   StopSource ended_;

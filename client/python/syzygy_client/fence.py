@@ -169,9 +169,10 @@ class Target:
     def refuse_other_name(self, bears: str) -> None:
         if bears and bears != self._target:
             raise NameDiffers(
-                f"{self.describe()} is the target {bears}, and not {self._target}: a second name would allow two appliers at once. Set "
-                f'SYZYGY = {{"target": "{bears}"}}. For another application\'s migrations, set a different "application". If the target '
-                f'was renamed or this database is a copy, run: syzygy target rebind {self._target} --database URL --reason "..."',
+                f"{self.describe()} is the target {bears}, and not {self._target}: a second name would allow two appliers at once. If this "
+                f'database is a copy, or the target was renamed, run: syzygy target rebind {self._target} --database URL --reason "..."\n'
+                f'For another application\'s migrations, set a different "application". Set SYZYGY = {{"target": "{bears}"}} only if this is '
+                f"the original: the daemon would take a copy's migrations for those of {bears}",
                 EXIT_DISAGREE,
             )
 

@@ -10,7 +10,7 @@ from .daemon import Message
 from .errors import Refused
 
 # The fields that each version added, newest first. A daemon that lacks one also lacks all newer ones.
-OF_JOIN = (("manifest", "acceptsPrefix", "preDeploy", "applied"), ("standing", "standingAll"))
+OF_JOIN = (("deployed", "fixedExpiry"), ("manifest", "acceptsPrefix", "preDeploy", "applied"), ("standing", "standingAll"))
 OF_PROGRESS = (("codedNote",), ("kind", "blocker", "attempt", "retryIn", "waited"))
 OF_CONFIRM_AND_REPORT = (("codedReason", "codedMessage"),)
 

@@ -1,6 +1,6 @@
 """Decides from the daemon's view of a target whether a post-deploy run votes, and what it can apply if it does not. Pure.
 
-The rules are those of src/workflow/run/region_vote.cpp.
+The rules are those of src/workflow/run/region_vote.cpp. Both run tests/vote_vectors.txt.
 """
 
 from typing import List, Mapping, NamedTuple, Optional, Sequence

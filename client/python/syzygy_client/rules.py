@@ -208,6 +208,9 @@ def pending_line(one: Message) -> str:
     cause = one.get("cause") or {}
     commands = cause.get("next", []) if cause.get("attention") == "ATTENTION_NEEDS_SOMEBODY" else []
     advice = "".join(f"\n  {printable(str(step.get('does')))}: {printable(str(step.get('command')))}" for step in commands)
+    if stopped := (one.get("gate") or {}).get("holdRestartedBy"):
+        where = f" in {stopped['party']}" if stopped.get("party") else ""
+        advice += "\n" + printable(f"The hold started when {stopped.get('release', 'an unknown release')} last stopped{where}")
     return f"voted, {votes_line(one)}. Still pending: {steps}; a later run of this command, in any region, applies them{advice}"
 
 

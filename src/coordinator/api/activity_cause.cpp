@@ -121,7 +121,7 @@ Cause backfill_cause(const std::string& target, const Reported<activity::Backfil
     case activity::State::kQueued:
       out.attention = now - entry.since < kDefaultPatience ? Attention::kWaits : Attention::kNeedsSomebody;
       what = "has no worker";
-      out.next.push_back(suggest_backfill(target, {"run"}, "Start a worker in any cluster"));
+      out.next.push_back(suggest_backfill(target, {"run"}, "Start a worker in any region"));
       break;
     case activity::State::kPaused:
       out.attention = Attention::kWaits;

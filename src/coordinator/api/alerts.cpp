@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "base/step_order.h"
 #include "round/election.h"
+#include "round/failures.h"
 #include "round/gate.h"
 #include "round/rules.h"
 #include "round/support.h"
@@ -46,6 +47,7 @@ class AlertFinder {
       const Instant since = std::ranges::min(broken, {}, &IncompatibleRelease::since).since;
       add(Alert::Kind::kIncompatible, in_target(std::to_string(since.ms)), since);
     }
+    if (!record_.archived) check_failure();
     return std::move(alerts_);
   }
 
@@ -70,6 +72,25 @@ class AlertFinder {
     return alert;
   }
 
+  void check_failure() {
+    if (const round::StepFailure* failure = round::unresolved_failure(record_)) {
+      add(Alert::Kind::kFailed, failure->round.value, failure->at).step = failure->step.id;
+      return;
+    }
+    // Only its round shows the failure of an opaque plan, or one that a released daemon stored.
+    const round::Round* shown = foremost(record_);
+    if (shown == nullptr || shown->state != round::State::kFailed) return;
+    const auto retries = [&](const round::Round& r) { return !round::is_final(r.state) && r.hash == shown->hash; };
+    if (!shown->sever && std::ranges::any_of(record_.rounds, retries)) {
+      add(Alert::Kind::kFailed, shown->id.value, shown->ended_at).step = shown->outcome->failed_step;
+    }
+  }
+
+  [[nodiscard]] Duration applier_delay(const round::Round& r) const {
+    const bool is_scheduled = round::takes_ballots(r.plan) && delay_ >= kDefaultPatience;
+    return is_scheduled ? std::max(delay_, kScheduleRunsWithin) : delay_;
+  }
+
   void check_gathering(const round::Round& r) {
     const bool gated = round::is_gated(r.plan);
     const std::size_t voted = round::voted_steps(record_, r);
@@ -87,7 +108,7 @@ class AlertFinder {
     } else if (round::first_applier(record_, r, record_.now) == nullptr &&
                round::ready_steps(record_, r, record_.now) > 0) {
       if (!record_.resync && !has(Alert::Kind::kNoApplier)) {
-        add(Alert::Kind::kNoApplier, r.id.value + "/ready", record_.now, delay_).round = r.id;
+        add(Alert::Kind::kNoApplier, r.id.value + "/ready", record_.now, applier_delay(r)).round = r.id;
       }
     } else if (at_gate && !deliberate && gate.needs_action()) {
       add(Alert::Kind::kGateClosed, r.id.value, record_.now).round = r.id;
@@ -228,7 +249,9 @@ class AlertFinder {
       const round::GateView gate = round::look_at_gate(record_, *r, kBeforeAllDeadlines);
       const bool started = gate.step < round::voted_steps(record_, *r) &&
                            (record_.gate.mode != round::GateMode::kEnforce || !gate.needs_action());
-      if (started && gate.hold_ends) due = std::max(due, *gate.hold_ends);
+      // A periodic job on an old image would otherwise postpone the alert for ever.
+      if (started && gate.hold_ends)
+        due = std::max(due, round::has_old_code_returned(gate) ? gate.voted_at + hold : *gate.hold_ends);
       return due;
     }
     // While the processes of a round move on to a prefix of its plan or to the rest, no round shows the hold.
@@ -266,7 +289,7 @@ Cause explain(const round::Record& record, const Alert& alert) {
   const auto r = std::ranges::find(record.rounds, alert.round, &round::Round::id);
   const bool has_round = r != record.rounds.end();
   Cause out;
-  if (has_round && alert.kind != Alert::Kind::kVotesExpired) out = cause_of(record, *r);
+  if (has_round && alert.kind != Alert::Kind::kVotesExpired) out = with_failure(record, cause_of(record, *r));
   if (alert.kind == Alert::Kind::kVotesExpired) {
     const bool one = alert.parties.size() == 1;
     out.text = (one ? "The vote of " : "The votes of ") + names_of(alert.parties) + " expired while " +
@@ -282,6 +305,8 @@ Cause explain(const round::Record& record, const Alert& alert) {
                "their log has the reason.";
   } else if (alert.kind == Alert::Kind::kIncompatible) {
     out = incompatibility_cause(record).value_or(Cause{});
+  } else if (alert.kind == Alert::Kind::kFailed) {
+    out = cause_of(record);
   }
   if (out.next.empty() && (!has_round || alert.kind == Alert::Kind::kVotesExpired)) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));

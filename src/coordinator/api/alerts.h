@@ -30,6 +30,7 @@ struct Alert {
     kOverdue,       // the first post-deploy step that has a vote is pending beyond its hold
     kRejected,      // the daemon is refusing a party's sidecar reports
     kIncompatible,  // an instance runs a release that is incompatible with the schema
+    kFailed,        // a migration has failed, and was not retried successfully, withdrawn or aborted
   };
   Kind kind = Kind::kWaiting;
   std::string occurrence;          // differs between occurrences of one kind, in all targets; the same on every daemon
@@ -44,8 +45,9 @@ struct Alert {
   }
 };
 
-// kWaiting, kNoApplier and kConflict are reported after `delay`. The record does not say when a target became stuck,
-// so pass the target's previous alerts as `before`: one that continues keeps its start.
+// kWaiting, kNoApplier and kConflict are reported after `delay`; but unless that is below the default, a schedule first
+// gets its turn at what is ready. The record does not say when a target became stuck, so pass the target's previous
+// alerts as `before`: one that continues keeps its start.
 std::vector<Alert> alerts_of(const round::Record& record, Duration delay, std::span<const Alert> before = {});
 
 // Only `text` and `next` are meaningful. REQUIRES: the alert is of this record.

@@ -8,6 +8,7 @@
 #include "api/lock_wait.h"
 #include "api/release_status.h"
 #include "base/name.h"
+#include "round/failures.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/view.h"
@@ -19,11 +20,14 @@ using round::State;
 
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
-std::string party_on(const round::Round& r, const PartyName& party, const IncarnationId& incarnation) {
+std::string party_on(const PartyName& party, const std::string& host) {
   if (party.empty()) return "an unknown region";
+  return party.value + (host.empty() ? "" : " (host " + host + ")");
+}
+
+std::string party_on(const round::Round& r, const PartyName& party, const IncarnationId& incarnation) {
   const auto member = std::ranges::find(r.members, incarnation, &round::Member::incarnation);
-  const bool known = member != r.members.end() && !incarnation.empty() && !member->host.empty();
-  return party.value + (known ? " (host " + member->host + ")" : "");
+  return party_on(party, member != r.members.end() && !incarnation.empty() ? member->host : "");
 }
 
 std::string runner_of(const round::Round& r) {
@@ -113,7 +117,6 @@ Cause indeterminate(const round::Record& record, const round::Round& r) {
              " The target is blocked. Check whether the migration completed and that it is no longer running, then "
              "record the outcome.";
   // syzygy resolve cannot write Django's history, or connect to MySQL.
-  const auto is_django = [](const round::Member& member) { return member.client_version.contains(", Django "); };
   if (!r.plan.opaque && std::ranges::any_of(r.members, is_django)) {
     out.next.push_back({"python manage.py syzygyresolve", "In the Django project, show how to record it"});
   }
@@ -129,6 +132,8 @@ Cause indeterminate(const round::Record& record, const round::Round& r) {
   return out;
 }
 
+constexpr char kFailureAdvice[] = " Fix the cause and run the pipelines again.";
+
 Cause failed(const round::Record& record, const round::Round& r) {
   Cause out;
   out.since = r.ended_at;
@@ -143,8 +148,38 @@ Cause failed(const round::Record& record, const round::Round& r) {
   if (!r.outcome) return out;
   out.step = r.outcome->failed_step.value;
   if (!out.step.empty()) out.text += " at step " + step_called(record, r, r.outcome->failed_step);
+  out.text = with_stop(out.text + ": " + first_line(r.outcome->message)) + kFailureAdvice;
+  return out;
+}
+
+std::string name_or_id(const round::Record& record, const Step& step) {
+  const std::string name = round::name_of(record, step);
+  return name.empty() ? step.id.value : name;
+}
+
+Cause failed(const round::Record& record, const round::StepFailure& failure) {
+  Cause out;
+  out.attention = Attention::kNeedsSomebody;
+  out.round = failure.round;
+  out.state = State::kFailed;
+  out.step = failure.step.id.value;
+  out.since = failure.at;
+  out.text = escape_controls(with_stop("Failed in " + party_on(failure.party, failure.host) + " at step " +
+                                       name_or_id(record, failure.step) + ": " + first_line(failure.message)) +
+                             kFailureAdvice);
+  return out;
+}
+
+// `cause` is that of the last round, whose failure may have been dealt with since.
+Cause without_resolved_failure(const round::Record& record, Cause cause) {
+  const auto failure = std::ranges::find(record.annex.failures, cause.round, &round::StepFailure::round);
+  if (failure == record.annex.failures.end()) return cause;
+  Cause out;
+  out.since = failure->at;
+  out.label = "Idle";
   out.text =
-      with_stop(out.text + ": " + first_line(r.outcome->message)) + " Fix the cause and run the pipelines again.";
+      escape_controls("Migration " + name_or_id(record, failure->step) + " failed, " +
+                      (failure->aborted ? "and was aborted." : "and no pipeline or vote is waiting for it any more."));
   return out;
 }
 
@@ -195,7 +230,7 @@ Cause expired(const round::Record& record, const round::Round& r) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));
   }
   for (const PartyName& party : absent) {
-    if (out.next.size() < kCommandsPerKind && !is_reporting(record, party)) {
+    if (out.next.size() < kCommandsPerKind && may_be_down(record, party)) {
       out.next.push_back(suggest_excuse(record, party));
     }
   }
@@ -222,14 +257,31 @@ PartyName ran_by(const round::Round& r) {
   return r.outcome ? r.outcome->applier : PartyName{};
 }
 
+Cause with_failure(const round::Record& record, Cause cause) {
+  if (round::holder(record) != nullptr) return cause;
+  const round::StepFailure* failure = round::unresolved_failure(record);
+  if (failure == nullptr) return without_resolved_failure(record, std::move(cause));
+  if (failure->round == cause.round) return cause;
+  Cause out = failed(record, *failure);
+  const auto shown = std::ranges::find(record.rounds, cause.round, &round::Round::id);
+  const bool only_lacks_retry = shown != record.rounds.end() && shown->state == State::kGathering &&
+                                round::has_step(shown->plan, failure->step) &&
+                                round::ready_steps(record, *shown, record.now) > 0;
+  if (cause.attention == Attention::kQuiet || only_lacks_retry) return out;
+  out.text += " " + cause.text;
+  out.next = std::move(cause.next);
+  return out;
+}
+
 const round::Round* foremost(const round::Record& record) {
   if (const round::Round* holds = round::holder(record)) return holds;
   const round::Round* shown = nullptr;
   std::size_t most = 0;
   const auto ended_badly = [&](const round::Round& r) {  // the failure matters more than the votes that survived it
-    return std::ranges::any_of(record.rounds, [&](const round::Round& other) {
+    const auto failed_before = [&](const round::Round& other) {
       return other.state == State::kFailed && other.last_run && other.hash == r.hash && other.ended_at >= r.opened_at;
-    });
+    };
+    return std::ranges::any_of(record.rounds, failed_before) || (record.past && failed_before(*record.past));
   };
   for (const round::Round& r : record.rounds) {
     if (r.state != State::kGathering) continue;
@@ -324,13 +376,13 @@ Cause cause_of(const round::Record& record, bool frozen) {
   if (const round::Round* r = foremost(record)) {
     // The database was recreated, so the outcome in the previous one is irrelevant.
     const bool gone = record.past && r == &*record.past && r->state == State::kSuperseded;
-    if (!gone) return with_release_state(record, with_rejections(record, cause_of(record, *r)));
+    if (!gone) return with_release_state(record, with_rejections(record, with_failure(record, cause_of(record, *r))));
   }
   const auto last = std::ranges::max_element(record.visits, {}, [](const auto& visit) { return visit.second.at; });
   out.text =
       "Idle" +
       (last == record.visits.end() ? "" : "; the last call, from " + last->first.value + ", had nothing pending") + ".";
-  return with_release_state(record, with_rejections(record, std::move(out)));
+  return with_release_state(record, with_rejections(record, with_failure(record, std::move(out))));
 }
 
 }  // namespace syzygy::api

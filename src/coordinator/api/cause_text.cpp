@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "api/release_status.h"
 #include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
@@ -138,7 +139,9 @@ NextCommand suggest_excuse(const round::Record& record, const PartyName& party) 
   std::vector<std::string> arguments{"target", "excuse", record.target.value, party.value,
                                      "--for",  "2h",     "--reason",          kReasonPlaceholder};
   if (!round::known_parties(record).contains(party)) arguments.emplace_back("--new-name");
-  return suggest(std::move(arguments), "Continue without " + party.value);
+  const std::string warning = excuse_warning(record, party);
+  if (warning.empty()) return suggest(std::move(arguments), "Continue without " + party.value);
+  return suggest(std::move(arguments), warning + " If it is down, continue without it");
 }
 
 NextCommand suggest_inspection(const round::Record& record, std::string does) {

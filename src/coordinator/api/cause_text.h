@@ -13,6 +13,7 @@ namespace syzygy::api {
 
 inline constexpr std::size_t kNamesInText = 8;
 inline constexpr std::size_t kCommandsPerKind = 3;
+inline constexpr Duration kScheduleRunsWithin = std::chrono::hours{2};  // the schedules in deploy/ run at least hourly
 inline constexpr char kReasonPlaceholder[] = "...";
 inline constexpr char kStageAdvice[] =
     "use the same client build (see syzygy --version) and stage settings in all regions";
@@ -27,6 +28,8 @@ std::string names_of(const Names& names) {
   }
   return text;
 }
+
+inline bool is_django(const round::Member& member) { return member.client_version.contains(", Django "); }
 
 std::string count_of(std::size_t n, const char* one, const char* many);
 // Ends the text with a full stop unless it has one.
@@ -55,6 +58,9 @@ Cause with_release_state(const round::Record& record, Cause of_rounds);
 Cause with_rollbacks(const round::Record& record, Cause cause);
 // nullopt if no incompatible release is running.
 std::optional<Cause> incompatibility_cause(const round::Record& record);
+
+// Puts a failed migration that is still pending before `cause`, and quietens one that no longer is. (cause.cpp)
+Cause with_failure(const round::Record& record, Cause cause);
 
 // REQUIRES: the round is gathering. (gathering_cause.cpp)
 Cause gathering_cause(const round::Record& record, const round::Round& r);

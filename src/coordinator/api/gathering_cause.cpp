@@ -6,6 +6,7 @@
 #include "api/cause_text.h"
 #include "api/release_status.h"
 #include "base/join.h"
+#include "base/release_name.h"
 #include "base/step_order.h"
 #include "round/election.h"
 #include "round/gate.h"
@@ -18,8 +19,7 @@ namespace syzygy::api {
 namespace {
 
 // After this long, a routine wait needs an operator.
-constexpr Duration kRolloutEndsWithin = std::chrono::hours{1};   // of the last region's vote
-constexpr Duration kScheduleRunsWithin = std::chrono::hours{2};  // the schedules in deploy/ run at least hourly
+constexpr Duration kRolloutEndsWithin = std::chrono::hours{1};  // of the last region's vote
 
 class Gathering {
  public:
@@ -102,7 +102,7 @@ class Gathering {
 
   // Old instances usually outlive the last vote by minutes.
   void await_rollout(const round::GateView& gate, const std::set<PartyName>& live) {
-    const bool overdue = round::Support(record_, r_).decided_at(gate.step) + kRolloutEndsWithin <= record_.now;
+    const bool overdue = round::Support(record_, r_).deciding(gate.step).at + kRolloutEndsWithin <= record_.now;
     if (overdue && !gate.paused) {
       out_.attention = Attention::kNeedsSomebody;
       out_.text += " Finish the rollout in " + names_of(live) + ".";
@@ -113,12 +113,25 @@ class Gathering {
 
   void on_hold(const round::GateView& gate) {
     out_.label = "On hold";
-    out_.text = "The release gate holds " + name_of(gate.step) + " until the hold ends. " +
-                (std::ranges::any_of(r_.members, round::is_present)
-                     ? "No action is needed."
-                     : "No process is waiting, so the first post-deploy run after that applies it.");
+    out_.text = "The release gate holds " + name_of(gate.step) + " until the hold ends.";
+    if (round::has_old_code_returned(gate)) {
+      const round::Stopped& old = *gate.hold_restarted_by;
+      out_.text += " It was restarted, because " + round::release_text(old) + " ran again in " + old.party.value +
+                   ". If a job there still uses that image, update it.";
+    }
+    if (std::ranges::none_of(r_.members, round::is_present)) {
+      out_.text += " No process is waiting, so the first post-deploy run after that applies it.";
+    } else if (!round::has_old_code_returned(gate)) {
+      out_.text += " No action is needed.";
+    }
     out_.next_attempt_at = gate.opens_at;
     offer({"gate", "--pause"}, "During an incident, pause to keep a rollback possible");
+  }
+
+  void explain_suspension(const round::GateView& gate) {
+    if (!gate.paused) out_.label = "Suspended";
+    out_.text += " It counts again once the newer release runs there alone";
+    out_.text += r_.plan.opaque ? "." : ", or its pipeline votes with --deployed.";
   }
 
   void gated(const round::GateView& gate) {
@@ -142,6 +155,11 @@ class Gathering {
     }
     for (const RegionRollback& rollback : rollbacks_of(record_)) live.erase(rollback.party);
     if (!live.empty()) await_rollout(gate, live);
+    if (!gate.reused_names.empty()) {
+      out_.text +=
+          " If an image has that name by mistake, stop it, and restart any instance that then still holds the gate.";
+    }
+    if (!gate.suspended.empty()) explain_suspension(gate);
     if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
     if (!gate.stale_backfill.empty()) out_.attention = Attention::kNeedsSomebody;
     const bool expires = record_.gate.expire_after.count() > 0;
@@ -175,7 +193,8 @@ class Gathering {
       offer({"confirm-gone", "--unreported"}, "After checking that the previous release has stopped in every region");
     }
     for (const ReleaseName& release : first_few(unknown)) {
-      offer({"compatible", release.value}, "Only if " + release.value + " is another service that this does not break");
+      offer({"compatible", release.value},
+            "Only if " + abbreviated(release) + " is another service that this does not break");
     }
   }
 
@@ -219,7 +238,7 @@ class Gathering {
     if (!excusable.empty() && round::is_gated(r_.plan) && (has_votes_ || !record_.gate.reporters.empty())) {
       out_.next.push_back(suggest_inspection(record_, "See which release each region runs and has voted for"));
     }
-    std::erase_if(excusable, [&](const PartyName& party) { return is_reporting(record_, party); });
+    std::erase_if(excusable, [&](const PartyName& party) { return !may_be_down(record_, party); });
     for (const PartyName& party : first_few(excusable)) out_.next.push_back(suggest_excuse(record_, party));
   }
 
@@ -287,7 +306,7 @@ class Gathering {
       const round::Member* member = round::counting_member(r, party);
       if (member != nullptr && !member->release.empty()) releases.insert(member->release.value);
     }
-    return names_of(parties) + (releases.size() == 1 ? " (release " + *releases.begin() + ")" : "");
+    return names_of(parties) + (releases.size() == 1 ? " (release " + abbreviated(*releases.begin()) + ")" : "");
   }
 
   // A region that votes or reports may be a release behind, which is routine.
@@ -340,12 +359,17 @@ class Gathering {
     for (const round::Running& group : running) {
       if (group.live > 0 && group.release == release) live.insert(group.party);
     }
+    for (const round::Running& group : running) {  // a canary is not a deployment
+      if (group.live > 0 && round::breaks(record_, r_.plan, r_.plan.steps.back(), {release}, group.release)) {
+        live.erase(group.party);
+      }
+    }
     std::set<PartyName> all = here_;
     all.insert(out_.missing.begin(), out_.missing.end());
     std::erase_if(live, [&](const PartyName& party) { return !all.contains(party); });
     const bool deployed =
         std::ranges::all_of(out_.missing, [&](const PartyName& party) { return live.contains(party); });
-    return release.value + " is live in " + std::to_string(live.size()) + " of " + std::to_string(all.size()) +
+    return abbreviated(release) + " is live in " + std::to_string(live.size()) + " of " + std::to_string(all.size()) +
            " regions. Waiting for " + names_of(out_.missing) + " to " +
            (deployed ? "vote for it." : "deploy it and vote.");
   }

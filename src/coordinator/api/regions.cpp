@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/join.h"
+#include "base/release_name.h"
 #include "round/deployments.h"
 #include "round/support.h"
+#include "round/vote_terms.h"
 
 namespace syzygy::api {
 namespace {
@@ -25,7 +27,18 @@ void add_gate(const round::Record& record, const round::Round& r, Instant now, R
   const round::GateView gate = round::look_at_gate(record, r, now);
   const Step& step = r.plan.steps[gate.step];
   for (const round::Running& old : gate.holds) {
-    block(regions, old.party, step, old.release.value + (old.live > 0 ? " is running" : " may still be running"));
+    block(regions, old.party, step,
+          abbreviated(old.release) + (old.live > 0 ? " is running" : " may still be running"));
+  }
+  for (const round::Stopped& last : gate.suspended) {
+    block(regions, last.party, step, "its vote is suspended; " + round::release_text(last) + " ran last");
+  }
+  const std::set<ReleaseName> named = round::named_releases(record, r);
+  for (const round::Support::Backer& backer : round::Support(record, r).of(gate.step)) {
+    const auto region = regions.find(backer.member->party);
+    // Instances that an override covers do not close the gate, and suspend nothing.
+    if (region == regions.end() || region->second.blocks_step.empty() || !region->second.suspended_by.empty()) continue;
+    region->second.suspended_by = round::suspending_release(record, *backer.member, {r.plan, step, named});
   }
   for (const PartyName& party : gate.rejected) block(regions, party, step, "its sidecar reports are being rejected");
   for (const PartyName& party : gate.blind) block(regions, party, step, "no instance has ever reported");
@@ -83,6 +96,8 @@ std::vector<Region> regions_of(const round::Record& record, Instant now) {
     region.has_reported = record.gate.reporters.contains(party);
     region.runs = runs_text(record, region);
     region.barred = round::barred_releases(record, party);
+    region.idle_release = idle_release(record, party);
+    region.excuse_warning = excuse_warning(record, party);
   }
   for (const RegionRollback& rollback : rollbacks_of(record)) regions[rollback.party].rollback = rollback;
   // The shortest plan has the oldest pending step.

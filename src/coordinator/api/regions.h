@@ -24,6 +24,9 @@ struct Region {
   std::string runs;  // the releases of its instances, for people
   std::optional<RegionRollback> rollback;
   std::vector<ReleaseName> barred;  // see round/deployments.h
+  ReleaseName suspended_by;         // see round/vote_terms.h
+  ReleaseName idle_release;
+  std::string excuse_warning;
 };
 
 // Sorted by party. Empty if no party has voted or reported.

@@ -8,12 +8,14 @@
 #include "api/cause_text.h"
 #include "api/release_status.h"
 #include "base/name.h"
+#include "base/release_name.h"
+#include "round/gate.h"
 
 namespace syzygy::api {
 namespace {
 
 std::string incompatibility_text(const IncompatibleRelease& broken) {
-  return count_of(broken.instances, "instance", "instances") + " of " + broken.release.value + " in " +
+  return count_of(broken.instances, "instance", "instances") + " of " + abbreviated(broken.release) + " in " +
          names_of(broken.parties) + (broken.instances == 1 ? " is" : " are") + " running, but " +
          round::describe(broken.why, "that release") + ".";
 }
@@ -42,6 +44,38 @@ Cause with_deferred(const round::Record& record, Cause idle) {
     out.text += " None has run it for " + std::to_string(kOverdueAfter.count()) + " days; check the pipelines.";
   }
   return out;
+}
+
+// nullopt if `to` lacks none of the pending migrations, or they are Django's, which syzygy withdraw cannot edit.
+std::optional<NextCommand> suggest_withdrawal(const round::Record& record, const ReleaseName& from,
+                                              const ReleaseName& to) {
+  std::vector<std::string> arguments{"withdraw"};
+  for (const PendingMigration& pending : pending_migrations(record)) {
+    const std::string& id = pending.step.id.value;
+    const std::string file = id.substr(0, id.find("+step"));  // the steps of a split migration share its file
+    if (lacks_pending(record, std::span(&pending, 1), to) && arguments.back() != file) arguments.push_back(file);
+  }
+  const auto is_of_django = [](const auto& entry) { return is_django(entry.second.voter); };
+  if (arguments.size() == 1 || std::ranges::any_of(record.ballots, is_of_django)) return std::nullopt;
+  arguments.insert(arguments.end(), {"--reason", kReasonPlaceholder});
+  return suggest(std::move(arguments),
+                 "To give up " + escape_controls(abbreviated(from)) + " for good, run on a branch");
+}
+
+// An instance has registered other migrations than the pipeline of its release.
+Cause with_misnamed_images(const round::Record& record, Cause cause) {
+  for (const auto& [name, reused] : record.annex.reused_names) {
+    if (!reused.original) continue;
+    std::set<PartyName> parties;
+    for (const auto& [instance, presence] : record.gate.presences.all()) {
+      if (round::release_of(record, presence) == name) parties.insert(presence.party);
+    }
+    if (parties.empty()) continue;
+    cause.text = escape_controls("An image with different migrations is running under the name " + abbreviated(name) +
+                                 " in " + names_of(parties) + ". ") +
+                 cause.text;
+  }
+  return cause;
 }
 
 // A wait that has outlasted its votes, or any ordinary rollout, will not end by itself.
@@ -82,10 +116,13 @@ Cause with_rollbacks(const round::Record& record, Cause cause) {
   if (moves.empty()) return cause;
   std::string text;
   for (const auto& [move, parties] : moves) {
-    text += names_of(parties) + " rolled back from " + move.first.value + " to " + move.second.value + ". ";
+    text +=
+        names_of(parties) + " rolled back from " + abbreviated(move.first) + " to " + abbreviated(move.second) + ". ";
   }
   cause.text = escape_controls(text) + cause.text;
   if (cause.attention != Attention::kNeedsSomebody) cause.label = "Rolled back";
+  const auto& [from, to] = moves.begin()->first;
+  if (auto withdrawal = suggest_withdrawal(record, from, to)) cause.next.push_back(*std::move(withdrawal));
   return cause;
 }
 
@@ -94,7 +131,7 @@ Cause with_release_state(const round::Record& record, Cause of_rounds) {
     const bool aborted = of_rounds.state == round::State::kDissolved || of_rounds.state == round::State::kFailed;
     of_rounds = with_rollbacks(record, aborted ? std::move(of_rounds) : with_deferred(record, std::move(of_rounds)));
   }
-  of_rounds = with_overdue(record, std::move(of_rounds));
+  of_rounds = with_misnamed_images(record, with_overdue(record, std::move(of_rounds)));
   std::optional<Cause> broken = incompatibility_cause(record);
   if (!broken) return of_rounds;
   if (of_rounds.attention == Attention::kQuiet) return *std::move(broken);

@@ -9,9 +9,11 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/release_name.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/step_state.h"
+#include "round/support.h"
 #include "round/view.h"
 
 namespace syzygy::api {
@@ -131,7 +133,7 @@ void add_rollback_window(const round::Record& record, const std::vector<ReleaseN
       continue;
     }
     if (!status.rollback_to.empty()) break;
-    status.rollback = "A rollback to " + release.value + why_no_rollback(found) + ".";
+    status.rollback = "A rollback to " + abbreviated(release) + why_no_rollback(found) + ".";
     return;
   }
   if (status.rollback_to.empty()) return;
@@ -141,15 +143,57 @@ void add_rollback_window(const round::Record& record, const std::vector<ReleaseN
     return step.stage != Stage::kPreDeploy && !record.annex.backfills.contains(round::tag_of(step)) &&
            round::breaks(record, {}, step, {}, previous);
   });
-  status.rollback = "A rollback to " + previous.value + " is possible";
+  status.rollback = "A rollback to " + abbreviated(previous) + " is possible";
   if (last_chance != status.pending.end()) {
     status.rollback_until = last_chance->step.id;
     status.rollback += " until " + describe(*last_chance) + " is applied";
   }
   for (std::size_t i = 1; i < status.rollback_to.size(); ++i) {
-    status.rollback += (i == 1 ? ". The schema also fits " : " and ") + status.rollback_to[i].value;
+    status.rollback += (i == 1 ? ". The schema also fits " : " and ") + abbreviated(status.rollback_to[i]);
   }
   status.rollback += ".";
+}
+
+// A release without a known set may be another service, or may have the step.
+bool breaks_release(const round::Record& record, const Step& step, const ReleaseName& release) {
+  return step.stage != Stage::kPreDeploy && step.direction == Direction::kUp &&
+         round::breaks(record, {}, step, {release}, release);
+}
+
+ReleaseName release_of_pending(const round::Record& record, std::set<ReleaseName> deployed, const Step& last) {
+  const round::ReleaseCatalog& catalog = *record.catalog;
+  for (const auto& [party, ballot] : record.ballots) deployed.insert(ballot.voter.release);
+  std::erase_if(deployed, [&](const ReleaseName& name) {
+    const round::Release* known = catalog.find(name);
+    return known == nullptr || !catalog.contains(known->steps, round::key_of(last));
+  });
+  const auto newest =
+      std::ranges::max_element(deployed, {}, [&](const auto& name) { return rank_of(*catalog.find(name)); });
+  return newest == deployed.end() || last.direction == Direction::kDown ? ReleaseName{} : *newest;
+}
+
+bool has_instances(const round::Record& record, const PartyName& party) {
+  return std::ranges::any_of(record.gate.presences.all(),
+                             [&](const auto& entry) { return entry.second.party == party; });
+}
+
+// Another service of the target is not in the catalog.
+const round::PastRun* last_run_of_application(const round::Record& record, const PartyName& party) {
+  const auto runs = record.annex.past_runs.find(party);
+  if (runs == record.annex.past_runs.end()) return nullptr;
+  for (const round::PastRun& run : runs->second | std::views::reverse) {
+    if (record.catalog->find(run.release) != nullptr) return &run;
+  }
+  return nullptr;
+}
+
+// What the party is known to be on: by its instances if it is idle, and otherwise by its pipeline.
+ReleaseName last_release(const round::Record& record, const PartyName& party) {
+  if (ReleaseName idle = idle_release(record, party); !idle.empty()) return idle;
+  const auto ballot = record.ballots.find(party);
+  if (ballot != record.ballots.end()) return ballot->second.voter.release;
+  const auto visit = record.visits.find(party);
+  return visit != record.visits.end() ? visit->second.release : ReleaseName{};
 }
 
 // The newest release that the party ran before its last one, and runs now.
@@ -186,6 +230,7 @@ ReleaseStatus release_status(const round::Record& record) {
   status.pending = PendingList(record).collect(current);
   if (record.catalog->has_history) add_rollback_window(record, earlier_releases(record, current), status);
   status.rollback = escape_controls(status.rollback);
+  if (!status.pending.empty()) status.pending_release = release_of_pending(record, current, status.pending.back().step);
   if (status.pending.size() > kPendingListedMax) {
     status.pending_omitted = status.pending.size() - kPendingListedMax;
     status.pending.resize(kPendingListedMax);
@@ -204,8 +249,9 @@ std::vector<RegionRollback> rollbacks_of(const round::Record& record) {
     if (found != live.end() && !presence.silent) found->second.insert(presence.release);
   }
   std::vector<RegionRollback> rollbacks;
-  for (const auto& [party, releases] : live) {
+  for (auto& [party, releases] : live) {
     const round::Rollout& rollout = record.annex.rollouts.at(party);
+    if (releases.empty()) releases.insert(idle_release(record, party));
     const std::optional<ReleaseName> to = returned_to(rollout, releases);
     if (!to) continue;
     const ReleaseName& from = rollout.releases.back();
@@ -234,9 +280,47 @@ std::vector<IncompatibleRelease> incompatible_releases(const round::Record& reco
   return broken;
 }
 
-bool is_reporting(const round::Record& record, const PartyName& party) {
-  return std::ranges::any_of(record.gate.presences.all(),
-                             [&](const auto& entry) { return entry.second.party == party && !entry.second.silent; });
+bool lacks_pending(const round::Record& record, std::span<const PendingMigration> pending, const ReleaseName& release) {
+  return std::ranges::any_of(pending,
+                             [&](const PendingMigration& one) { return breaks_release(record, one.step, release); });
+}
+
+ReleaseName idle_release(const round::Record& record, const PartyName& party) {
+  if (!record.gate.reporters.contains(party) || has_instances(record, party)) return {};
+  const round::PastRun* run = last_run_of_application(record, party);
+  const auto ballot = record.ballots.find(party);
+  if (ballot == record.ballots.end() || ballot->second.voter.release.empty()) {
+    return run != nullptr ? run->release : ReleaseName{};
+  }
+  const round::Member& voter = ballot->second.voter;
+  const bool outlasted_vote = run != nullptr && (run->ended > voter.joined_at || run->vote_release == voter.release);
+  return outlasted_vote ? run->release : voter.release;
+}
+
+std::string excuse_warning(const round::Record& record, const PartyName& party) {
+  const ReleaseName release = last_release(record, party);
+  for (const round::Round& r : record.rounds) {
+    if (r.state != round::State::kGathering || !round::takes_ballots(r.plan)) continue;
+    for (const Step& step : r.plan.steps) {
+      if (!breaks_release(record, step, release)) continue;
+      return escape_controls(party.value + " is on " + abbreviated(release) + ", which cannot start once " +
+                             step.id.value + " is applied.");
+    }
+  }
+  return {};
+}
+
+bool may_be_down(const round::Record& record, const PartyName& party) {
+  const auto deployments = record.annex.deployments.find(party);
+  if (deployments != record.annex.deployments.end() && !deployments->second.voted.empty()) {
+    const auto& undone = deployments->second.undone;
+    const std::vector<ReleaseName>& voted = deployments->second.voted;
+    // Its latest pipeline ended the vote for the release before.
+    if (voted.size() > 1 && undone.contains(voted[voted.size() - 2])) return false;
+  }
+  if (!record.gate.reporters.contains(party)) return true;
+  const auto is_live = [&](const auto& entry) { return entry.second.party == party && !entry.second.silent; };
+  return has_instances(record, party) && std::ranges::none_of(record.gate.presences.all(), is_live);
 }
 
 }  // namespace syzygy::api

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -37,11 +38,23 @@ struct ReleaseStatus {
   std::vector<ReleaseName> rollback_to;  // earlier releases that can run on the current schema, newest first
   StepId rollback_until;                 // the pending migration that rules out the first of them; empty: none
   std::string rollback;                  // the same in a sentence; empty: no earlier release is known
+  ReleaseName pending_release;           // the newest deployed release that ships the last pending migration
 };
 
 ReleaseStatus release_status(const round::Record& record);
 
-// A region runs a release that it had replaced with `from`.
+// Whether one of `pending` that is not pre-deploy would break the release.
+bool lacks_pending(const round::Record& record, std::span<const PendingMigration> pending, const ReleaseName& release);
+
+// What a party without instances last deployed or ran. Empty if it has instances, or has never reported any.
+ReleaseName idle_release(const round::Record& record, const PartyName& party);
+
+// What continuing without the party's vote would break, as a sentence; empty if nothing is known.
+std::string excuse_warning(const round::Record& record, const PartyName& party);
+// Whether the party may be down. One that reports, has scaled to zero or was rolled back is not.
+bool may_be_down(const round::Record& record, const PartyName& party);
+
+// A region runs, or last ran, a release that it had replaced with `from`.
 struct RegionRollback {
   PartyName party;
   ReleaseName from;
@@ -62,8 +75,5 @@ struct IncompatibleRelease {
 };
 
 std::vector<IncompatibleRelease> incompatible_releases(const round::Record& record);
-
-// Whether an instance in the party is reporting, so that the region is not down.
-bool is_reporting(const round::Record& record, const PartyName& party);
 
 }  // namespace syzygy::api

@@ -29,6 +29,8 @@ Kind kind_of(const api::Alert& alert) {
       return Kind::kRejected;
     case api::Alert::Kind::kIncompatible:
       return Kind::kIncompatible;
+    case api::Alert::Kind::kFailed:
+      return Kind::kFailed;
     case api::Alert::Kind::kNoApplier:
     case api::Alert::Kind::kConflict:
     case api::Alert::Kind::kVotesExpired:
@@ -121,6 +123,7 @@ std::string_view headline(Kind kind) {
 std::vector<Notification> notifications_of(const round::Record& record, std::span<const api::Alert> alerts) {
   std::vector<Notification> all;
   for (const api::Alert& alert : alerts) {
+    if (alert.kind == api::Alert::Kind::kFailed) continue;  // its round announces it, below
     Notification notification =
         make_notification(record.target.value, kind_of(alert), alert.occurrence, api::explain(record, alert));
     notification.round = alert.round.value;

@@ -1,5 +1,6 @@
 #include "round/annex.h"
 
+#include <tuple>
 #include <utility>
 
 #include "round/fields.h"
@@ -12,6 +13,7 @@ constexpr Instant kAnnexKeptUntil{100'000'000'000'000'000};
 // A name cannot contain a line break. State that is added later needs an entry of its own.
 IncarnationId annex_key() { return IncarnationId{"\nannex 1"}; }
 IncarnationId deployments_key() { return IncarnationId{"\nannex 2"}; }
+IncarnationId terms_key() { return IncarnationId{"\nannex 3"}; }
 
 template <class... Values>
 Answered annex_entry(const Values&... values) {
@@ -48,11 +50,30 @@ bool unpack_deployments(Record& record) {
   return entry.empty() || (read_annex_entry(entry.mapped(), deployments) && !deployments.empty());
 }
 
+auto third_entry(Annex& annex) {
+  return std::tie(annex.terms, annex.past_runs, annex.decided, annex.reused_names, annex.failures);
+}
+
+bool is_empty(const auto& fields) {
+  return std::apply([](const auto&... field) { return (field.empty() && ...); }, fields);
+}
+
+bool unpack_third_entry(Record& record) {
+  const auto entry = record.answered.extract(terms_key());
+  const auto read = [&](auto&... field) { return read_annex_entry(entry.mapped(), field...); };
+  const auto fields = third_entry(record.annex);
+  return entry.empty() || (std::apply(read, fields) && !is_empty(fields));
+}
+
 }  // namespace
 
 Record pack_annex(Record record) {
   std::optional<Override> opened;
   if (record.gate.opened && record.gate.opened->annexed) opened = std::exchange(record.gate.opened, std::nullopt);
+  if (const auto fields = third_entry(record.annex); !is_empty(fields)) {
+    record.answered[terms_key()] =
+        std::apply([](auto&... field) { return annex_entry(std::exchange(field, {})...); }, fields);
+  }
   const auto deployments = std::exchange(record.annex.deployments, {});
   const Annex annex = std::exchange(record.annex, {});
   if (opened || annex != Annex{}) record.answered[annex_key()] = annex_entry(annex, opened);
@@ -60,6 +81,8 @@ Record pack_annex(Record record) {
   return record;
 }
 
-bool unpack_annex(Record& record) { return unpack_first_entry(record) && unpack_deployments(record); }
+bool unpack_annex(Record& record) {
+  return unpack_first_entry(record) && unpack_deployments(record) && unpack_third_entry(record);
+}
 
 }  // namespace syzygy::round

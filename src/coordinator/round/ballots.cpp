@@ -62,7 +62,7 @@ bool is_replaced(const Record& record, const Join& join) {
          std::ranges::count(ballot->second.replaced, join.request.incarnation) > 0;
 }
 
-bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked) {
+bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked, AskedTerms terms) {
   if (draft.settings.format < kFormatOfReleaseSets) return true;
   Record& record = draft.record;
   Ballot ballot;
@@ -71,9 +71,13 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked)
   ballot.voter.joined_at = ballot.voter.voted_since = draft.now;
   ballot.steps = std::move(steps);
   ballot.asked = asked;
+  std::optional<VoteTerms> terms_before;
   bool changed = true;
   if (const auto found = record.ballots.find(ballot.voter.party); found != record.ballots.end()) {
     const Ballot& before = found->second;
+    if (const VoteTerms* known = terms_of(record, found->first)) terms_before = *known;
+    // A process that joins again says nothing about a rollback since its first join.
+    if (std::ranges::count(before.casters, ballot.voter.incarnation) > 0) terms.deployed = false;
     inherit(draft, before, ballot);
     ballot.replaced = before.replaced;
     const bool same =
@@ -91,6 +95,7 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked)
   dismiss(draft, ballot, "the party voted again");
   const PartyName party = ballot.voter.party;
   record.ballots[party] = std::move(ballot);
+  set_terms(record, party, terms_before, terms);
   return changed;
 }
 

@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of votes and the release gate
 // 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity;
-// 7: release sets; 8: the gate before each step
-constexpr std::uint64_t kCommandVersion = 8;
+// 7: release sets; 8: the gate before each step; 9: the terms of a vote
+constexpr std::uint64_t kCommandVersion = 9;
 
 std::unexpected<Error> corrupt(std::string_view what) {
   return failure(ErrorCode::kDataLoss, "RECORD_CORRUPT",
@@ -112,6 +112,7 @@ std::uint64_t command_version(const SetTarget& set) {
 }
 
 std::uint64_t command_version(const Join& join) {
+  if (join.deployed || join.fixed_expiry) return 9;
   const bool lists = join.manifest || (join.snapshot && join.snapshot->applied);
   if (lists || join.unattended || join.accepts_prefix || join.pre_deploy) return 7;
   const bool has_history = join.snapshot && (!join.snapshot->standing.empty() || join.snapshot->standing_all);

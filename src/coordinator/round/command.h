@@ -87,6 +87,9 @@ struct Join {
   std::optional<Manifest> manifest = {};  // of `release`, and of the vote
   bool pre_deploy = false;                // the stage that was asked for, which a join without a plan cannot show
   StepSummaries summaries = {};           // like step_names
+  // Not part of the request's digest: a retry may reach a released daemon, which does not know them.
+  bool deployed = false;      // see VoteTerms
+  bool fixed_expiry = false;  // running instances do not renew the vote
 };
 
 struct Renew {

@@ -200,6 +200,26 @@ void fields(Io& io, Deployments& v) {
   io(v.last_seen, v.voted, v.undone);
 }
 template <class Io>
+void fields(Io& io, VoteTerms& v) {
+  io(v.order, v.since, v.deployed_at, v.renews);
+}
+template <class Io>
+void fields(Io& io, PastRun& v) {
+  io(v.release, v.since, v.ended, v.vote_release, v.voted);
+}
+template <class Io>
+void fields(Io& io, ReusedName::Former& v) {
+  io(v.steps, v.from, v.until);
+}
+template <class Io>
+void fields(Io& io, ReusedName& v) {
+  io(v.former, v.original);
+}
+template <class Io>
+void fields(Io& io, StepFailure& v) {
+  io(v.round, v.step, v.party, v.host, v.message, v.at, v.unvoted, v.aborted);
+}
+template <class Io>
 void fields(Io& io, Annex& v) {
   io(v.asking, v.begun_step, v.outage_ended, v.backfills, v.rejected_from, v.callers, v.rollouts, v.summaries);
 }
@@ -295,6 +315,7 @@ void fields(Io& io, Join& v) {
      v.binding, v.snapshot, v.host, v.client_version, v.release, v.fresh_round, v.memory);
   if (io.version >= 5) io(v.vote_for, v.hold);
   if (io.version >= 7) io(v.unattended, v.accepts_prefix, v.manifest, v.pre_deploy);
+  if (io.version >= 9) io(v.deployed, v.fixed_expiry);
 }
 template <class Io>
 void fields(Io& io, Vote& v) {

@@ -6,8 +6,11 @@
 #include <utility>
 
 #include "base/join.h"
+#include "base/release_name.h"
+#include "round/reused_names.h"
 #include "round/step_state.h"
 #include "round/support.h"
+#include "round/vote_terms.h"
 
 namespace syzygy::round {
 namespace {
@@ -58,7 +61,8 @@ class Evaluator {
     view.unconfirmed = !view.sees_old_code && needs_confirmation(step, backers, opened);
     view.stale_backfill = stale_backfill(step);
     view.unheard = unheard(opened);
-    view.hold_ends = hold_end(index, backers, last_user_ended, opened);
+    add_suspended_votes(step, backers, view);
+    add_hold(backers, last_user_ended, opened, view);
     view.opens_at = view.hold_ends;
     if (view.unheard != Unheard::kNo) view.opens_at = std::max(view.hold_ends.value_or(Instant{}), gate_.unsure_until);
     // Clients and operators ask for a hold or a pause explicitly, so these apply in every mode.
@@ -105,24 +109,60 @@ class Evaluator {
     return last;
   }
 
-  // When the longest hold that the step's backers asked for ends; nullopt if it has ended or was overridden.
-  [[nodiscard]] std::optional<Instant> hold_end(std::size_t index, Backers backers, Instant last_user_ended,
-                                                const Override* opened) const {
+  // The longest hold that the step's backers asked for, unless it has ended or was overridden.
+  void add_hold(Backers backers, Instant last_user_ended, const Override* opened, GateView& view) const {
     Duration hold{0};
     for (const Support::Backer& backer : backers) hold = std::max(hold, backer.member->hold);
-    if (hold.count() == 0) return std::nullopt;
+    if (hold.count() == 0) return;
+    const Step& step = round_.plan.steps[view.step];
     const bool enforced = gate_.mode == GateMode::kEnforce;
-    Instant from;
-    if (enforced && last_user_ended != Instant{}) {
-      from = last_user_ended;  // the application can be rolled back until the hold ends
-    } else if (round_.state == State::kGathering) {
-      from = support_.decided_at(index);  // after the election, such a hold no longer closes the gate
+    const Instant old_code_ended = enforced ? last_user_ended : Instant{};
+    Instant from = old_code_ended;
+    if (round_.state == State::kGathering) {  // afterwards, a hold that started at the quorum no longer closes the gate
+      const Support::Arrival deciding = support_.deciding(view.step);
+      view.voted_at = deciding.at;
+      from = std::max(from, decided_at(step, deciding, old_code_ended != Instant{}));
     }
     if (enforced) from = std::max(from, gate_.rejections_ended);  // an unknown instance may have run until then
-    if (is_confirmed(round_.plan.steps[index])) from = std::max(from, gate_.unreported->at);
+    if (is_confirmed(step)) from = std::max(from, gate_.unreported->at);
     const bool waived = opened != nullptr && from <= opened->waiver.at;
-    if (waived || from + hold <= now_) return std::nullopt;
-    return from + hold;
+    if (waived || from + hold <= now_) return;
+    view.hold_ends = from + hold;
+    if (from == old_code_ended && from > view.voted_at) view.hold_restarted_by = stopped_at(step, from);
+  }
+
+  // Where old code has ended, a released daemon started the hold there, so its votes do not move that start. Processes
+  // that do not vote move it only once (quorum_times.h).
+  [[nodiscard]] Instant decided_at(const Step& step, Support::Arrival deciding, bool has_old_code_ended) const {
+    const bool counts = deciding.kind == Support::Arrival::Kind::kVote || !has_old_code_ended;
+    const auto noted = record_.annex.decided.find(tag_of(step));
+    return std::max(counts ? deciding.at : Instant{}, noted == record_.annex.decided.end() ? Instant{} : noted->second);
+  }
+
+  [[nodiscard]] Stopped stopped(const PartyName& party, const PastRun& run) const {
+    return {party, run.release, run.since, run.ended, release_at(record_, run.release, run.since).empty()};
+  }
+
+  // The instance that the step breaks, and whose end was recorded at `when`.
+  [[nodiscard]] Stopped stopped_at(const Step& step, Instant when) const {
+    const auto gone = std::ranges::find_if(
+        gate_.gone, [&](const auto& entry) { return entry.second == when && breaks(step, entry.first); });
+    Stopped last{{}, gone->first, {}, {}};
+    for (const auto& [party, runs] : record_.annex.past_runs) {
+      for (const PastRun& run : runs) {
+        const bool is_later = last.party.empty() || run.ended > last.ended;
+        if (is_later && release_at(record_, run.release, run.since) == gone->first) last = stopped(party, run);
+      }
+    }
+    last.ended = when;
+    return last;
+  }
+
+  void add_suspended_votes(const Step& step, Backers backers, GateView& view) const {
+    for (const Support::Backer& backer : backers) {
+      const PastRun* run = suspending_run(record_, *backer.member, {round_.plan, step, named_});
+      if (run != nullptr) view.suspended.push_back(stopped(backer.member->party, *run));
+    }
   }
 
   // Any instance that the step breaks shows that old code reports, even if the override names it.
@@ -132,6 +172,9 @@ class Evaluator {
       if (!breaks(step, release)) continue;
       view.sees_old_code = true;
       if (overridden && opened != nullptr) continue;
+      if (release.empty() || (named_.contains(name) && record_.annex.reused_names.contains(name))) {
+        view.reused_names.insert(name);
+      }
       if (view.holds.empty() || view.holds.back().party != party || view.holds.back().release != name) {
         view.holds.push_back({party, name});
       }
@@ -221,8 +264,7 @@ std::size_t gated_prefix(const Plan& plan, std::size_t length) {
 }
 
 ReleaseName release_of(const Record& record, const Presence& presence) {
-  const Release* known = record.catalog->find(presence.release);
-  return known != nullptr && presence.since < known->redefined_at ? ReleaseName{} : presence.release;
+  return release_at(record, presence.release, presence.since);
 }
 
 bool breaks(const Record& record, const Plan& plan, const Step& step, const std::set<ReleaseName>& named,
@@ -294,11 +336,17 @@ std::string why_not_clear(const GateView& view) {
   const auto first = [&](const auto& list) { return std::span(list).first(std::min(list.size(), kNamedMax)); };
   if (view.paused) add("post-deploy migrations are paused");
   for (const Running& one : first(view.holds)) {
-    const std::string what = " of " + one.release.value + " in " + one.party.value;
+    const std::string what = " of " + abbreviated(one.release) + " in " + one.party.value;
     if (one.live > 0) add(instances(one.live) + what + (one.live == 1 ? " is" : " are") + " running");
     if (one.silent > 0) add(instances(one.silent) + what + " stopped reporting and may still be running");
   }
   if (view.holds.size() > kNamedMax) add("and " + std::to_string(view.holds.size() - kNamedMax) + " more");
+  if (!view.reused_names.empty()) {
+    add("the name " + abbreviated(*view.reused_names.begin()) + " has been used for images with different migrations");
+  }
+  for (const Stopped& last : first(view.suspended)) {
+    add("the vote of " + last.party.value + " is suspended, because " + release_text(last) + " ran there last");
+  }
   for (const PartyName& party : first(view.rejected)) {
     const auto address = view.rejected_from.find(party);
     add(rejection_text(party, address == view.rejected_from.end() ? "" : address->second));
@@ -313,9 +361,15 @@ std::string why_not_clear(const GateView& view) {
     add(std::string(outage ? "the daemon or its store was unavailable" : "the daemon's store is new") +
         ", and the instances have not had time to report");
   }
-  if (view.unconfirmed) add("no earlier release has reported, so old code may be running without a sidecar");
+  if (view.unconfirmed)
+    add("no earlier release has reported, so old code may be running without syzygy run or a sidecar");
   if (text.empty() && view.hold_ends) add("the hold has not ended");
   return text;
+}
+
+std::string release_text(const Stopped& stopped) {
+  if (stopped.release.empty()) return "an unknown release";
+  return (stopped.reused_name ? "an image with different migrations named " : "") + abbreviated(stopped.release);
 }
 
 std::string rejection_text(const PartyName& party, const std::string& address) {

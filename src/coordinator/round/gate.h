@@ -33,7 +33,7 @@ bool is_forward(const Plan& plan);  // it reverts nothing
 // `length` if that many steps from the start are the whole plan or include a gated step, otherwise 0.
 std::size_t gated_prefix(const Plan& plan, std::size_t length);
 
-// The instance's release; empty if the instance is older than the set that its release name now has.
+// The instance's release; empty if its release name had another set when it started.
 ReleaseName release_of(const Record& record, const Presence& presence);
 
 // Whether `step` of `plan` may break an instance of `release`. `named` are the releases that the plan's parties named;
@@ -49,6 +49,15 @@ std::set<ReleaseName> named_releases(const Record& record, const Round& round);
 // Whether the instances have not had time to report, and why.
 enum class Unheard : std::uint8_t { kNo, kNewStore, kAfterOutage };
 
+// The last instance of a release that has stopped in a party.
+struct Stopped {
+  PartyName party;  // empty: only a released daemon saw it
+  ReleaseName release;
+  Instant since;
+  Instant ended;
+  bool reused_name = false;  // its name had other migrations then
+};
+
 // What the gate says of one step.
 struct GateView {
   std::size_t step = 0;  // its index in the plan
@@ -57,6 +66,10 @@ struct GateView {
   std::vector<PartyName> blind;     // parties that name a release, but of which no instance has ever reported
   std::vector<PartyName> rejected;  // parties whose reports the daemon is refusing
   std::map<PartyName, std::string> rejected_from;  // the callers' addresses, where known
+  std::vector<Stopped> suspended;      // what ran last in each idle party whose vote is suspended (vote_terms.h)
+  std::set<ReleaseName> reused_names;  // of `holds`: names that are in use for different migrations
+  Instant voted_at;  // when the deciding party arrived; set if the step has a hold, and the round is gathering
+  std::optional<Stopped> hold_restarted_by;  // set if the hold started at its end, after the quorum
   std::optional<Instant> hold_ends;
   std::optional<Instant> opens_at;  // the end of the hold or of `unheard`, whichever is later
   Unheard unheard = Unheard::kNo;
@@ -71,7 +84,8 @@ struct GateView {
   [[nodiscard]] bool clear() const { return !needs_action() && !opens_at && !paused; }
   // Whether something that time alone does not remove would hold it.
   [[nodiscard]] bool needs_action() const {
-    return !holds.empty() || !blind.empty() || !rejected.empty() || unconfirmed || !stale_backfill.empty();
+    return !holds.empty() || !blind.empty() || !rejected.empty() || !suspended.empty() || unconfirmed ||
+           !stale_backfill.empty();
   }
   // Whether it is shut only until the instances have had time to report.
   [[nodiscard]] bool only_unheard() const {
@@ -82,6 +96,11 @@ struct GateView {
     return hold_ends && !paused && (mode != GateMode::kEnforce || !needs_action());
   }
 };
+// Whether the hold was restarted by an instance that started after the quorum, unlike the last ones of a rollout.
+inline bool has_old_code_returned(const GateView& view) {
+  return view.hold_restarted_by && !view.hold_restarted_by->party.empty() &&
+         view.hold_restarted_by->since > view.voted_at;
+}
 // Of the first step that is shut; failing that, of the first that is not clear, or else of the last gated step. The
 // steps before `from` are left out.
 GateView look_at_gate(const Record& record, const Round& round, Instant now, std::size_t from = 0);
@@ -95,6 +114,8 @@ std::size_t ready_steps(const Record& record, const Round& round, Instant now);
 
 // Why the gate is not clear, without times of day; empty if it is.
 std::string why_not_clear(const GateView& view);
+// Its release, as the subject of a sentence.
+std::string release_text(const Stopped& stopped);
 // `address` is the caller's, and may be empty.
 std::string rejection_text(const PartyName& party, const std::string& address);
 

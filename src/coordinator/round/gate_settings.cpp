@@ -193,6 +193,7 @@ class GateChange {
                      }));
     gate_.reporters.erase(set_.forget);
     draft_.record.annex.rollouts.erase(set_.forget);
+    draft_.record.annex.past_runs.erase(set_.forget);
     gate_.rejected.erase(set_.forget);
     note("the reports of " + set_.forget.value + " were deleted", set_.forget);
   }

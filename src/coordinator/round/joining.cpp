@@ -10,10 +10,12 @@
 #include "round/deployments.h"
 #include "round/display_state.h"
 #include "round/election.h"
+#include "round/failures.h"
 #include "round/format.h"
 #include "round/gate.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
+#include "round/reused_names.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -219,7 +221,7 @@ std::string unseen_notice(const Draft& draft, const Round& round, const Join& jo
     return {};
   }
   return "the release gate sees no old code, because no instance of an older release has ever reported: check that "
-         "none is running, and start instances with syzygy sidecar";
+         "none is running, and start instances with syzygy run";
 }
 
 std::string excuse_notice(const Record& record, const Round& round) {
@@ -531,6 +533,8 @@ StepSet learn_set(Draft& draft, const Join& join) {
   if (!votes && !narrows && join.release.empty()) return {};
   StepSet steps = learn_release(draft, join.release, join.manifest ? *join.manifest : manifest_of(*join.plan),
                                 join.manifest.has_value());
+  confirm_release_set(draft.record, join.release);
+  if (join.manifest && is_pre_deploy(join)) withdraw_failures(draft.record, join.party, steps);
   if (narrows) narrow_ballot(draft, join.party, join.release, steps);
   if (join.manifest && (votes || narrows)) undo_votes(draft.record, join.party, steps);
   if (is_pre_deploy(join)) note_begun_release(draft.record, join.party, join.release);

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "base/step_order.h"
+#include "round/failures.h"
 #include "round/format.h"
 #include "round/gate.h"
+#include "round/reused_names.h"
 #include "round/rules.h"
 
 namespace syzygy::round {
@@ -54,6 +56,11 @@ StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& man
   in_use.insert(name);
   std::vector<const StepSet*> votes{&set};
   for (const auto& [party, ballot] : record.ballots) votes.push_back(&ballot.steps);
+  if (const Release* known = record.catalog->find(name)) votes.push_back(&known->steps);  // the name may return to it
+  for (const auto& [other, sets] : record.annex.reused_names) {
+    for (const ReusedName::Former& former : sets.former) votes.push_back(&former.steps);
+    if (sets.original) votes.push_back(&*sets.original);
+  }
   catalog.prune(in_use, votes);
   if (catalog.bytes() > kCatalogBytesMax) {  // an unknown release closes the gate, and an empty vote opens nothing
     catalog = *record.catalog;
@@ -63,7 +70,7 @@ StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& man
   const Release* before = record.catalog->find(name);
   const Release* after = catalog.find(name);
   if (before != nullptr && after != nullptr && before->redefined_at != after->redefined_at) {
-    retire_release_name(record.gate, name);
+    note_redefinition(draft, name, *before);
     draft.note(EventKind::kGateSet).text =
         "release " + name.value + " now has different migrations; its older instances close the gate until they stop";
   }
@@ -92,6 +99,8 @@ void learn_outcome(Draft& draft, const Round& round, std::size_t done) {
   Record& record = draft.record;
   const std::span<const Step> steps = std::span(round.plan.steps).first(done);
   end_waivers(record.gate, steps);
+  for (const Step& step : steps) record.annex.decided.erase(tag_of(step));
+  update_failures(record, round, steps);
   if (round.plan.opaque) return;
   for (const Step& step : steps) update_backfills(record.annex, step);
   if (!steps.empty() && !is_forward(round.plan)) {
@@ -112,14 +121,22 @@ void forget_history(Draft& draft) {
   catalog.has_history = false;
   draft.record.catalog.assign(std::move(catalog));
   draft.record.annex.backfills.clear();
+  draft.record.annex.failures.clear();
 }
 
 Reply on_register(Draft& draft, const RegisterRelease& command) {
   if (auto refusal = unknown_target(draft.record)) return *refusal;
-  const bool is_new = draft.record.catalog->find(command.release) == nullptr;
+  const SharedCatalog earlier = draft.record.catalog;
   learn_release(draft, command.release, command.manifest, true);
-  if (is_new && draft.record.catalog->find(command.release) != nullptr) {
+  const Release* before = earlier->find(command.release);
+  const Release* after = draft.record.catalog->find(command.release);
+  if (after == nullptr) return done();
+  if (before == nullptr) {
     draft.note(EventKind::kGateSet).text = "release " + command.release.value + " was registered";
+  } else if (before->exact && before->redefined_at != after->redefined_at) {
+    std::optional<StepSet>& original = draft.record.annex.reused_names[command.release].original;
+    if (!original) original = before->steps;
+    if (original == after->steps) original.reset();
   }
   return done();
 }

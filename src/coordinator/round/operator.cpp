@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "round/failures.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
 #include "round/rules.h"
@@ -40,6 +41,12 @@ void sever_one(Draft& draft, Round& round, const SeverRound& command) {
 
 // Votes for a later step outlive their round when another round applies its first steps.
 Reply sever_ballots(Draft& draft, const SeverRound& command) {
+  const bool had_failure = abort_failures(draft.record, nullptr);
+  if (had_failure) {
+    Event& event = draft.note(EventKind::kGateSet);
+    event.actor = command.actor;
+    event.text = "the failed migration was aborted: " + command.reason;
+  }
   std::string names;
   for (const PartyName& party : revoke_pending_ballots(draft)) {
     Event& event = draft.note(EventKind::kPartyLeft);
@@ -48,12 +55,12 @@ Reply sever_ballots(Draft& draft, const SeverRound& command) {
     event.text = "its vote was aborted: " + command.reason;
     append_item(names, ", ", party.value);
   }
-  if (names.empty()) {
+  if (names.empty() && !had_failure) {
     return refused(ErrorCode::kNotFound, "NOTHING_TO_SEVER",
                    "target " + draft.record.target.value + " has no active round to abort");
   }
   Reply reply = done();
-  reply.notice = "no round was active; ended the votes of " + names;
+  reply.notice = "no round was active; " + (names.empty() ? "dismissed the failure" : "ended the votes of " + names);
   return reply;
 }
 
@@ -216,6 +223,7 @@ Reply on_sever(Draft& draft, const SeverRound& sever) {
   reply.rounds = chosen;
   reply.round = chosen.front();
   std::erase_if(chosen, [&](const RoundId& id) { return draft.find(id)->sever.has_value(); });  // the first is kept
+  for (const RoundId& id : chosen) abort_failures(record, &draft.find(id)->plan);
   for (const RoundId& id : chosen) sever_one(draft, *draft.find(id), sever);
   // Afterwards, so that the members of these rounds are told of the sever and not of a revoked vote.
   for (const RoundId& id : chosen) revoke_ballots_for(draft, draft.find(id)->plan);

@@ -103,12 +103,15 @@ Instant expires_at(const ReleaseGate& gate, const Presence& silent) {
 void hear_others(Draft& draft, const std::vector<Attend::Heard>& heard) {
   if (heard.empty()) return;
   Presences::Map& presences = draft.record.gate.presences.change();
+  std::set<std::pair<PartyName, ReleaseName>> running;
   for (const Attend::Heard& other : heard) {
     const auto found = presences.find(other.instance);
     if (found == presences.end() || found->second.silent) continue;
     const Instant until = std::min(other.at, draft.now) + draft.settings.presence_lease;
     found->second.lease_until = std::max(found->second.lease_until, until);
+    running.emplace(found->second.party, release_of(draft.record, found->second));
   }
+  for (const auto& [party, release] : running) renew_vote(draft, party, release);
 }
 
 void fall_silent(Draft& draft) {
@@ -181,7 +184,8 @@ void remove_instances(Draft& draft, std::span<const std::string> instances) {
     note_seen_running(record, node.mapped());
     ended.emplace(node.mapped().party, node.mapped().release);
     gate.gone[release_of(record, node.mapped())] = draft.now;
-    if (gate.opened) gate.opened->instances.erase(instance);
+    const bool overridden = gate.opened && gate.opened->instances.erase(instance) > 0;
+    note_past_run(draft, node.mapped(), overridden);
   }
   for (const auto& [party, release] : ended) {
     if (runs(gate, party, release)) continue;
@@ -259,6 +263,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
   if (!gate.next_silence || *gate.next_silence > presence.lease_until) gate.next_silence = presence.lease_until;
   // Recomputed early, so that it is never reached while all instances report: that would cost a wake-up and a write.
   if (*gate.next_silence < draft.now + draft.settings.presence_lease / 2) gate.next_silence = first_to_end(gate);
+  renew_vote(draft, attend.party, release_of(record, presence));
 
   Reply reply = done();
   reply.lease_until = presence.lease_until;

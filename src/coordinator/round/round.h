@@ -102,7 +102,7 @@ struct Member {
   Instant voted_since;          // without a break, for this plan and release
   bool absent = false;          // a vote without a process: it has no lease and is never elected
   std::string reason;           // of an approval
-  Duration hold{0};             // how long the gate stays closed after the last old instance has ended
+  Duration hold{0};             // how long the gate stays closed after the quorum and the last old instance's end
   bool unattended = false;      // no operator reads its warnings, so a gate that cannot see the old release must hold
   bool accepts_prefix = false;  // when its round is superseded by a prefix of the plan, it joins again with that prefix
 
@@ -404,6 +404,57 @@ struct Deployments {
   friend bool operator==(const Deployments&, const Deployments&) = default;
 };
 
+// What a ballot has no field for (vote_terms.h).
+struct VoteTerms {
+  std::uint64_t order = 0;  // of the ballot. If that has another, a released daemon has replaced it
+  Instant since;            // when the party first voted with terms. A released daemon stored its earlier votes
+  std::optional<Instant> deployed_at;  // when the party last voted with --deployed
+  bool renews = false;                 // running instances extend the vote
+
+  friend bool operator==(const VoteTerms&, const VoteTerms&) = default;
+};
+
+// The instance of a release that last stopped in a party.
+struct PastRun {
+  ReleaseName release;  // as it was reported
+  Instant since;
+  Instant ended;
+  // The party's vote that it outlasted; empty after a later vote with --deployed.
+  ReleaseName vote_release;
+  StepSet voted;
+
+  friend bool operator==(const PastRun&, const PastRun&) = default;
+};
+
+// The earlier sets of a release name that has been redefined (reused_names.h).
+struct ReusedName {
+  struct Former {
+    StepSet steps;
+    Instant from;
+    Instant until;
+
+    friend bool operator==(const Former&, const Former&) = default;
+  };
+  std::vector<Former> former;       // oldest first
+  std::optional<StepSet> original;  // displaced by an instance's set, which no pipeline has confirmed
+
+  friend bool operator==(const ReusedName&, const ReusedName&) = default;
+};
+
+// A migration that failed, kept beyond its round (failures.h).
+struct StepFailure {
+  RoundId round;
+  Step step;
+  PartyName party;
+  std::string host;
+  std::string message;
+  Instant at;
+  bool unvoted = false;  // the party's pipeline wants the step without a vote, until it deploys a release without it
+  bool aborted = false;
+
+  friend bool operator==(const StepFailure&, const StepFailure&) = default;
+};
+
 // What pending migrations do, in the clients' words: "drop users.fax".
 using StepSummaries = std::map<StepKey, std::string>;
 
@@ -419,6 +470,12 @@ struct Annex {
   std::map<PartyName, Rollout> rollouts;             // for each of ReleaseGate::reporters; for display
   StepSummaries summaries;                           // for display
   std::map<PartyName, Deployments> deployments;      // stored in an entry of its own
+  // The rest is the third entry.
+  std::map<PartyName, VoteTerms> terms;
+  std::map<PartyName, std::vector<PastRun>> past_runs;  // one per release, in the order of their ends
+  std::map<std::string, Instant> decided;               // by tag_of(); see quorum_times.h
+  std::map<ReleaseName, ReusedName> reused_names;
+  std::vector<StepFailure> failures;  // newest last
 
   friend bool operator==(const Annex&, const Annex&) = default;
 };

@@ -10,6 +10,7 @@
 #include "round/draft.h"
 #include "round/effect.h"
 #include "round/gate.h"
+#include "round/vote_terms.h"
 
 namespace syzygy::round {
 
@@ -53,7 +54,7 @@ void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Re
 void reopen_with_votes(Draft& draft);
 
 // Replaces the party's ballot. False if the vote is the same as before. (ballots.cpp, as are the following)
-bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked);
+bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked, AskedTerms terms);
 // Whether the join repeats a vote that a later one of its party has replaced.
 bool is_replaced(const Record& record, const Join& join);
 // Ends the ballot and the party's votes in gathering rounds, and dismisses the processes that cast it.

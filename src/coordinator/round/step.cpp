@@ -8,6 +8,8 @@
 #include "round/election.h"
 #include "round/format.h"
 #include "round/invariants.h"
+#include "round/quorum_times.h"
+#include "round/reused_names.h"
 #include "round/rules.h"
 
 namespace syzygy::round {
@@ -25,11 +27,13 @@ const RequestId* request_of(const Command& command) {
       command);
 }
 
-// The digest ignores the fresh ID that the daemon adds to each attempt, and the client's memory.
+// The digest ignores the fresh ID that the daemon adds to each attempt, the client's memory, and what a released daemon
+// does not know.
 std::string digest_of(Command command) {
   if (Join* join = std::get_if<Join>(&command)) {
     join->fresh_round = RoundId{};
     join->memory.reset();
+    join->deployed = join->fixed_expiry = false;
   }
   if (Report* report = std::get_if<Report>(&command)) report->memory.reset();
   if (SetTarget* set = std::get_if<SetTarget>(&command)) set->known_only = false;
@@ -165,14 +169,18 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   }
   await_reports(draft);
   expire_due(draft);
+  const std::set<std::string> undecided = undecided_steps(changing);
   for (const bool reports : {true, false}) {
     for (std::size_t i = 0; i < commands.size(); ++i) {
       if (std::holds_alternative<Report>(commands[i]) == reports) decision.replies[i] = answer(draft, commands[i]);
     }
   }
   expire_due(draft);  // expires a round that all members left
+  restore_release_names(draft);
+  note_quorum_times(changing, undecided);
   elect(draft);
   reopen_with_votes(draft);
+  note_quorum_times(changing, undecided);  // an excuse completes the quorum of a reopened round
   compare_gatherings(draft);
   track_holds(draft);
 

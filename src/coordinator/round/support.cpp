@@ -106,26 +106,32 @@ std::size_t Support::steps_with_quorum() const {
   return round_.plan.steps.size();
 }
 
-Instant Support::decided_at(std::size_t index) const {
+Support::Arrival Support::arrival_of(const Member& member, const StepKey& key) const {
+  bool is_vote = member.vote_until != Instant{};
+  Instant since = member.voted_since != Instant{} ? member.voted_since : member.joined_at;
+  const auto ballot = record_.ballots.find(member.party);
+  if (takes_ballots(round_.plan) && ballot != record_.ballots.end() &&
+      supports(*record_.catalog, ballot->second, key, record_.now)) {
+    is_vote = true;
+    since = std::min(since, supported_since(*record_.catalog, ballot->second, key));
+  }
+  if (!is_vote) return {since, Arrival::Kind::kProcess};
+  const VoteTerms* terms = terms_of(record_, member.party);
+  return {since, terms != nullptr && terms->since <= since ? Arrival::Kind::kVote : Arrival::Kind::kReleasedVote};
+}
+
+Support::Arrival Support::deciding(std::size_t index) const {
   const StepKey key = key_of(round_.plan.steps[index]);
-  std::vector<std::pair<Instant, Backer>> arrivals;
-  for (const Backer& backer : all_of(index)) {
-    const Member& member = *backer.member;
-    Instant since = member.voted_since != Instant{} ? member.voted_since : member.joined_at;
-    const auto ballot = record_.ballots.find(member.party);
-    if (takes_ballots(round_.plan) && ballot != record_.ballots.end() &&
-        supports(*record_.catalog, ballot->second, key, record_.now)) {
-      since = std::min(since, supported_since(*record_.catalog, ballot->second, key));
-    }
-    arrivals.emplace_back(since, backer);
-  }
-  std::ranges::sort(arrivals, {}, [](const auto& arrival) { return arrival.first; });
+  std::multimap<Arrival, Backer> arrivals;
+  for (const Backer& backer : all_of(index)) arrivals.emplace(arrival_of(*backer.member, key), backer);
+  Arrival last{record_.now};
   std::vector<Backer> arrived;
-  for (const auto& [since, backer] : arrivals) {
+  for (const auto& [arrival, backer] : arrivals) {
+    if (arrived.empty() || arrival.at != last.at) last = arrival;  // of simultaneous arrivals, a vote decides
     arrived.push_back(backer);
-    if (arrived.size() >= round_.effective.parties && is_enough(index, arrived)) return since;
+    if (arrived.size() >= round_.effective.parties && is_enough(index, arrived)) break;
   }
-  return arrivals.empty() ? record_.now : arrivals.back().first;
+  return last;
 }
 
 std::size_t voted_steps(const Record& record, const Round& round) {

@@ -4,7 +4,9 @@
 // Pure. A Support refers to the record and the round, and is valid until either changes.
 #pragma once
 
+#include <compare>
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <vector>
 
@@ -30,18 +32,28 @@ class Support {
     std::size_t steps = 0;           // it counts for this many steps from the start of the plan
   };
 
+  // Since when a party has counted for a step without a break, and by what.
+  struct Arrival {
+    enum class Kind : std::uint8_t { kVote, kProcess, kReleasedVote };  // the last was stored by a released daemon
+    Instant at;
+    Kind kind = Kind::kProcess;
+
+    friend auto operator<=>(const Arrival&, const Arrival&) = default;
+  };
+
   Support(const Record& record, const Round& round);
 
   // The parties that count for step `index`, without those that are off the round's roster.
   [[nodiscard]] std::vector<Backer> of(std::size_t index) const;
   // How many steps from the start of the plan have the round's quorum and that of each lent ballot.
   [[nodiscard]] std::size_t steps_with_quorum() const;
-  // When step `index` reached its quorum; the latest arrival if it has not.
-  [[nodiscard]] Instant decided_at(std::size_t index) const;
+  // The arrival with which step `index` reached its quorum; the latest if it has not.
+  [[nodiscard]] Arrival deciding(std::size_t index) const;
   // A lent ballot whose quorum step `index` lacks, or nullptr.
   [[nodiscard]] const Ballot* unmet(std::size_t index) const;
 
  private:
+  [[nodiscard]] Arrival arrival_of(const Member& member, const StepKey& key) const;
   [[nodiscard]] std::vector<Backer> all_of(std::size_t index) const;
   [[nodiscard]] const Ballot* unmet(std::size_t index, std::span<const Backer> backers) const;
   [[nodiscard]] bool is_enough(std::size_t index, std::span<const Backer> backers) const;

@@ -194,6 +194,23 @@ std::size_t weight(const Record& record) {
     bytes += 2 * kPartyBytes;
     for (const ReleaseName& release : deployments.voted) bytes += 2 * (release.value.size() + 2);
   }
+  bytes += record.annex.terms.size() * 2 * kPartyBytes + record.annex.decided.size() * kStepBytes +
+           record.annex.failures.size() * kRoundBytes;
+  const auto add_set = [&](const StepSet& set) {
+    bytes += set.floor.value.size() + (2 + set.ranges.size()) * kNumberPairBytes;
+  };
+  for (const auto& [party, runs] : record.annex.past_runs) {
+    bytes += kPartyBytes;
+    for (const PastRun& run : runs) {
+      bytes += run.release.value.size() + run.vote_release.value.size();
+      add_set(run.voted);
+    }
+  }
+  for (const auto& [name, reused] : record.annex.reused_names) {
+    bytes += kPartyBytes;
+    for (const ReusedName::Former& former : reused.former) add_set(former.steps);
+    if (reused.original) add_set(*reused.original);
+  }
   bytes += record.annex.summaries.size() * (kStepBytes + kPartyBytes);
   for (const auto& [tag, backfill] : record.annex.backfills) bytes += (1 + backfill.holds.size()) * kStepBytes;
   if (record.gate.unreported) add_waiver(*record.gate.unreported);

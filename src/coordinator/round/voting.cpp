@@ -155,14 +155,19 @@ Reply withdraw_vote(Draft& draft, const Vote& vote) {
 void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply) {
   Record& record = draft.record;
   Quorum asked = record.pin ? record.pin->quorum : join.quorum.value_or(Quorum{});
+  // Released clients do not say whether --vote-for was given, but any other validity than the default shows it.
+  AskedTerms terms{.deployed = join.deployed && !is_pre_deploy(join),
+                   .renews = !join.fixed_expiry && join.vote_for == draft.settings.vote_default};
   if (is_pre_deploy(join) && !steps.ranges.empty()) {  // the steps that it retains keep their conditions
     const Ballot& before = record.ballots.at(join.party);
     asked = before.asked;
     voter.hold = before.voter.hold;
     voter.unattended = before.voter.unattended;
     voter.vote_until = before.voter.vote_until;
+    const VoteTerms* terms_before = terms_of(record, join.party);
+    terms.renews = terms_before != nullptr && terms_before->renews;
   }
-  reply.vote_changed = cast_ballot(draft, voter, std::move(steps), asked);
+  reply.vote_changed = cast_ballot(draft, voter, std::move(steps), asked, terms);
   if (reply.verdict == Verdict::kWait) {
     Round& round = *draft.find(*reply.round);
     Member& member = *std::ranges::find(round.members, voter.incarnation, &Member::incarnation);
@@ -226,7 +231,7 @@ Reply on_vote(Draft& draft, const Vote& vote) {
   draft.note(EventKind::kPartyJoined, chosen, member).text = "voted" + (vote.reason.empty() ? "" : ": " + vote.reason);
   StepSet steps = takes_ballots(chosen->plan) ? learn_release(draft, {}, manifest_of(chosen->plan), false) : StepSet{};
   Reply reply = done(chosen);
-  reply.vote_changed = cast_ballot(draft, member, std::move(steps), {});
+  reply.vote_changed = cast_ballot(draft, member, std::move(steps), {}, {});
   return reply;
 }
 

@@ -233,15 +233,16 @@ std::optional<Error> refuses_other_name(const std::string& place, const db::Targ
   if (recorded_name.empty() || options.target.empty() || recorded_name == options.target) return std::nullopt;
   const std::string theirs = escape_controls(recorded_name);
   const std::string ours = escape_controls(options.target);
-  return Error{ErrorCode::kFailedPrecondition,
-               "TARGET_NAME_DIFFERS",
-               "The application " + options.application + " in " + place + " is the target " + theirs + ", not " +
-                   ours + ". Nothing was applied. Pass --target " + for_shell(theirs) +
-                   ", or --app NAME if this is another application in the same database. If the target was renamed or "
-                   "this database is a copy, run: " +
-                   rebind_command(options),
-               {{"bears", recorded_name}, {"given", options.target}},
-               std::nullopt};
+  return Error{
+      ErrorCode::kFailedPrecondition,
+      "TARGET_NAME_DIFFERS",
+      "The application " + options.application + " in " + place + " is the target " + theirs + ", not " + ours +
+          ". Nothing was applied. If this database is a copy, or the target was renamed, run: " +
+          rebind_command(options) +
+          "\nIf this is another application in the same database, pass --app NAME. Pass --target " + for_shell(theirs) +
+          " only if this is the original: the daemon would take a copy's migrations for those of " + theirs + ".",
+      {{"bears", recorded_name}, {"given", options.target}},
+      std::nullopt};
 }
 
 }  // namespace syzygy::applier

@@ -460,6 +460,7 @@ SessionOptions session_options(const Config& config) {
   options.voter_only = config.voter_only;
   options.fail_on_divergence = config.fails_on_divergence;
   if (config.vote) options.vote_for = config.vote_for;
+  options.fixed_expiry = config.vote && config.vote_for_given;
   options.hold = config.hold;
   options.unattended = config.unattended;
   options.host = host_name();

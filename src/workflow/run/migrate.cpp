@@ -38,6 +38,7 @@ Ended take_part(const Context& context, const std::shared_ptr<Client>& client, N
     options.unattended = false;
   }
   options.pre_deploy = config.pre_deploy;
+  options.deployed = config.vote && config.post_deploy && runner.args().deployed;
   options.read_pending = [&](ReadCause cause) -> Result<Pending> {
     if (cause == ReadCause::kFirst) return first;
     return runner.read_pending(cause);

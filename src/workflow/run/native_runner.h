@@ -25,6 +25,8 @@ class NativeRunner : public Runner {
   // `context` and `args` must outlive it.
   NativeRunner(const Context& context, const MigrateOptions& args, Migrations migrations);
 
+  [[nodiscard]] const MigrateOptions& args() const { return args_; }
+
   Migrations& migrations() { return migrations_; }
   UsageVeto& veto() { return veto_; }
   // Call it for each session, before drive().

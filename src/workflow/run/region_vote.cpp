@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/release_name.h"
 #include "base/step_order.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/suggested_command.h"
@@ -100,24 +101,31 @@ const v1::Quorum* quorum_awaiting(const v1::Target& target, const std::string& p
   return nullptr;
 }
 
+std::string shown_release(const std::string& release) { return escape_controls(abbreviated(release)); }
+
 struct MissingVote {
   std::string release;
   std::string condition;  // follows the region's name, and ends with "run"
 };
 
 std::optional<MissingVote> vote_of_idle_region(const v1::Target& target, const v1::Region& region, bool is_awaited) {
+  if (!region.suspended_by().empty()) {
+    return MissingVote{region.vote_release(), "last ran " + shown_release(region.suspended_by()) +
+                                                  ". Once it has deployed " + shown_release(region.vote_release()) +
+                                                  " again, run"};
+  }
   const std::string& release = region.release();
   const bool is_unvoted = !release.empty() && release != region.vote_release();
   if (!is_awaited && !is_unvoted) return std::nullopt;
   if (is_barred(region, release)) {
     return MissingVote{release, "was last seen running a release that lacks the migrations of " +
-                                    escape_controls(release) + ". Once an instance of " + escape_controls(release) +
+                                    shown_release(release) + ". Once an instance of " + shown_release(release) +
                                     " has started there, run"};
   }
   const bool is_known = is_unvoted || (!release.empty() && !has_current_vote(target, region));
   return MissingVote{is_known ? release : "RELEASE",
                      "has no running instance, so only its pipeline votes. Once it has deployed " +
-                         (is_known ? escape_controls(release) : "the pending migrations") + ", run"};
+                         (is_known ? shown_release(release) : "the pending migrations") + ", run"};
 }
 
 // Whether an instance in `party` lacks the first migration that is pending.
@@ -135,7 +143,7 @@ std::optional<MissingVote> vote_of_live_region(const v1::Target& target, const v
       (live.front() == region.vote_release() && has_current_vote(target, region))) {
     return std::nullopt;
   }
-  return MissingVote{live.front(), "is running " + escape_controls(live.front()) +
+  return MissingVote{live.front(), "is running " + shown_release(live.front()) +
                                        ", but has no vote for it. If its pipeline has ended, run"};
 }
 

@@ -1,5 +1,5 @@
 // region_vote.h - decides from the daemon's view of a target whether a --post-deploy run votes, and what it can apply
-// if it does not. Pure.
+// if it does not. Pure. The Django client decides alike: both run client/python/tests/vote_vectors.txt.
 #pragma once
 
 #include <map>

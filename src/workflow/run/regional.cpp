@@ -110,7 +110,10 @@ std::string waiting_reason(const Config& config, const v1::Round& round) {
            joined({known.missing().begin(), known.missing().end()}) + " to deploy and vote.";
   }
   // The daemon's text assumes that this process will wait.
-  if (round.gate().on_hold()) return "The hold ends at " + time_text(round.gate().opens_at()) + ".";
+  if (const v1::Gate& gate = round.gate(); gate.on_hold()) {
+    return "The hold ends at " + time_text(gate.opens_at()) +
+           (gate.has_hold_restarted_by() ? ", because " + stopped_text(gate.hold_restarted_by()) : "") + ".";
+  }
   if (known.text().empty()) return "Votes: " + votes_text(round) + ".";
   v1::Cause cause = known;
   cause.clear_gives_up_at();

@@ -8,6 +8,7 @@
 
 #include "base/join.h"
 #include "base/name.h"
+#include "base/release_name.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -180,6 +181,12 @@ std::string duration_text(Duration duration) {
   if (seconds < 120) return fmt::format("{} s", seconds);
   if (seconds < 7'200) return fmt::format("{} min {} s", seconds / 60, seconds % 60);
   return fmt::format("{} h {} min", seconds / 3'600, seconds / 60 % 60);
+}
+
+std::string stopped_text(const v1::StoppedRelease& stopped) {
+  return escape_controls((stopped.release().empty() ? "an unknown release" : abbreviated(stopped.release())) +
+                         " last ran" + (stopped.party().empty() ? "" : " in " + stopped.party())) +
+         " at " + time_text(stopped.at());
 }
 
 std::string time_text(const google::protobuf::Timestamp& at) {

@@ -53,6 +53,7 @@ VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const
 
 std::string duration_text(Duration duration);                  // "12 s", "3 min 20 s", "450 ms"
 std::string time_text(const google::protobuf::Timestamp& at);  // "2026-11-21 09:14:03 UTC"
+std::string stopped_text(const v1::StoppedRelease& stopped);   // "v1 last ran in us at 2026-11-21 09:14:03 UTC"
 std::string state_text(v1::RoundState state);                  // "GATHERING"
 std::string joined(const std::vector<std::string>& names);     // "a, b"
 

@@ -9,7 +9,8 @@ from .case import DashboardCase
 REGIONS = ["ap-south", "eu-west", "us-east"]
 CREATE = listed("0041", "STAGE_PRE_DEPLOY")
 DROP = {**listed("0042"), "summary": "drop users.fax"}
-SHIPS = {"v41": [CREATE], "v42": [CREATE, DROP]}
+OLD, NEW = "3f9c2ab7d41e08c65b7a90de12f3456789abcdef", "b81e5d04a7c93f2e6d10b8c4a5f7e9d3c2b1a098"
+SHIPS = {"v41": [CREATE], "v42": [CREATE, DROP], OLD: [CREATE], NEW: [CREATE, DROP]}
 SCREENS = ((390, 844), (1280, 800))
 
 
@@ -39,10 +40,10 @@ class Release(DashboardCase):
         self.report(region, release)
         self.report(region, replaced, ended=True)
 
-    def vote(self, region, **more):
+    def vote(self, region, release="v42", **more):
         drop = {**step("0042"), "stage": "STAGE_POST_DEPLOY", "name": "0042_drop_fax"}
         plan = {"stage": "STAGE_POST_DEPLOY", "steps": [drop]}
-        return self.call(region, "v42", plan=plan, quorum={"roster": REGIONS}, voteFor="604800s", **more)
+        return self.call(region, release, plan=plan, quorum={"roster": REGIONS}, voteFor="604800s", **more)
 
     def first_screen(self, label, *texts):
         """Checks the label, and that the texts are visible without scrolling."""
@@ -95,6 +96,32 @@ class Release(DashboardCase):
         self.deploy("us-east", "v41", "v42")
         self.first_screen("Rolled back", "us-east rolled back from v42 to v41. v42 is live in 2 of 3 regions.", "v41 in us-east")
         self.assertIn("rolled back from v42 at ", self.browser.text('[data-region="us-east"]'))
+        self.assertEqual(self.offers(), ["pause", "sever"])
+
+    def test_commits_a_canary_and_idle_regions_in_shipping(self):
+        for region in REGIONS:
+            self.deploy(region, OLD)
+        self.deploy("eu-west", NEW, OLD)
+        self.vote("eu-west", NEW, deployed=True)
+        self.report("eu-west", NEW, ended=True)
+        for number in range(8):
+            self.report("us-east", OLD, instance=f"web-{number}", host=f"web-{number}")
+        self.report("us-east", NEW)
+        self.first_screen("Rolling out", "b81e5d0 is live in 1 of 3 regions", "b81e5d0 in eu-west (idle), us-east · has the pending")
+        self.assertNotRegex(self.browser.text("main"), "[0-9a-f]{40}")
+        tones = self.browser.run(
+            """return [...document.querySelectorAll('[data-region="us-east"] .instance-bar i')].map((i) => i.dataset.tone);"""
+        )
+        self.assertEqual(tones, ["wait"] * 2 + ["work"] * 18)
+
+        self.report("ap-south", NEW)
+        self.vote("ap-south", NEW)
+        self.report("ap-south", NEW, ended=True)
+        self.report("ap-south", OLD, ended=True)
+        self.first_screen("Rolled back", "ap-south rolled back from b81e5d0 to 3f9c2ab", "3f9c2ab in ap-south (idle)")
+        self.assertIn("suspended by 3f9c2ab", self.browser.text('[data-region="ap-south"]'))
+        self.assertIn("syzygy withdraw 0042", self.browser.text(".cause"))
+        self.assertIn(f"--region ap-south --release {NEW}", self.browser.text(".regions"))
         self.assertEqual(self.offers(), ["pause", "sever"])
 
     def test_a_hold_is_paused_and_resumed_in_billing(self):

@@ -2,6 +2,7 @@
 
 import signal
 import subprocess
+import time
 from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
@@ -16,6 +17,7 @@ from ..support.site import Ended
 from .recipes import Job, Recipe, Result, run_job
 from .repository import REGIONS, SERVING, Release, Repository
 
+HOLD = 0.5  # seconds
 FAILING_CONSTRAINT = "forbidden_id"  # begins the name of each constraint that production's rows violate
 APPLIED_BUT_WITHDRAWN = "this database has applied the earlier text"
 
@@ -36,6 +38,7 @@ class Region:
     scaled_to_zero: bool = False
     has_voted: bool = False  # its last job has told the daemon what it has deployed
     last_seen: Optional[Release] = None
+    rolled_out_at: float = 0  # by time.monotonic()
     completed: list[Release] = field(default_factory=list)  # the releases whose job ran to its end, newest last
 
 
@@ -87,7 +90,7 @@ class Environment:
     def deploy(self, recipe: Recipe, region: Region, release: Release, mishap: Mishap = Mishap.NONE) -> Result:
         def roll_out() -> bool:
             if mishap not in (Mishap.CANCELLED_BEFORE_ROLLOUT, Mishap.NO_ROLLOUT):
-                self._roll_out(region, release)
+                self.roll_out(region, release)
             return mishap not in (Mishap.CANCELLED_BEFORE_ROLLOUT, Mishap.CANCELLED_AFTER_ROLLOUT)
 
         self.world.log(f"  {recipe.name} deploys {release} to {self.name}/{region.name} {mishap.value}")
@@ -97,6 +100,18 @@ class Environment:
             region.completed.append(release)
         region.has_voted = result.passed and mishap is Mishap.NONE and "not voting" not in result.output
         return result
+
+    def fail_canary(self, recipe: Recipe, region: Region, release: Release, meanwhile: Callable[[], object]) -> None:
+        """The job starts one instance beside those of the deployed release, removes it, and ends before its post-deploy stage."""
+
+        def roll_out() -> bool:
+            canary = self._start(region, release)
+            meanwhile()
+            canary.stop(signal.SIGTERM)
+            return False
+
+        self.world.log(f"  {recipe.name} deploys a canary of {release} to {self.name}/{region.name}, which fails")
+        self._run(recipe.deploy, region, release, roll_out)
 
     def schedule(self, recipe: Recipe, region: Region, head: Release) -> Result:
         self.world.log(f"  {recipe.name}'s schedule runs {head} in {self.name}/{region.name}")
@@ -123,14 +138,19 @@ class Environment:
     def wake(self, region: Region) -> None:
         self.world.log(f"  {self.name}/{region.name} gets traffic")
         region.scaled_to_zero = False
-        self._roll_out(region, region.deployed)
+        self.roll_out(region, region.deployed)
 
-    def _roll_out(self, region: Region, release: Release) -> None:
+    def run_cron_job(self, region: Region, release: Release) -> None:
+        self.world.log(f"  a cron job in {self.name}/{region.name} runs {release}")
+        done = self.shell(release, "syzygy run -- true", SYZYGY_REGION=region.name, SYZYGY_RELEASE=release.commit)
+        assert done.code == 0, f"the cron job does not start:\n{done.err}"
+
+    def roll_out(self, region: Region, release: Release) -> None:
         if not region.scaled_to_zero:
             instance = self._start(region, release)
             self._stop(region)
             region.instance, region.last_seen = instance, release
-        region.deployed = release
+        region.deployed, region.rolled_out_at = release, time.monotonic()
 
     def _start(self, region: Region, release: Release) -> Process:
         self._instances_started += 1

@@ -2,12 +2,14 @@
 
 import random
 import re
+import time
 from collections import Counter
 from itertools import count
 from pathlib import Path
 
+from ..support.processes import wait_until
 from . import advice
-from .environment import APPLIED_BUT_WITHDRAWN, FAILING_CONSTRAINT, Environment, Mishap, Region, World
+from .environment import APPLIED_BUT_WITHDRAWN, FAILING_CONSTRAINT, HOLD, Environment, Mishap, Region, World
 from .recipes import Recipe, Result
 from .repository import Migration, Release
 
@@ -23,6 +25,10 @@ WEIGHTS = {
     "failing_pre_deploy": 1,
     "failing_post_deploy": 1,
     "new_environment": 1,
+    "failed_canary": 1,
+    "long_idle": 1,
+    "rollback_without_pipeline": 1,
+    "old_cron_job": 1,
     "catch_up": 4,
 }
 CANCELLATIONS = (Mishap.CANCELLED_WHEN_ELECTED, Mishap.CANCELLED_BEFORE_ROLLOUT, Mishap.CANCELLED_AFTER_ROLLOUT)
@@ -148,6 +154,31 @@ class Team:
             self.drop_column(self.random.choice(columns))
         self.pull_request("Change parcels")
         self.last_change = self.repository.git("rev-parse", "HEAD")
+
+    def merge_drop(self) -> tuple[Release, Region, list[Region]]:
+        """Brings main to every region, and merges a drop. Returns the release that they run, one of them, and the others."""
+        self.repository.git("switch", "-qc", "change")
+        self.add_column()
+        self.pull_request("Add a column")
+        before = self.latest = self.repository.release()
+        self.catch_up()
+        for region in self.production.regions:
+            if region.scaled_to_zero:
+                self.production.wake(region)
+        self.repository.git("switch", "-qc", "change")
+        self.drop_column(self.random.choice(sorted(before.columns - {"id"})))
+        self.pull_request("Drop a column")
+        self.latest = self.repository.release()
+        self.releases += 2
+        region, *others = self.random.sample(self.production.regions, len(self.production.regions))
+        return before, region, others
+
+    def leave_idle(self, region: Region, other: Region) -> None:
+        """`region` is on the previous release and scales to zero. The schedule must not drop what that release needs."""
+        self.production.scale_to_zero(region)
+        advice.await_hold(self.production)
+        self.production.schedule(self.recipe(), other, self.latest)
+        self.catch_up()
 
     # Events
 
@@ -285,6 +316,50 @@ class Team:
             advice.finish_migrations(preview, self.recipe(), self.latest, self.latest)
         finally:
             preview.close()
+
+    def failed_canary(self) -> None:
+        """The schedule runs while the canary is up."""
+        _, region, others = self.merge_drop()
+        self.pipeline(self.production, self.latest, others)
+        self.production.fail_canary(
+            self.recipe(), region, self.latest, lambda: self.production.schedule(self.recipe(), region, self.latest)
+        )
+        self.leave_idle(region, others[0])
+
+    def rollback_without_pipeline(self) -> None:
+        before, region, others = self.merge_drop()
+        self.pipeline(self.production, self.latest, [region])
+        self.world.log(f"  an operator returns {region.name} to {before}")
+        self.production.roll_out(region, before)
+        self.pipeline(self.production, self.latest, others)
+        self.leave_idle(region, others[0])
+
+    def long_idle(self) -> None:
+        """Nothing has run for longer than the hold when a drop is deployed. A rollback must still be possible for that long."""
+        _, last, others = self.merge_drop()
+        for region in self.production.regions:
+            self.production.scale_to_zero(region)
+        until = time.monotonic() + HOLD
+        wait_until("the application has been idle for a whole hold", lambda: time.monotonic() > until)
+        self.pipeline(self.production, self.latest, others)
+        self.pipeline(self.production, self.latest, [last])
+        if not self.pending(self.latest):
+            (age,) = self.production.database.execute("SELECT clock_timestamp() - max(at) FROM syzygy.history").fetchone()
+            window = time.monotonic() - age.total_seconds() - last.rolled_out_at
+            assert window >= HOLD, f"the drop ran {window:.2f} s after the deployment, although the hold is {HOLD} s"
+        self.catch_up()
+
+    def old_cron_job(self) -> None:
+        """It still has the previous image, and so restarts the hold. The operator must be able to find it."""
+        before, region, _ = self.merge_drop()
+        self.production.variables["SYZYGY_HOLD"] = "2h"
+        self.pipeline(self.production, self.latest, self.production.regions)
+        self.production.run_cron_job(region, before)
+        said = advice.run_as_printed(self.production, self.latest, "syzygy status")
+        assert re.search(rf"{before.commit[:7]}.* in {region.name}\b", said), f"status does not name what restarts the hold:\n{said}"
+        del self.production.variables["SYZYGY_HOLD"]
+        self.pipeline(self.production, self.latest, self.production.regions)
+        self.catch_up()
 
     def catch_up(self) -> None:
         """The latest release reaches every region, and its migrations are applied."""

@@ -10,13 +10,12 @@ from ..support.daemon import Daemon
 from ..support.manual import ROOT
 from ..support.postgres import Postgres
 from ..support.processes import ScratchDirectory
-from .environment import World
+from .environment import HOLD, World
 from .recipes import github, gitlab
 from .repository import Repository
 from .team import WEIGHTS, Team
 
 RECIPES = ROOT / "deploy/ci"
-HOLD = "500ms"
 
 
 def play(seed: int, releases: int, log: Callable[[str], None], events: Sequence[str] = tuple(WEIGHTS), recipes: Path = RECIPES) -> Counter:
@@ -30,7 +29,7 @@ def play(seed: int, releases: int, log: Callable[[str], None], events: Sequence[
         (root / "bin/psql").symlink_to(postgres.program("psql"))
         env = {"PATH": f"{root / 'bin'}:{os.environ['PATH']}", "SYZYGY_DAEMON": daemon.grpc}
         env |= {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
-        world = World(root, env, postgres, daemon, Repository(root, env, HOLD), log)
+        world = World(root, env, postgres, daemon, Repository(root, env, f"{HOLD * 1000:.0f}ms"), log)
         team = Team(world, [github(recipes), gitlab(recipes)], seed)
         stack.callback(team.production.close)
         team.play(releases, list(events))

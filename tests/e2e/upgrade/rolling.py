@@ -13,6 +13,7 @@ from .fleet import Fleet, Region, Released, run
 
 FORMAT_OF_GATE = 4
 NEWEST_FORMAT = 6
+WITH_DEPLOYED = ("074d409",)  # the releases whose client has --deployed
 UPGRADE = "syzygyd store upgrade"
 
 
@@ -87,8 +88,50 @@ class RollingUpgrade(unittest.TestCase):
         self.assertEqual(self.fleet.columns(), ["id", "colour"])
         self.exits(0, us.run("status"))
 
+    def test_a_pending_vote_keeps_its_hold_and_gains_the_new_rules(self) -> None:
+        us, hold = self.us, ("--hold", "2h", "--voter-only")
+        self.exits(0, us.run(*us.migrate("v2", "--pre-deploy", "--release", "v2")))
+        eu = dataclasses.replace(us, party="eu")
+        for region in (us, eu):
+            region.pod("v2").stop(signal.SIGTERM)
+        for region in (us, eu):
+            self.exits(0, region.run(*region.vote("v3", *hold)))
+        hold_end = self.gate(us)["opensAt"]
+
+        eu = self.fleet.add_upgraded_region()
+        self.assertEqual(self.gate(eu)["opensAt"], hold_end)
+        self.exits(0, eu.run(*eu.vote("v3", *hold, "--deployed")))
+        self.assertEqual([self.gate(region)["opensAt"] for region in (us, eu)], [hold_end] * 2)
+        self.assert_nothing_frozen(us.daemon)
+
+        # The released daemon writes the record between the events that suspend the vote of eu.
+        old = eu.pod("v2")
+        self.exits(0, us.run(*us.vote("v3", *hold)))
+        old.stop(signal.SIGTERM)
+        us.pod("v2").stop(signal.SIGTERM)
+        us.daemon.kill()
+        us.daemon.program = os.environ["SYZYGYD"]
+        us.daemon.start()
+        self.assertEqual(self.gate(us)["suspended"], ["eu"])
+
+        # A released client cannot end the suspension, but an instance of the release does.
+        released = dataclasses.replace(eu, program=us.program)
+        self.exits(0, us.run(*us.vote("v3", "--voter-only")))
+        self.exits(0, released.run(*released.vote("v3", "--voter-only", "--deployed")))
+        self.assertEqual(self.gate(us)["suspended"], ["eu"])
+        released.pod("v3")
+        self.exits(0, released.run(*released.vote("v3")))
+        self.assertEqual(self.fleet.columns(), ["id", "colour"])
+
+    def gate(self, region: Region) -> dict:
+        """Of the waiting round, once the region's daemon has read what the other has stored."""
+        self.exits(0, region.run("presence", "gate", "--close", "--reason", "a test"))
+        rounds = get_json(f"{region.daemon.url}/v1/targets/{self.fleet.site.target}")["target"]["rounds"]
+        return next(one["gate"] for one in rounds if one["state"] == "ROUND_STATE_GATHERING")
+
 
 def cases(old: Released, store: str) -> list[RollingUpgrade]:
     """Those that the release has the commands for."""
     methods = unittest.defaultTestLoader.getTestCaseNames(RollingUpgrade)
-    return [RollingUpgrade(name, old, store) for name in methods if "rollback" not in name or old.record_format >= FORMAT_OF_GATE]
+    lacks = {"rollback": old.record_format < FORMAT_OF_GATE, "pending_vote": old.directory.name not in WITH_DEPLOYED}
+    return [RollingUpgrade(name, old, store) for name in methods if not any(lacked and word in name for word, lacked in lacks.items())]

@@ -73,6 +73,7 @@ round::Join Clients::join_of(Process& process) {
   join.unattended = invocation.unattended;
   if (process.votes()) {
     join.vote_for = world_.shape.vote_for;
+    join.fixed_expiry = true;
     join.hold = world_.shape.hold;
   }
   if (process.client == Client::kExec) {
@@ -142,8 +143,13 @@ void Clients::record_join(Process& process, const round::Reply& reply) {
     told.reset();  // a vote for an opaque plan counts only in the round that it entered
   }
   if (!process.votes()) return;
-  facts_.votes[invocation.region] =
-      Vote{invocation.release, process.quorum, world_.now() + world_.shape.vote_for, told};
+  Vote vote{invocation.release, process.quorum, world_.now() + world_.shape.vote_for, told};
+  const std::optional<Vote>& before = facts_.votes[invocation.region];
+  const bool continues = before && before->until > world_.now() && process.client != Client::kExec;
+  for (std::size_t migration = 0; migration < told.size(); ++migration) {
+    vote.since.push_back(continues && before->told[migration] ? before->since[migration] : world_.now());
+  }
+  facts_.votes[invocation.region] = std::move(vote);
   for (Process* other : active_) {
     if (other->votes() && other->invocation.region == invocation.region &&
         other->invocation.release != invocation.release) {

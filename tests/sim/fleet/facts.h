@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tests/sim/fleet/world.h"
 
@@ -37,6 +38,8 @@ struct Vote {
   RegionSet quorum;  // the regions that its --quorum counted
   Instant until;
   MigrationSet told;  // the migrations that the daemon must count it for; a released client names only its plan
+  std::vector<Instant> since =
+      {};  // by migration: from when the region has voted for it without a break, at the latest
 };
 
 // `gate --open`: it names the instances that had started, for the changes that were waiting.

@@ -1,5 +1,6 @@
 #include "tests/sim/fleet/liveness.h"
 
+#include "round/gate.h"
 #include "round/view.h"
 
 namespace syzygy::fleet {
@@ -27,7 +28,18 @@ Instant hold_ends(const Facts& facts, std::size_t drop) {
   for (const Instance& instance : facts.instances) {
     if (instance.heard_at && !is_known_safe(facts, instance, drop)) from = std::max(from, facts.known_end(instance));
   }
+  for (const std::optional<Vote>& vote : facts.votes) {
+    if (vote && vote->told[drop]) from = std::max(from, vote->since[drop]);
+  }
+  // An excuse, a changed quorum or the end of a suspension may have completed the quorum later.
+  for (const auto& [step, at] : facts.world.record().annex.decided) from = std::max(from, at);
   return from + facts.world.shape.hold;
+}
+
+bool is_any_vote_suspended(const round::Record& record) {
+  return std::ranges::any_of(record.rounds, [&](const round::Round& round) {
+    return round.state == round::State::kGathering && !round::look_at_gate(record, round, kNever).suspended.empty();
+  });
 }
 
 bool all_have_voted(const Facts& facts, const Caller& caller, std::size_t drop, Instant at) {
@@ -65,7 +77,7 @@ void check_liveness(World& world, const Facts& facts, std::span<const Caller> ca
     for (const Change& drop : drops) due = std::max(due, hold_ends(facts, drop.migration));
     if (due >= std::min(world.next_instant(), caller.leaves_at)) continue;
     const auto voted = [&](const Change& drop) { return all_have_voted(facts, caller, drop.migration, due); };
-    if (!std::ranges::all_of(drops, voted)) continue;
+    if (!std::ranges::all_of(drops, voted) || is_any_vote_suspended(world.record())) continue;
     world.fail(Property::kLiveness, application.describe(drops) + " is due at " + World::time_of(due) + ", when " +
                                         party_of(caller.region).value + (caller.waits ? " is waiting" : " calls") +
                                         ", but no applier is elected");

@@ -1,6 +1,7 @@
 // liveness.h - a drop that is due runs as soon as a process can apply it (docs/simulation.md, "Properties").
 //
-// From the daemon's record it reads only whether a round holds the target. A violation goes to World::fail().
+// From the daemon's record it reads only whether a round holds the target, whether a vote is suspended, and when a
+// quorum was completed other than by a vote; tests/round checks these. A violation goes to World::fail().
 #pragma once
 
 #include <span>

@@ -41,14 +41,16 @@ if STAGED:
     from syzygy.constants import Stage
     from syzygy.management.commands.migrate import PreDeployMigrationExecutor
 
+VOTE_DEFAULT = "7d"
 VOTE_MAX = 365 * 86400.0
 
 
 def voting(options: Mapping[str, Any]) -> Message:
-    """The fields of the join request for --vote and --hold."""
+    """The fields of the join request for --vote, --deployed and --hold."""
     out: Message = {}
     if options.get("vote"):
-        out["voteFor"] = f"{duration_of('--vote-for', options['vote_for'], VOTE_MAX):.3f}s"
+        out["voteFor"] = f"{duration_of('--vote-for', options.get('vote_for') or VOTE_DEFAULT, VOTE_MAX):.3f}s"
+        out.update({field: True for field, option in (("deployed", "deployed"), ("fixedExpiry", "vote_for")) if options.get(option)})
     hold = duration_of("--hold", options.get("hold") or 0, DURATION_MAX)
     return {**out, "hold": f"{hold:.3f}s"} if hold else out
 

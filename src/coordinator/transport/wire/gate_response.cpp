@@ -90,6 +90,13 @@ void write_gate(const round::Record& record, const round::Round& r, Instant now,
   for (const round::Running& running : view.holds) *gate.add_holds() = running_of(running);
   for (const PartyName& party : view.blind) gate.add_blind(party.value);
   for (const PartyName& party : view.rejected) gate.add_rejected(party.value);
+  for (const round::Stopped& last : view.suspended) gate.add_suspended(last.party.value);
+  if (view.hold_restarted_by) {
+    v1::StoppedRelease& stopped = *gate.mutable_hold_restarted_by();
+    stopped.set_party(view.hold_restarted_by->party.value);
+    stopped.set_release(view.hold_restarted_by->release.value);
+    *stopped.mutable_at() = to_proto(view.hold_restarted_by->ended);
+  }
   if (view.opens_at) *gate.mutable_opens_at() = to_proto(*view.opens_at);
   if (!gathers) gate.set_opened_by(r.gate_opened);
   if (gathers && view.overridden) {
@@ -105,6 +112,8 @@ void write_gate(const round::Record& record, const round::Round& r, Instant now,
 void write_gate(const round::Record& record, Instant now, v1::Target* message) {
   write_settings(record.gate, message);
   std::map<ReleaseName, round::Compatibility> checked;
+  const auto pending =
+      record.gate.presences.all().empty() ? std::vector<api::PendingMigration>{} : api::pending_migrations(record);
   for (const api::Region& region : api::regions_of(record, now)) {
     v1::Region& row = *message->add_regions();
     row.set_party(region.party.value);
@@ -119,6 +128,7 @@ void write_gate(const round::Record& record, Instant now, v1::Target* message) {
       if (is_new) found->second = round::compatibility(record, running.release);
       v1::Running& added = *row.add_running() = running_of(running);
       if (found->second.is_broken()) *added.mutable_incompatible() = compatibility_of(found->second, added.release());
+      added.set_lacks_pending(api::lacks_pending(record, pending, running.release));
       *message->add_running() = added;
     }
     row.set_blocks_step(region.blocks_step.value);
@@ -128,6 +138,9 @@ void write_gate(const round::Record& record, Instant now, v1::Target* message) {
     row.set_has_reported(region.has_reported);
     row.set_runs(region.runs);
     for (const ReleaseName& release : region.barred) row.add_barred_releases(release.value);
+    row.set_suspended_by(region.suspended_by.value);
+    row.set_idle_release(region.idle_release.value);
+    row.set_excuse_warning(region.excuse_warning);
     if (region.rollback) {
       row.set_rolled_back_from(region.rollback->from.value);
       *row.mutable_rolled_back_at() = to_proto(region.rollback->at);

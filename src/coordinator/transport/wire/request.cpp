@@ -358,6 +358,8 @@ Result<TargetCommand> to_command(const v1::JoinRequest& request) {
   join.unattended = request.unattended();
   join.accepts_prefix = request.accepts_prefix();
   join.pre_deploy = request.pre_deploy();
+  join.deployed = request.deployed();
+  join.fixed_expiry = request.fixed_expiry();
   if (request.has_manifest()) join.manifest = SYZYGY_TRY(manifest_of(request.manifest()));
   join.summaries = summaries_of(request);
   return TargetCommand{request.target(), std::move(join)};

@@ -292,6 +292,7 @@ void write(const api::ReleaseStatus& status, v1::ReleaseStatus* message) {
   for (const ReleaseName& release : status.rollback_to) message->add_rollback_to(release.value);
   message->set_rollback_until(status.rollback_until.value);
   message->set_rollback(status.rollback);
+  message->set_pending_release(status.pending_release.value);
 }
 
 Result<void> accepted(const engine::TargetAnswer& answer) {

@@ -86,7 +86,9 @@ class Command(_Base):
             action="store_true",
             help="This pipeline has deployed the release, so vote even if no instance is running. Never pass it to a scheduled run.",
         )
-        parser.add_argument("--vote-for", default="7d", help="How long the vote remains valid [7d].")
+        parser.add_argument(
+            "--vote-for", help="How long the vote remains valid. Without it: 7 days after an instance of the release last ran."
+        )
         parser.add_argument(
             "--hold",
             help="Delay a post-deploy migration for this long after the last instance of a release that lacks it has stopped [0].",

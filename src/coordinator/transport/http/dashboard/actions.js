@@ -9,9 +9,15 @@ const mayAct = () => !['viewer', 'party'].includes(role) && sessionStorage.getIt
 const act = (what, words, details) => (mayAct() ? h('button', {type: 'button', class: 'act', 'data-do': 'act', 'data-act': what,
   ...Object.fromEntries(Object.entries(details || {}).map(([key, value]) => [`data-${key}`, value]))}, words) : null);
 
-const excuseButton = (target, name) => act('excuse', 'Excuse region…', {party: name, target: target.name});
+const regionOf = (target, name) => ((target && target.regions) || []).find((region) => region.party === name) || {};
 
-// The daemon suggests no excuse for a region that is reporting.
+// A region that is idle or was rolled back is not down, and continuing without it would break its release.
+function excuseButton(target, name) {
+  const {idleRelease, rolledBackFrom} = regionOf(target, name);
+  return idleRelease || rolledBackFrom ? null : act('excuse', 'Excuse region…', {party: name, target: target.name});
+}
+
+// The daemon suggests an excuse only for a region that may be down.
 const offersExcuse = ({missing = [], next = []}) => missing.length === 1 && next.some((one) => beginsWith(one, 'target', 'excuse'));
 
 // Beside the sentence that says why it stands still.
@@ -24,6 +30,8 @@ function actionsFor(target, cause, round) {
     target.paused ? act('resume', 'Resume…', of) : mayPause ? act('pause', 'Pause…', of) : null,
     key === 'GATHERING' && offersExcuse(cause) ? act('excuse', `Continue without ${missing[0]}…`, {...of, party: missing[0]}) : null,
     key === 'GATHERING' ? act('sever', 'Abort…', of) : null,
+    // The votes for a failed migration wait in a later run, which the daemon finds by itself.
+    key === 'FAILED' && (target.rounds || []).some((r) => state(r.state).key === 'GATHERING') ? act('sever', 'Abort…', {target: target.name}) : null,
     ['ELECTED', 'APPLYING', 'RECOVERING'].includes(key) && !round.severReason ? act('sever', 'Stop migration…', of) : null,
     // With a database, resolving claims its fence first, which only the command can.
     key === 'INDETERMINATE' && !target.binding ? act('resolve', 'Resolve…', of) : null,
@@ -36,7 +44,8 @@ const ACTS = {
     title: (d) => `Continue without ${d.party}`,
     what: (d) => `Target ${d.target} will stop waiting for ${d.party}. If all other regions are ready, the migration can start immediately. ` +
       `${d.party} will then have nothing to apply.`,
-    fields: () => [
+    fields: (d) => [
+      regionOf(known.target, d.party).excuseWarning ? h('p', {class: 'note', 'data-tone': 'bad', 'data-warning': true}, regionOf(known.target, d.party).excuseWarning) : null,
       h('label', null, 'Duration', h('select', {name: 'for'}, [['1800s', '30 minutes'], ['7200s', '2 hours'], ['28800s', '8 hours'], ['86400s', '1 day']]
         .map(([value, text]) => h('option', {value, selected: value === '7200s'}, text)))),
     ],

@@ -17,9 +17,9 @@ function eventText(event) {
   if (kind === 'ROUND_MOVED') {
     return `The run ${MOVES[short(event.stateTo, 'ROUND_STATE_')] || 'changed state'}${event.text ? `: ${reasonOf(event)}` : ''}`;
   }
-  if (kind === 'RELEASE_CAME' && event.text) return `First ${event.text} instance in ${event.party} started`;
-  if (kind === 'RELEASE_GONE' && event.text) return `Last ${event.text} instance in ${event.party} stopped`;
-  if (kind === 'VOTE_STANDS' && !event.roundId) return `${event.party} ${event.text}`;
+  if (kind === 'RELEASE_CAME' && event.text) return `First ${abbreviated(event.text)} instance in ${event.party} started`;
+  if (kind === 'RELEASE_GONE' && event.text) return `Last ${abbreviated(event.text)} instance in ${event.party} stopped`;
+  if (kind === 'VOTE_STANDS' && !event.roundId) return `${event.party} ${abbreviated(event.text)}`;
   if (kind === 'GATE_SET' && event.text) {
     const sentence = event.party && event.text.startsWith(event.party) ? event.text : capitalised(event.text);
     return event.actor ? `${sentence} (by ${event.actor})` : sentence;

@@ -51,7 +51,7 @@ function visitsSection(target) {
       h('div', {class: 'scroll'}, h('table', null,
         h('thead', null, h('tr', null, ['Region', 'When', 'Last migration', 'Release', 'Host'].map((t) => h('th', {scope: 'col'}, t)))),
         h('tbody', null, visits.map((v) => h('tr', {'data-visit': v.party}, h('th', {scope: 'row'}, v.party), h('td', null, ago(v.at)),
-          h('td', {class: 'mono'}, v.lastStep || '–'), h('td', null, v.release || '–'), h('td', null, v.host || '–'))))))] : null);
+          h('td', {class: 'mono'}, v.lastStep || '–'), h('td', null, releaseName(v.release || '–')), h('td', null, v.host || '–'))))))] : null);
 }
 
 function facts(target) {

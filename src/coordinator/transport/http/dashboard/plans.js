@@ -55,7 +55,7 @@ function plansSection(target) {
       h('thead', null, h('tr', null, shown.map((r) => h('th', {scope: 'col'},
         h('b', null, those(r).join(', ')),
         h('span', {class: 'quiet'}, [state(r.state).key === 'GATHERING' ? plural(r.present || 0, 'region', 'regions') : 'left',
-          releases(r).join(', ')].filter(Boolean).join(' · ')))))),
+          releases(r).map(abbreviated).join(', ')].filter(Boolean).join(' · ')))))),
       h('tbody', null, lines))),
     sides.length > shown.length ? h('p', {class: 'quiet'}, `${sides.length - shown.length} more plans are not shown.`) : null);
 }

@@ -5,12 +5,32 @@ const GATE_MODES = {WARN: 'The release gate only warns', OFF: 'The release gate 
 const PENDING_SHOWN = 5;  // so that the rollback stays on the first screen
 const APPLIED_SHOWN = 3;
 const HOSTS_SHOWN = 5;    // of one release in one region
+const BAR_CELLS = 20;     // the page may not set styles, so a bar is a row of equal cells
 
-// "v42 in eu, us", for each release that regions run.
-function deployments(regions) {
+// The whole name is in the tooltip.
+const releaseName = (release, tag = 'span') => h(tag, {title: abbreviated(release) === release ? null : release}, abbreviated(release));
+
+// "v42 in eu, us", for each release that regions run or, while they are idle, last deployed.
+function deployments(regions, pendingRelease) {
   const places = new Map();
-  for (const region of regions) if (region.runs) places.set(region.runs, [...(places.get(region.runs) || []), region.party]);
-  return [...places].map(([runs, names]) => h('li', null, h('b', null, runs), ` in ${names.join(', ')}`));
+  for (const region of regions) {
+    const releases = region.running ? region.running.map((group) => group.release) : [region.idleRelease || (region.hasReported ? '' : region.runs)];
+    for (const release of releases.filter(Boolean)) places.set(release, [...(places.get(release) || []), region.party + (region.idleRelease ? ' (idle)' : '')]);
+  }
+  return [...places].map(([release, names]) => h('li', null, releaseName(release, 'b'), ` in ${names.join(', ')}`,
+    release === pendingRelease ? h('span', {class: 'quiet', 'data-pending-release': true}, ' · has the pending migrations') : null));
+}
+
+const toneOf = (group) => (group.incompatible ? 'bad' : group.lacksPending ? 'work' : 'wait');
+const sizeOf = (group) => (group.live || 0) + (group.silent || 0);
+
+// A region's instances by release, those that are behind last. A single canary still gets a cell.
+function instanceBar(running) {
+  const total = running.reduce((sum, group) => sum + sizeOf(group), 0);
+  const groups = [...running].sort((a, b) => Boolean(a.lacksPending) - Boolean(b.lacksPending));
+  const label = groups.map((group) => `${sizeOf(group)} of ${abbreviated(group.release)}`).join(', ');
+  return h('div', {class: 'instance-bar', role: 'img', 'aria-label': `Instances: ${label}`, title: label}, groups.map((group) =>
+    Array.from({length: Math.max(1, Math.round(BAR_CELLS * sizeOf(group) / total))}, (_, i) => h('i', {'data-tone': toneOf(group), 'data-first': i === 0}))));
 }
 
 // Newest first. The daemon knows only their IDs.
@@ -32,9 +52,9 @@ function failedSteps(target) {
 
 // proto: ReleaseStatus
 function releaseSection(target) {
-  const {pending: waiting = [], pendingOmitted = 0, rollback} = target.releaseStatus || {};
+  const {pending: waiting = [], pendingOmitted = 0, rollback, pendingRelease} = target.releaseStatus || {};
   const pending = waiting.length ? waiting : failedSteps(target);
-  const deployed = deployments(target.regions || []);
+  const deployed = deployments(target.regions || [], pendingRelease);
   const hasApplied = (target.standing || []).length > 0;
   if (!pending.length && !rollback && !deployed.length && !hasApplied) return null;
   const more = Math.max(0, pending.length - PENDING_SHOWN) + pendingOmitted;
@@ -67,7 +87,8 @@ function hostList(group) {
 
 function voteText(region) {
   if (!region.votedAt) return h('span', {class: 'quiet'}, 'none');
-  const vote = region.voteRelease ? `for ${region.voteRelease}` : 'voted';
+  const vote = region.voteRelease ? ['for ', releaseName(region.voteRelease)] : 'voted';
+  if (region.suspendedBy) return [vote, h('small', {class: 'rolled-back'}, 'suspended by ', releaseName(region.suspendedBy))];
   return Date.parse(region.voteUntil) > now() ? [vote, h('small', {class: 'quiet'}, 'valid until ', clock(region.voteUntil))]
     : h('span', {class: 'quiet'}, vote, h('small', null, 'ended at ', clock(region.voteUntil)));
 }
@@ -77,18 +98,28 @@ function regionRow(region, blocking, target) {
   const running = region.running || [];
   const blocks = (group) => blocking.some((held) => groupKey(held) === groupKey(group));
   const instances = running.map((group) => h('li', {'data-release': group.release, 'data-holds': blocks(group), 'data-incompatible': Boolean(group.incompatible)},
-    `${group.release}: `, runningText(group),
+    h('i', {class: 'swatch', 'data-tone': toneOf(group)}), releaseName(group.release), ': ', runningText(group),
     group.incompatible ? [' ', pill('Incompatible', 'bad'), h('small', {class: 'quiet'}, group.incompatible.text)] : null,
     blocks(group) || group.incompatible ? hostList(group) : null));
   return h('tr', {'data-key': region.party, 'data-region': region.party},
     h('th', {scope: 'row'}, region.party, region.excused ? h('small', null, 'excused') : null),
-    h('td', {'data-column': 'release'}, region.runs || region.release || '–',
-      region.rolledBackFrom ? h('small', {class: 'rolled-back'}, `rolled back from ${region.rolledBackFrom} at `, clock(region.rolledBackAt)) : null),
+    h('td', {'data-column': 'release'}, releaseName(region.idleRelease || region.runs || region.release || '–'),
+      region.rolledBackFrom ? h('small', {class: 'rolled-back'}, 'rolled back from ', releaseName(region.rolledBackFrom), ' at ', clock(region.rolledBackAt)) : null),
     h('td', {'data-column': 'vote', 'data-empty': !region.votedAt}, voteText(region)),
-    h('td', {'data-column': 'instances'}, instances.length ? h('ul', null, instances) : h('p', {class: 'quiet'}, 'none'),
+    h('td', {'data-column': 'instances'}, instances.length ? [instanceBar(running), h('ul', null, instances)] : h('p', {class: 'quiet'}, region.idleRelease ? 'none (idle)' : 'none'),
       region.rejected ? pill('Reports rejected', 'bad') : null),
     h('td', {'data-column': 'blocks', 'data-empty': !region.blocksStep}, region.blocksStep ? [h('span', {class: 'mono'}, region.blocksStep), h('small', null, region.blocks)] : '–',
       running.some((group) => group.silent && blocks(group)) ? act('gone', 'Confirm stopped…', {party: region.party, target: target.name}) : null));
+}
+
+// No schedule votes for an idle region, so its pipeline must, once it has deployed a release with the pending migrations.
+function voteCommands(target) {
+  const {pendingRelease} = target.releaseStatus || {};
+  const word = (text) => (/^[\w.:@/+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+  const next = (target.regions || []).filter((region) => region.idleRelease && region.blocksStep && !region.rejected && pendingRelease).map((region) => ({
+    does: `Once ${region.party} has deployed ${abbreviated(pendingRelease)}, vote from that release's checkout`,
+    command: `syzygy migrate --post-deploy --deployed --target ${word(target.name)} --region ${word(region.party)} --release ${word(pendingRelease)}`}));
+  return nextCommands({next});
 }
 
 function gateSettings(target) {
@@ -118,6 +149,6 @@ function regionsSection(target) {
   return h('section', {class: 'card regions', 'data-key': 'regions'},
     regions.length ? [h('h2', null, 'Regions'), h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-label': 'Releases by region'}, h('table', null,
       h('thead', null, h('tr', null, ['Region', 'Release', 'Vote', 'Instances', 'Blocks'].map((t) => h('th', {scope: 'col'}, t)))),
-      h('tbody', null, regions.map((region) => regionRow(region, blocking, target)))))] : null,
+      h('tbody', null, regions.map((region) => regionRow(region, blocking, target))))), voteCommands(target)] : null,
     settings.length ? [h('h2', null, 'Release gate'), settings] : null);
 }

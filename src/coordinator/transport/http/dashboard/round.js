@@ -7,7 +7,7 @@ const TILES_SHOWN = 12;   // of those who are here; the others are named in a li
 function leading(target) {
   const rounds = (target && target.rounds) || [];
   const holds = ['ELECTED', 'APPLYING', 'RECOVERING', 'INDETERMINATE'];
-  return rounds.find((r) => r.id === causeOf(target).roundId) || rounds.find((r) => holds.includes(state(r.state).key)) || rounds[0] ||
+  return [...rounds, target && target.lastRound].find((r) => r && r.id === causeOf(target).roundId) || rounds.find((r) => holds.includes(state(r.state).key)) || rounds[0] ||
     (target && target.lastRound) || null;
 }
 
@@ -132,7 +132,7 @@ function partiesSection(round, target) {
       : over ? 'took part' : m.absent ? 'voted' : 'present';
     return party(m.party, applies && !over ? 'work' : ran && state(round.state).key !== 'SUCCEEDED' ? state(round.state).tone : 'good', [
       h('b', null, how),
-      [m.host, m.release, m.joinedAt ? ['joined ', clock(m.joinedAt, true)] : ''].filter(Boolean).flatMap((part, i) => (i ? [' · ', part] : [part])),
+      [m.host, abbreviated(m.release), m.joinedAt ? ['joined ', clock(m.joinedAt, true)] : ''].filter(Boolean).flatMap((part, i) => (i ? [' · ', part] : [part])),
       m.lent ? 'its vote for another plan includes these migrations' : '',
       m.mayApply || m.absent ? '' : 'votes only',
       m.absent && m.voteUntil && !over ? ['counts until ', clock(m.voteUntil)] : '',

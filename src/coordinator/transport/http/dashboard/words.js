@@ -90,6 +90,9 @@ function badge(of) {
 // A step by the name that its file has, where the daemon knows it.
 const stepName = (step) => step.name || step.id;
 
+// A commit hash in the name of a release, as Git shortens it. The same as base/release_name.h.
+const abbreviated = (release) => String(release || '').replace(/(?<![0-9a-f])([0-9a-f]{7})(?:[0-9a-f]{57}|[0-9a-f]{33})(?![0-9a-f])/g, '$1');
+
 // ---- time: the reader's zone, always named ----
 
 let clockOffset = 0;  // the daemon's clock less ours
