@@ -75,6 +75,7 @@ void Operator::run_first_advice(const api::NextCommand& advice) {
   world_.count(Count::kFirstAdvice);
   if (begins_with(advice, {"presence", "--target"})) return;         // it only lists
   if (begins_with(advice, {"presence", "gate", "--pause"})) return;  // only for an incident
+  if (begins_with(advice, {"withdraw"})) return;                     // only for a release that is given up
   if (begins_with(advice, {"resolve"})) return resolve();
   if (begins_with(advice, {"target", "excuse"}) && advice.arguments.at(5) == "2h") {
     if (const auto region = region_named(advice.arguments.at(3))) return excuse(*region, 2h);
