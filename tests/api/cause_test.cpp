@@ -429,6 +429,7 @@ TEST(Cause, AHealthyHoldOffersOnlyAPause) {
   Played p;
   p.instance("eu-west", "v41").instance("us-east", "v41");
   p.vote("eu-west", "v42", {"0042"}, 2h).vote("us-east", "v42", {"0042"}, 2h).later(1min);
+  p.instance("eu-west", "v42").instance("us-east", "v42");
   p.instance("eu-west", "v41", true).instance("us-east", "v41", true);
   const Instant ends = p.now + 2h;
   for (const char* when : {"while the last voter waits", "after it has exited"}) {

@@ -130,14 +130,17 @@ TEST_F(ReleaseState, ARegionThatHasNotDeployedIsNeitherRolledBackNorOfferedToBeS
   EXPECT_EQ(cause().next[0].command, "syzygy presence --target shop");
   EXPECT_EQ(pending_migrations(record()).size(), 1U);
   stop("us", "v1");
-  EXPECT_THAT(cause().next.back().command, HasSubstr("excuse shop us"));
+  EXPECT_EQ(cause().next.size(), 1U) << "an idle region is not down";
+  EXPECT_EQ(
+      excuse_warning(record(), PartyName{"us"}),
+      "us is on v1, which cannot start once " + pending_migrations(record()).front().step.id.value + " is applied.");
 }
 
 TEST_F(ReleaseState, AnOldInstanceNeedsAnOperatorAnHourAfterTheLastVote) {
   deploy("eu", "v2", "v1");
   vote("eu");
   start("us", "v2");
-  EXPECT_EQ(cause().text, "v2 is live in 2 of 2 regions. Waiting for us to vote for it.");
+  EXPECT_EQ(cause().text, "v2 is live in 1 of 2 regions. Waiting for us to deploy it and vote.");
   vote("us");
   const auto after_minutes = [&](int minutes) {
     for (int i = 0; i < minutes; ++i) {

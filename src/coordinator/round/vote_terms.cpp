@@ -158,9 +158,12 @@ ReleaseName suspending_release(const Record& record, const Member& voter, const 
   const Instances running = instances_in(record, voter.party, at);
   if (running.oldest_lacking == nullptr) return {};
   const Instant old_since = running.oldest_lacking->since;
-  const bool voted_beside = old_since <= record.ballots.at(voter.party).voter.joined_at;
+  const Ballot& ballot = record.ballots.at(voter.party);
+  const bool voted_beside = old_since <= ballot.voter.joined_at;
+  // An earlier release's --deployed confirms nothing about this step.
+  const Instant confirms_from = std::max(old_since, supported_since(*record.catalog, ballot, key_of(at.step)));
   const std::optional<Instant> deployed_at = terms_of(record, voter.party)->deployed_at;
-  const bool is_unconfirmed = voted_beside && (!deployed_at || *deployed_at < old_since);
+  const bool is_unconfirmed = voted_beside && (!deployed_at || *deployed_at < confirms_from);
   return !running.has_step || is_unconfirmed ? running.oldest_lacking->release : ReleaseName{};
 }
 
