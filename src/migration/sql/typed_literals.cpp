@@ -16,7 +16,7 @@ class LiteralFinder {
  public:
   explicit LiteralFinder(const JsonValue& root) : table_(postgres::relation(child(root.front(), "relation"))) {
     root.walk([&](std::string_view key, const JsonValue& node) {
-      if (node.contains("relname")) tables_.push_back(postgres::relation(node));
+      if (key != "view" && node.contains("relname")) tables_.push_back(postgres::relation(node));
       has_other_columns_ = has_other_columns_ || key == "CommonTableExpr" || key == "RangeSubselect" ||
                            key == "RangeFunction" || node.contains("colnames") ||
                            postgres::view(node, "subtype") == "AT_AlterColumnType";
