@@ -29,7 +29,7 @@ select /* syzygy */ pg_catalog.count(pg_catalog.set_config(name, value, true)) f
           where attrelid = (kept.description ->> 'relation')::oid and attnum = was.number and not attisdropped) is distinct from was.type))
 
 --- plan copies
--- Decides what to copy, from the catalog alone. $1 is {"losses", "found", "discard"}:
+-- Decides what to copy, from the catalog alone. $1 is {"losses", "found", "discard", "is_readable"}:
 --   losses    What the step's text says, under the names that the objects had before the step. Each has a "kind" and a "name", and may have a
 --             "schema", or else the "path" on which the step looks for it; a "class" other than relation: type, schema or extension; "only";
 --             "cascade"; and a "part", which is a column. The kinds are:
@@ -39,6 +39,7 @@ select /* syzygy */ pg_catalog.count(pg_catalog.set_config(name, value, true)) f
 --               rekey      the "part" is a column that is updated, or a constraint that is dropped
 --   found     What "check losses" has reported.
 --   discard   The names of objects of which no copy is wanted.
+--   is_readable  True if the step runs no code that its text does not show.
 -- Returns {"copies", "covered", "undeclared"}: the requests for "take copy", the one for "check losses", and the names of the tables and columns
 -- that were found to be dropped. A copy's "objects" are names for messages, "bytes" is an estimate, and "obstacle" says why it would fail.
 with /* syzygy */ recursive named as (
@@ -81,11 +82,13 @@ changes as materialized (
   from (select id, number, 'drop', null::text[], false from removed where class_id = 'pg_class'::regclass
         union select id, number, kind, types, false from numbered where kind in ('truncate', 'convert', 'rewrite') and number is not null
         union select relation, number, kind, null, true from jsonb_to_recordset($1::jsonb -> 'found') f (relation oid, number int, kind text)
+          where kind <> 'rekey'
        ) e (relation, number, kind, types, is_found)
   join pg_class c on c.oid = e.relation and c.relkind in ('r', 'p') and c.relpersistence <> 't'
   join pg_namespace n on n.oid = c.relnamespace and n.nspname <> 'syzygy_dropped'
   left join pg_attribute a on a.attrelid = e.relation and a.attnum = e.number
   cross join lateral ({object names}) names),
+rekeyed as (select relation from jsonb_to_recordset($1::jsonb -> 'found') f (relation oid, kind text) where kind = 'rekey'),
 -- The pairs of types between which values move: by ALTER COLUMN, or between a dropped column and one that split has verified against it.
 conversions (relation, number, is_verified, source, target) as (
   select e.relation, e.number, false, case t.typtype when 'e' then 'enum' else format_type(a.atttypid, a.atttypmod) end,
@@ -121,7 +124,8 @@ families as (
 surviving as materialized (
   select relation, number from conversions join families o on o.spelled = source join families n on n.spelled = target
   group by relation, number, is_verified
-  having bool_and(source = target or (o.dimension = n.dimension and (
+  -- The step may give the name of a domain to another one.
+  having bool_and((source = target and (is_verified or source !~ '\.')) or (o.dimension = n.dimension and (
     (o.family = n.family and o.width <= n.width) or (o.family = 'integer' and n.family = 'numeric' and n.width >= 0)
     or (o.family in ('integer', 'enum', 'uuid') and n.family = 'text' and n.width = 'infinity'))) is true)
     and (is_verified or ((relation, number) in (select relation, number from changes where kind = 'drop')) is false)),
@@ -147,6 +151,8 @@ sources as materialized (
        and not exists (select from pg_attribute a where a.attrelid = s.relation and a.attnum = any (i.indkey[0:i.indnkeyatts - 1])
          and (not a.attnotnull or a.attnum = any (omitted.numbers) or (not s.is_whole and (s.relation, a.attnum) in (
            select relation, number from changes union all select id, number from numbered where kind = 'rekey'))))
+       and (s.is_whole or not exists (select from rekeyed
+         where relation = s.relation or s.relation in (select relid from pg_partition_ancestors(relation))))
      order by not i.indisprimary, i.indnkeyatts, i.indexrelid limit 1) as key
   from (select relation, bool_or(number = 0) from wanted group by relation) s (relation, is_whole)
   cross join lateral (select array(
@@ -178,7 +184,9 @@ select jsonb_build_object(
     from copies join pg_class c on c.oid = relation join pg_namespace n on n.oid = c.relnamespace),
   'covered', (select coalesce(jsonb_object_agg(object, extent order by extent = 'values'), '{}') from (
     select concat_ws('.', relation, nullif(number, 0)), case when kind = 'convert' and survives then 'form' else 'values' end from losses
-    union all select relation::text, 'form' from changes where kind in ('convert', 'rewrite')) covered (object, extent)),
+    union all select relation::text, 'form' from changes where kind in ('convert', 'rewrite') and $1::jsonb -> 'is_readable' = 'true'
+    union all select relation || ' key', 'values' from rekeyed
+    union all select 'key', 'values' where $1::jsonb -> 'is_readable' = 'true') covered (object, extent)),
   'undeclared', (select coalesce(jsonb_agg(object order by object), '[]') from losses
     where is_found and kind = 'drop' and not is_discarded))::text
 
@@ -380,7 +388,8 @@ where c.relkind in ('r', 'p') and c.relpersistence <> 't' and c.oid = any (array
 
 --- check losses
 -- A block that follows the step's statements. The request is "covered" of "plan copies", or {}. It maps a table, or TABLE.COLUMN by number, to
--- "values" if those may go, and to "form" if only the storage or the type may change. Raises SY002 with a detail for "found" if more has gone.
+-- "values" if those may go, and to "form" if only the storage or the type may change. Unless it has "key" or "TABLE key", an update of a table
+-- that loses a column may have changed its key. Raises SY002 with a detail for "found" if more has gone.
 declare
   covered jsonb := pg_catalog.current_setting('syzygy.request');
   before refcursor := 'syzygy_before';
@@ -398,7 +407,10 @@ begin
     union all select attnum, case when attisdropped and covered ->> object is distinct from 'values' then 'drop'
       when not attisdropped and later.node <> was.node and extent = 'form' and not covered ? object then 'convert' end
     from pg_catalog.pg_attribute cross join pg_catalog.concat(attrelid, '.', attnum) object
-    where attrelid = relation and types ->> attnum::text <> pg_catalog.concat(atttypid, ' ', atttypmod)) change (number, kind)
+    where attrelid = relation and types ->> attnum::text <> pg_catalog.concat(atttypid, ' ', atttypmod)
+    union all select 0, 'rekey' where not covered ?| array['key', relation || ' key'] and pg_catalog.pg_stat_get_xact_tuples_updated(relation) > 0
+      and exists (select from pg_catalog.pg_attribute where attrelid = relation and types ? attnum::text
+        and (attisdropped or covered ->> pg_catalog.concat(attrelid, '.', attnum) = 'values'))) change (number, kind)
   where kind is not null and extent is distinct from 'values';
   if gone is not null then
     raise sqlstate 'SY002' using message = 'the migration removes data of which there is no copy', detail = gone;

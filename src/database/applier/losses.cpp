@@ -193,10 +193,14 @@ class LossReader {
   bool moves_ = false;  // a name may mean something else than before the step
 };
 
+// A function or a collation can take a column along, but is not looked up beforehand.
 bool has_unseen_code(const migration::Analysis& analysis) {
-  return std::ranges::any_of(analysis.actions,
-                             &Action::is<migration::op::Call, migration::op::HiddenCode, migration::op::Unknown,
-                                         migration::op::DropOwned, migration::op::UpdateExtension>);
+  return std::ranges::any_of(analysis.actions, [](const Action& action) {
+    const ObjectKind kind = action.object.kind;
+    return action.is<migration::op::Call, migration::op::HiddenCode, migration::op::Unknown, migration::op::DropOwned,
+                     migration::op::UpdateExtension>() ||
+           (action.cascade && (kind == ObjectKind::kFunction || kind == ObjectKind::kOther));
+  });
 }
 
 }  // namespace

@@ -69,8 +69,9 @@ class Keeping {
 
   // Deferred. Replaces the search path until the transaction ends.
   virtual Sql<void> prepare() = 0;
-  // Only reads. `unkept` is empty, or SqlError::unkept of an earlier attempt at the step.
-  virtual Sql<CopyPlan> plan_copies(const std::vector<Loss>& losses, const std::string& unkept) = 0;
+  // Only reads. `unkept` is empty, or SqlError::unkept of an earlier attempt at the step. `runs_code`: the step
+  // may do more than its text shows.
+  virtual Sql<CopyPlan> plan_copies(const std::vector<Loss>& losses, bool runs_code, const std::string& unkept) = 0;
   // Blocks no query. nullopt: there is no value to keep. ErrorClass::kCopyTooLarge if it would exceed its limit.
   virtual Sql<std::optional<TakenCopy>> take_copy(const PlannedCopy& copy, const Step& step,
                                                   const RunOptions& options) = 0;

@@ -140,11 +140,7 @@ class ColumnRestore {
   }
 
   Result<void> find_key() {
-    const bool is_same_table = copy_.has_original_oids && table_.oid == copy_.relation;
-    for (const KeptColumn* kept : copy_.key_columns()) {
-      const auto renamed = std::ranges::find(table_.columns, kept->number, &LiveColumn::number);
-      live_key_.push_back(is_same_table && renamed != table_.columns.end() ? &*renamed : table_.column(kept->name));
-    }
+    for (const KeptColumn* kept : copy_.key_columns()) live_key_.push_back(table_.successor_of(copy_, *kept));
     const std::string by_hand = "the values are in " + copy_.sql();
     key_ = SYZYGY_TRY(key_condition(session_, copy_, table_, live_key_));
     if (key_.empty() || !copy_.key) {
@@ -206,7 +202,7 @@ class ColumnRestore {
                                   fmt::arg("table", table_.rows_sql), fmt::arg("copy", copy_.sql()),
                                   fmt::arg("key", key_), fmt::arg("columns", columns.substr(0, columns.size() - 2)))));
     const auto count = [&](std::size_t index) { return std::strtoull(counted.front()[index].c_str(), nullptr, 10); };
-    return RestoreForecast{.destination = copy_.name_of(name_),
+    return RestoreForecast{.destination = table_.name + "." + name_,
                            .changed = count(0),
                            .occupied = count(1),
                            .deleted = count(2),

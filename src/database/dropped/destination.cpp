@@ -18,7 +18,8 @@ constexpr std::string_view kTableQuery =
     R"sql(select /* syzygy */ c.oid, c.oid::regclass, c.relkind = 'p', c.relowner::regrole,
   (select sum(pg_table_size(id)) from unnest(tree) id),
   exists (select from pg_publication_tables p join pg_class t on t.relname = p.tablename join pg_namespace n on n.oid = t.relnamespace
-    where n.nspname = p.schemaname and t.oid = any (tree || array(select relid::oid from pg_partition_ancestors(c.oid))))
+    where n.nspname = p.schemaname and t.oid = any (tree || array(select relid::oid from pg_partition_ancestors(c.oid)))),
+  (select concat_ws('.', nullif(nspname, 'public'), c.relname) from pg_namespace where oid = c.relnamespace)
 from pg_class c cross join lateral (select c.oid || array(select relid::oid from pg_partition_tree(c.oid) where level > 0)) below (tree)
 where c.oid = {} and c.relkind in ('r', 'p'))sql";
 
@@ -105,9 +106,14 @@ bool needs_cast(const KeptColumn& column, const std::string& type) { return colu
 
 }  // namespace
 
-const LiveColumn* LiveTable::column(std::string_view name) const {
-  const auto found = std::ranges::find(columns, name, &LiveColumn::name);
+const LiveColumn* LiveTable::column(std::string_view column_name) const {
+  const auto found = std::ranges::find(columns, column_name, &LiveColumn::name);
   return found == columns.end() ? nullptr : &*found;
+}
+
+const LiveColumn* LiveTable::successor_of(const Copy& copy, const KeptColumn& kept) const {
+  const auto same = std::ranges::find(columns, kept.number, &LiveColumn::number);
+  return copy.has_original_oids && oid == copy.relation && same != columns.end() ? &*same : column(kept.name);
 }
 
 std::string table_named(const std::string& sql_name) { return "to_regclass(" + db::quoted_literal(sql_name) + ")"; }
@@ -118,6 +124,7 @@ Result<std::optional<LiveTable>> read_table(CopySession& session, const std::str
   if (found.empty()) return std::nullopt;
   const db::Row& row = found.front();
   LiveTable live{.oid = row[0],
+                 .name = row[6],
                  .sql = row[1],
                  .rows_sql = (row[2] == "t" ? "" : "only ") + row[1],
                  .owner = row[3],

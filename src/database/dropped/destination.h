@@ -25,6 +25,7 @@ struct LiveColumn {
 
 struct LiveTable {
   std::string oid;
+  std::string name;  // for messages
   std::string sql;
   std::string rows_sql;  // for FROM and UPDATE: without the tables that inherit from it
   std::string owner;
@@ -33,7 +34,9 @@ struct LiveTable {
   std::vector<LiveColumn> columns;
   std::set<std::string> parts;  // the names of its constraints, indexes and policies, and its triggers' definitions
 
-  [[nodiscard]] const LiveColumn* column(std::string_view name) const;
+  [[nodiscard]] const LiveColumn* column(std::string_view column_name) const;
+  // If this is still the table that was copied, it follows a rename of the column.
+  [[nodiscard]] const LiveColumn* successor_of(const Copy& copy, const KeptColumn& kept) const;
 };
 
 // `table` is an SQL expression for its OID. nullopt if there is no such table.

@@ -98,7 +98,7 @@ class TableRestore {
     }
     table_ = std::move(*existing);
     for (const KeptColumn& column : copy_.columns) {
-      const LiveColumn* const live = table_.column(column.name);
+      const LiveColumn* const live = table_.successor_of(copy_, column);
       if (live == nullptr) {
         return refusal("RESTORE_DOES_NOT_FIT", escape_controls(sql_ + " has no column " + column.name +
                                                                ", whose values would be left out. Add "
@@ -116,7 +116,7 @@ class TableRestore {
   // Skipping a row whose key is taken would attach its children to a stranger.
   Result<void> require_free_keys() {
     std::vector<const LiveColumn*> live_key;
-    for (const KeptColumn* kept : copy_.key_columns()) live_key.push_back(table_.column(kept->name));
+    for (const KeptColumn* kept : copy_.key_columns()) live_key.push_back(table_.successor_of(copy_, *kept));
     const std::string key = SYZYGY_TRY(key_condition(session_, copy_, table_, live_key));
     if (key.empty() && restored_.forecast.resumes) return {};
     const std::string matches =
@@ -135,7 +135,7 @@ class TableRestore {
 
   db::Sql<void> advance_sequences() {
     for (const KeptColumn& column : copy_.columns) {
-      const LiveColumn* const live = table_.column(column.name);
+      const LiveColumn* const live = table_.successor_of(copy_, column);
       if (live->sequence.empty()) continue;
       SYZYGY_TRY(session_.execute(fmt::format(kAdvanceSequence, fmt::arg("value", kept_value(column, "bigint")),
                                               fmt::arg("copy", copy_.sql()),
@@ -168,7 +168,7 @@ class TableRestore {
     std::string names;
     std::string values;
     for (const KeptColumn& column : copy_.columns) {
-      const LiveColumn* const live = table_.column(column.name);
+      const LiveColumn* const live = table_.successor_of(copy_, column);
       if (live == nullptr || live->is_generated) continue;
       append_item(names, ", ", db::quoted_identifier(column.name));
       append_item(values, ", ", kept_value(column, live->type));
@@ -250,7 +250,7 @@ class TableRestore {
     if (is_published_)
       notes.emplace_back("Its rows were not published. A subscriber stops at the next write unless it has the table.");
     for (const KeptColumn& column : copy_.columns) {
-      const LiveColumn* const live = table_.column(column.name);
+      const LiveColumn* const live = table_.successor_of(copy_, column);
       if (!column.generated.empty() && live != nullptr && !live->is_generated)
         notes.push_back(column.name + " was generated as " + column.generated + ", and is now an ordinary column.");
     }

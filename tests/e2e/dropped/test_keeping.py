@@ -65,6 +65,13 @@ class WhatIsKept(DroppedTest):
         self.follow(refused, "dropped restore")
         self.assertEqual(self.sql("SELECT id, name, fax FROM users_before WHERE id = 1"), [(1, "ann", "111")])
 
+    def test_a_domain_that_takes_the_name_of_another_is_a_conversion(self):
+        self.migrate("CREATE DOMAIN price AS numeric; CREATE TABLE t (id int PRIMARY KEY, p price); INSERT INTO t VALUES (1, 1.5);")
+        self.migrate(
+            POST + "ALTER DOMAIN price RENAME TO old; CREATE DOMAIN price AS numeric(9, 0); ALTER TABLE t ALTER p TYPE public.price;"
+        )
+        self.assertEqual(self.kept(), [("t.p", 1)])
+
     def test_only_a_conversion_of_split_that_may_lose_values_is_kept(self):
         self.configure('keep_dropped = "7d"', "steps_files = true")
         self.migrate(USERS + "ALTER TABLE users ADD visits int DEFAULT 1, ADD price int DEFAULT 7;")
@@ -115,6 +122,15 @@ class WhatTheServerFinds(DroppedTest):
         self.assertEqual((self.faxes(), self.copies()), (FAXES, []))
         self.configure('keep_dropped = "7d"', *ended.err[ended.err.index("[stages.override]") :].splitlines()[:2])
         self.migrate(text, "--post-deploy", said=["kept a copy of users.fax"])
+
+    def test_what_the_text_explains_does_not_excuse_hidden_code(self):
+        self.migrate(USERS + "CREATE TABLE other (id int PRIMARY KEY, a int, b int); INSERT INTO other VALUES (1, 2, 3);")
+        self.migrate(
+            POST + "ALTER TABLE users ALTER id TYPE bigint;" + HIDDEN("ALTER TABLE users", "ALTER name TYPE text USING NULL IS NULL")
+        )
+        self.migrate(POST + HIDDEN("UPDATE other", "SET id = -id") + "ALTER TABLE other DROP a;")
+        self.assertEqual(self.kept(), [("other.a", 1), ("users", 3)])
+        self.restore("other.a", code=65, said=["cannot be filled by key"])
 
     def test_a_visible_rewrite_needs_no_copy_and_runs_once(self):
         self.migrate(USERS)

@@ -197,10 +197,10 @@ class Tables(DroppedTest):
         self.sql("INSERT INTO users (name) VALUES ('stranger')")
         self.restore("users", code=REFUSED, said=["already exists"])
         self.restore("users", "--into-existing", code=REFUSED, said=["1 row with a key that the copy has too"])
-        self.sql("DELETE FROM users")
+        self.sql("DELETE FROM users; ALTER TABLE users RENAME fax TO telefax; ALTER TABLE users ADD fax text")
         self.restore("users", "--into-existing", said=["3 rows"])
         self.sql("INSERT INTO users (name) VALUES ('di')")
-        self.assertEqual(self.faxes(), [*FAXES, (4, "none")])
+        self.assertEqual(self.faxes("telefax"), [*FAXES, (4, "none")])
 
     def test_a_partition_and_a_schema_return(self):
         self.migrate(

@@ -1,5 +1,6 @@
 #include "applier/steps/keeping_operation.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "applier/copy_messages.h"
@@ -46,7 +47,9 @@ ApplyResult KeepingOperation::apply() {
     return make_(runner_)->apply();
   }
   if (losses_.runs_code && !step_.step.atomic)
-    warn("this step runs outside a transaction, so no copy is kept of what its functions or dynamic SQL destroy");
+    warn(
+        "this step runs outside a transaction, so no copy is kept of what its functions, dynamic SQL or CASCADE "
+        "destroy");
 
   ApplyResult result = keep_and_apply("");
   if (!unkept_by(result).empty()) {
@@ -67,7 +70,9 @@ ApplyResult KeepingOperation::apply() {
 ApplyResult KeepingOperation::keep_and_apply(const std::string& unkept) {
   runner_.rely_on({});
   taken_.clear();
-  if (losses_.destroys || !unkept.empty()) {
+  const bool explains_storage =
+      losses_.may_hide && std::ranges::count(losses_.listed, db::Loss::Kind::kRewrite, &db::Loss::kind) > 0;
+  if (losses_.destroys || explains_storage || !unkept.empty()) {
     if (auto ended = plan(unkept)) return std::move(*ended);
   }
   if (!plan_.undeclared.empty() && is_only_inferred_pre_deploy(step_)) {
@@ -97,7 +102,7 @@ EarlyResult KeepingOperation::plan(const std::string& unkept) {
       if (mark && mark->direction == step_.step.direction) losses_ = losses_of(step_, first_left(step_, mark->reached));
     }
     SYZYGY_TRY(remove_unused());
-    plan_ = SYZYGY_TRY(db_.keeping()->plan_copies(losses_.listed, unkept));
+    plan_ = SYZYGY_TRY(db_.keeping()->plan_copies(losses_.listed, losses_.runs_code, unkept));
     return {};
   });
 }
@@ -165,7 +170,7 @@ Result<std::vector<CopyWarning>> foresee_copies(TargetSession& session, const mi
     SYZYGY_TRY(db.begin_read());
     SYZYGY_TRY(db.table_locking()->limit_lock_wait(session.options().lock_timeout));
     SYZYGY_TRY(db.keeping()->prepare());
-    auto planned = SYZYGY_TRY(db.keeping()->plan_copies(losses.listed, ""));
+    auto planned = SYZYGY_TRY(db.keeping()->plan_copies(losses.listed, losses.runs_code, ""));
     db.rollback();
     return planned;
   }));

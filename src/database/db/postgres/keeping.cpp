@@ -88,10 +88,11 @@ std::string shared_block(const std::string& name) { return as_do_block(expanded_
 
 Sql<void> PostgresKeeping::prepare() { return db_.write({expanded_sql("copy settings")}); }
 
-Sql<CopyPlan> PostgresKeeping::plan_copies(const std::vector<Loss>& losses, const std::string& unkept) {
+Sql<CopyPlan> PostgresKeeping::plan_copies(const std::vector<Loss>& losses, bool runs_code, const std::string& unkept) {
   json::array listed;
   for (const Loss& loss : losses) listed.push_back(json_of(loss));
   const json::object request{{"losses", std::move(listed)},
+                             {"is_readable", !runs_code},
                              {"found", parsed(unkept.empty() ? "[]" : unkept)},
                              {"discard", json::value_from(options_.keep.discard)}};
   const auto rows = SYZYGY_TRY(db_.query(expanded_sql("plan copies"), {json::serialize(request)}));

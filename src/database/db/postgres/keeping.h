@@ -16,7 +16,7 @@ class PostgresKeeping final : public Keeping {
 
   [[nodiscard]] bool had_copies() const override { return had_copies_; }
   Sql<void> prepare() override;
-  Sql<CopyPlan> plan_copies(const std::vector<Loss>& losses, const std::string& unkept) override;
+  Sql<CopyPlan> plan_copies(const std::vector<Loss>& losses, bool runs_code, const std::string& unkept) override;
   Sql<std::optional<TakenCopy>> take_copy(const PlannedCopy& copy, const Step& step,
                                           const RunOptions& options) override;
   Sql<void> remove_unused_copies() override;
