@@ -141,7 +141,7 @@ class AfterALostApplier(RollbackTest):
         app.pod("us", "v1").stop(signal.SIGTERM)
         app.pod("eu", "v2")
         self.exits(0, app.pre_deploy("us", "v3"))
-        self.exits(0, app.vote("us", "v3", quorum=2))
+        self.exits(0, app.vote("us", "v3", "--deployed", quorum=2))
         self.assertEqual(self.applied(), ["0001", "0003", "0002"])
 
 
