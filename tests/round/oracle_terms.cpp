@@ -97,6 +97,10 @@ bool Oracle::suspended(const Game& game, std::size_t index, const Seat& seat) co
     const std::optional<bool> has_step = ships(game, index, release_then(ended.name, ended.started));
     if (!has_step) continue;
     if (*has_step) return false;
+    for (const auto& [id, instance] : instances_) {
+      const bool outlived = instance.party == seat.party && instance.until > ended.at;
+      if (outlived && ships(game, index, true_release(instance))) return false;
+    }
     if (game.plan.opaque) return !seat.release.empty() && ended.vote_release == seat.release;
     return has(ended.voted, migration(game.plan.steps[index]));
   }

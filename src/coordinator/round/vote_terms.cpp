@@ -28,7 +28,8 @@ Fit fit_of(const Record& record, const StepOfPlan& at, const ReleaseName& name, 
 
 struct Instances {
   const Presence* oldest_lacking = nullptr;
-  bool has_step = false;  // a live one
+  bool has_step = false;   // a live one
+  Instant has_step_until;  // the latest end of a lease of one that has the step
 };
 
 Instances instances_in(const Record& record, const PartyName& party, const StepOfPlan& at) {
@@ -37,6 +38,7 @@ Instances instances_in(const Record& record, const PartyName& party, const StepO
     if (presence.party != party) continue;
     const Fit fit = fit_of(record, at, presence.release, presence.since);
     if (fit == Fit::kHasStep && !presence.silent) found.has_step = true;
+    if (fit == Fit::kHasStep) found.has_step_until = std::max(found.has_step_until, presence.lease_until);
     if (fit == Fit::kLacksStep && (found.oldest_lacking == nullptr || presence.since < found.oldest_lacking->since)) {
       found.oldest_lacking = &presence;
     }
@@ -55,9 +57,10 @@ const PastRun* last_if_lacking(const Record& record, const PartyName& party, con
   return nullptr;
 }
 
-bool is_idle(const Record& record, const PartyName& party, const StepOfPlan& at) {
+// An instance that fell silent after `ended` has run alone.
+bool is_idle(const Record& record, const PartyName& party, const StepOfPlan& at, Instant ended) {
   const Instances running = instances_in(record, party, at);
-  return running.oldest_lacking == nullptr && !running.has_step;
+  return running.oldest_lacking == nullptr && !running.has_step && running.has_step_until <= ended;
 }
 
 bool may_suspend(const Record& record, const Member& voter, const StepOfPlan& at) {
@@ -149,7 +152,7 @@ const PastRun* suspending_run(const Record& record, const Member& voter, const S
   if (run == nullptr) return nullptr;
   const bool outlasted_vote = at.plan.opaque ? !voter.release.empty() && run->vote_release == voter.release
                                              : record.catalog->contains(run->voted, key_of(at.step));
-  return outlasted_vote && is_idle(record, voter.party, at) ? run : nullptr;
+  return outlasted_vote && is_idle(record, voter.party, at, run->ended) ? run : nullptr;
 }
 
 ReleaseName suspending_release(const Record& record, const Member& voter, const StepOfPlan& at) {
