@@ -61,7 +61,7 @@ class Copies:
         if self._forecast.losses or self._found or not self._keeps:
             with self._store.transaction(fence):
                 self._store.remove_unused()
-                plan = self._store.plan(self._forecast.losses, self._found)
+                plan = self._store.plan(self._forecast.losses, self._found, self._forecast.runs_code)
         if plan.undeclared:
             self._context.refuse_undeclared(plan.undeclared)
         for copy in plan.copies:

@@ -73,8 +73,9 @@ class Store:
             connection.close()  # it may have been idle during a long wait for other regions
         return bool(self._value("select pg_catalog.to_regnamespace('syzygy_dropped') is not null"))
 
-    def plan(self, losses: Sequence[Loss], found: Sequence[object] = ()) -> CopyPlan:
-        plan = json.loads(self._value(_statement("plan copies", {"losses": losses, "found": found, "discard": self._config.discard})))
+    def plan(self, losses: Sequence[Loss], found: Sequence[object] = (), runs_code: bool = False) -> CopyPlan:
+        request = {"losses": losses, "found": found, "discard": self._config.discard, "is_readable": not runs_code}
+        plan = json.loads(self._value(_statement("plan copies", request)))
         return CopyPlan(*(plan[field] for field in CopyPlan._fields))
 
     def take(self, copy: Copy, migration: str, direction: str) -> Optional[Taken]:
