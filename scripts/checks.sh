@@ -31,6 +31,7 @@ split         | both       | syzygy split against the original migration (SYZYGY
 pgbouncer     | both       | a rename and a key change behind a PgBouncer that keeps prepared statements
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
+restore       | both       | syzygy dropped restore after generated releases and killed appliers (SYZYGY_RESTORE_CASES, 1000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
 rows          | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
 faults        | both       | every fault at every round trip between the applier and the database
@@ -210,6 +211,11 @@ check_advice() {
 check_backfill() {
   prepare_programs dev
   in_venv -m tests.e2e.backfill_oracle --cases "${SYZYGY_BACKFILL_CASES:-2000}" --seed "$SYZYGY_SEED"
+}
+
+check_restore() {
+  prepare_programs dev
+  in_venv -m tests.e2e.restore_oracle --cases "${SYZYGY_RESTORE_CASES:-1000}" --seed "$SYZYGY_SEED" --jobs $((jobs * 2))
 }
 
 check_drift() {

@@ -118,7 +118,7 @@ class Shop:
             load.child.send_signal(signal.SIGALRM)  # as if its time were over
             if load.child.wait() != 0:
                 raise Failed("a query of the application failed")
-        return KeyFigures(took, _read_waits(next(self.root.glob("waits.*"))))
+        return KeyFigures(took, read_waits(next(self.root.glob("waits.*"))))
 
     def differing_rows(self) -> int:
         pairs = [pair for table in TABLES for pair in ((table, table, f"{table}_control"), (table, f"{table}_control", table))]
@@ -126,7 +126,7 @@ class Shop:
         return sum(map(int, self.psql(*queries).split()))
 
 
-def _read_waits(log: Path) -> list[int]:
+def read_waits(log: Path) -> list[int]:
     """Each is counted from when the transaction was due."""
     times = [line.split()[2] for line in log.read_text().splitlines()]
     if failed := sum(not value.isdigit() for value in times):

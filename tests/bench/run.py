@@ -27,6 +27,7 @@ from typing import Any
 import backfill_row
 import client_rows
 import distance_row
+import drop_row
 import key_row
 import load_rows
 import new_database_row
@@ -55,6 +56,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),
         "key": lambda: key_row.key(bench),
+        "drop": lambda: drop_row.drop(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
         "drift": lambda: schema_row.drift(bench),

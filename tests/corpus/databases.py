@@ -21,8 +21,8 @@ from tests.e2e.support.processes import BOUND
 from .formats import Migration
 from .sessions import PostgresSession, SqliteSession
 
-# Syzygy keeps its own history and that of the directory's tool. A replay has neither.
-HISTORY_SCHEMAS = ("syzygy", "drizzle", "atlas_schema_revisions", "supabase_migrations")
+# Syzygy keeps its own history, that of the directory's tool, and copies of dropped data. A replay has none of them.
+HISTORY_SCHEMAS = ("syzygy", "syzygy_dropped", "drizzle", "atlas_schema_revisions", "supabase_migrations")
 HISTORY_TABLES = (
     *("__diesel_schema_migrations", "_prisma_migrations", "_sqlx_migrations", "flyway_schema_history", "goose_db_version*"),
     *("gorp_migrations", "pgmigrations*", "refinery_schema_history", "schema_migrations", "schema_version", "syzygy_*"),

@@ -16,6 +16,7 @@ from .program import REFUSED, Fault, Program
 from .projects import GitError, Project, read_files
 from .releases import Outcome, Release, Shipment
 
+UNRELEASED_SETTINGS = ("steps_files =", "keep_dropped =")  # init writes them, and a released program may refuse them
 SHOWN_STEPS = 10
 SHOWN_FAULTS = 8  # of one release
 
@@ -125,7 +126,8 @@ class Trial:
             raise Fault(f"syzygy plan has other files, or another order, than {self.project.format}")
         if self.options.released:
             config = self.checkout.root / "released.toml"
-            config.write_text((self.checkout.root / "syzygy.toml").read_text().replace("steps_files = true\n", ""))
+            lines = (self.checkout.root / "syzygy.toml").read_text().splitlines(keepends=True)
+            config.write_text("".join(line for line in lines if not line.startswith(UNRELEASED_SETTINGS)))
             released = Program(self.options.released, self.checkout.root).run(*command, "--config", config.name, codes=(0, REFUSED))
             if released.code == REFUSED:
                 self.report.notes.append("the released program refuses this directory, so the plans are not compared")
