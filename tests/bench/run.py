@@ -27,6 +27,7 @@ from typing import Any
 import backfill_row
 import client_rows
 import distance_row
+import drop_row
 import history_row
 import key_row
 import load_rows
@@ -60,6 +61,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "backfill": lambda: backfill_row.backfill(bench),
         "type change": lambda: type_change_row.type_change(bench),
         "key": lambda: key_row.key(bench),
+        "drop": lambda: drop_row.drop(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
         "drift": lambda: schema_row.drift(bench),

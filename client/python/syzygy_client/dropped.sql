@@ -151,8 +151,10 @@ sources as materialized (
        and not exists (select from pg_attribute a where a.attrelid = s.relation and a.attnum = any (i.indkey[0:i.indnkeyatts - 1])
          and (not a.attnotnull or a.attnum = any (omitted.numbers) or (not s.is_whole and (s.relation, a.attnum) in (
            select relation, number from changes union all select id, number from numbered where kind = 'rekey'))))
-       and (s.is_whole or not exists (select from rekeyed
-         where relation = s.relation or s.relation in (select relid from pg_partition_ancestors(relation))))
+       and (s.is_whole or not exists (
+         select from rekeyed where relation = s.relation or s.relation in (select relid from pg_partition_ancestors(relation))
+         union all select from numbered u join pg_constraint f on f.confrelid = u.id and u.number = any (f.confkey)
+           where u.kind = 'rekey' and f.conrelid = s.relation and f.confupdtype = 'c' and f.conkey && i.indkey::int2[]))
      order by not i.indisprimary, i.indnkeyatts, i.indexrelid limit 1) as key
   from (select relation, bool_or(number = 0) from wanted group by relation) s (relation, is_whole)
   cross join lateral (select array(

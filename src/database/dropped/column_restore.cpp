@@ -178,6 +178,12 @@ class ColumnRestore {
                                      for_shell(name_ + "_before")));
     }
     SYZYGY_TRY(require_types(session_, {&column_}));
+    if (!table_.root.empty()) {
+      return refusal("RESTORE_NO_DESTINATION",
+                     escape_controls(fmt::format("{} is a partition, and cannot have a column of its own. Run this, "
+                                                 "and then pass --into-existing: ALTER TABLE {} ADD COLUMN {} {};",
+                                                 table_.sql, table_.root, migration::sql_name(name_), column_.type)));
+    }
     if (table_.is_published) {
       return refusal(
           "RESTORE_PUBLISHED",

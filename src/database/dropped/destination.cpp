@@ -19,7 +19,8 @@ constexpr std::string_view kTableQuery =
   (select sum(pg_table_size(id)) from unnest(tree) id),
   exists (select from pg_publication_tables p join pg_class t on t.relname = p.tablename join pg_namespace n on n.oid = t.relnamespace
     where n.nspname = p.schemaname and t.oid = any (tree || array(select relid::oid from pg_partition_ancestors(c.oid)))),
-  (select concat_ws('.', nullif(nspname, 'public'), c.relname) from pg_namespace where oid = c.relnamespace)
+  (select concat_ws('.', nullif(nspname, 'public'), c.relname) from pg_namespace where oid = c.relnamespace),
+  case when c.relispartition then pg_partition_root(c.oid) end
 from pg_class c cross join lateral (select c.oid || array(select relid::oid from pg_partition_tree(c.oid) where level > 0)) below (tree)
 where c.oid = {} and c.relkind in ('r', 'p'))sql";
 
@@ -130,6 +131,7 @@ Result<std::optional<LiveTable>> read_table(CopySession& session, const std::str
                  .owner = row[3],
                  .bytes = std::strtoull(row[4].c_str(), nullptr, 10),
                  .is_published = row[5] == "t",
+                 .root = row[7],
                  .columns = {},
                  .parts = {}};
   const auto columns = SYZYGY_TRY(session.read(kDoing, fmt::format(kColumnsQuery, live.oid)));
@@ -196,12 +198,13 @@ Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColum
   }));
   if (misfits.empty()) return {};
   const std::size_t count = std::strtoull(misfits.c_str(), nullptr, 10);
-  return refusal("RESTORE_DOES_NOT_FIT",
-                 escape_controls(fmt::format(
-                     "{} of {} would not fit the type {}, so nothing was restored. Widen the type, or correct "
-                     "the values in the copy. To see the first: SELECT * FROM {} WHERE ctid = '{}';",
-                     quantity(count, "value"), copy.name_of(column.name), type, copy.sql(),
-                     misfits.substr(misfits.find(' ') + 1))));
+  return refusal(
+      "RESTORE_DOES_NOT_FIT",
+      escape_controls(fmt::format(
+          "{} of {} would not fit the type {}, so nothing was restored. Widen that type, or add a column of type text "
+          "and pass --as COLUMN --into-existing. To see the first: SELECT * FROM {} WHERE ctid = '{}';",
+          quantity(count, "value"), copy.name_of(column.name), type, copy.sql(),
+          misfits.substr(misfits.find(' ') + 1))));
 }
 
 Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::string& column,

@@ -31,6 +31,7 @@ struct LiveTable {
   std::string owner;
   std::uint64_t bytes = 0;
   bool is_published = false;
+  std::string root;  // of a partition: the table at the top, as SQL
   std::vector<LiveColumn> columns;
   std::set<std::string> parts;  // the names of its constraints, indexes and policies, and its triggers' definitions
 
