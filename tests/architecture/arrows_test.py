@@ -18,7 +18,21 @@ import unittest
 ROOT = pathlib.Path(sys.argv.pop(1) if len(sys.argv) > 1 else pathlib.Path(__file__).parents[2])
 
 # What works on the application's database, and what that is built on.
-DATABASE = {"applier", "workload", "verify", "capture", "scratch", "schema", "rows", "dropped", "history", "db", "migration", "address", "base"}
+DATABASE = {
+    "applier",
+    "workload",
+    "verify",
+    "capture",
+    "scratch",
+    "schema",
+    "rows",
+    "dropped",
+    "history",
+    "db",
+    "migration",
+    "address",
+    "base",
+}
 
 # What the files of a folder may include: folders of the tree, by the first part of the path in the #include. `syzygy` is
 # what is generated from proto/.

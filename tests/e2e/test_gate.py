@@ -238,6 +238,7 @@ class Prefixes(GateTest):
         old = app.pod("eu", "v2")
         voter = app.site.start(*app.vote_command("eu", "v3", *self.result_flags()), name="vote")
         wait_until("the prefix is applied", lambda: "0002" in app.status()["standing"])
+        app.pod("eu", "v3")
         old.stop(signal.SIGTERM)
         self.assertEqual(voter.wait(), 0, voter.output())
         result = self.result()
@@ -319,7 +320,7 @@ class Operators(GateTest):
         self.assertNotIn("--open", advice + held.err + app.run("status").out)
         self.exits(0, syzygy(*shlex.split(advice.splitlines()[0], comments=True)[1:]))
         self.assertTrue(self.gate()["shut"])
-        self.assertRegex(app.run("status").out, r"\n  eu +v1 +v2 +v1: 1 running +0002: ")
+        self.assertRegex(app.run("status").out, r"\n  eu +v1 +v2 \(suspended\) +v1: 1 running +0002: ")
 
     def test_a_revert_waits_for_the_release_that_contains_the_step(self):
         app = self.app

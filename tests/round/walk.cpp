@@ -260,6 +260,11 @@ class Walk {
     r.annex.callers.clear();
     r.annex.rollouts.clear();
     r.annex.deployments.clear();
+    r.annex.terms.clear();
+    r.annex.decided.clear();
+    for (auto& [party, runs] : r.annex.past_runs) {
+      for (PastRun& run : runs) run.since = run.ended = Instant{};
+    }
     r.history = {};
     r.gate.gone.clear();
     for (auto& [instance, presence] : r.gate.presences.change()) {
@@ -419,7 +424,11 @@ class Walk {
       }
       const ReleaseGate& gate = world.record.gate;
       const bool blind = !gate.reporters.empty() && !std::ranges::includes(gate.reporters, parties);
-      const bool shut = !gate.presences.all().empty() || gate.unsure_until.ms > 0 || blind;
+      // No walk starts the new release, so a vote that old code has outlasted stays suspended.
+      const bool suspended = std::ranges::any_of(world.record.annex.past_runs, [&](const auto& of_party) {
+        return parties.contains(of_party.first) && !of_party.second.back().vote_release.empty();
+      });
+      const bool shut = !gate.presences.all().empty() || gate.unsure_until.ms > 0 || blind || suspended;
       if (able && !shut && parties.size() >= bounds_.quorum) fail("18: complete, able, free, and not elected", how);
     }
   }
