@@ -146,8 +146,8 @@ def generate_change(random: Random, table: Table, form: Form, is_published: bool
         subject = Subject(table, column, table.sql(), quoted(column))
         new_table, new_column = f"{table.prefix}_renamed", "obsolete"
         renames = (subject.alter(f"RENAME {quoted(column)} TO {new_column}"), subject.alter(f"RENAME TO {new_table}"))
-        # The applier expects the new storage that this statement causes.
-        rewrite = subject.alter("ADD COLUMN token float8 DEFAULT random()")
+        # The new storage that these cause must not hide a loss.
+        rewrite = subject.alter(random.choice(("ALTER COLUMN visits TYPE bigint", "ADD COLUMN token float8 DEFAULT random()")))
         if form is Form.RENAMED:
             subject = replace(subject, table_sql=f"{table.schema}.{new_table}", column_sql=new_column)
         if change := _KINDS[kind](random, subject):

@@ -63,14 +63,16 @@ class Recovery:
         prefix = "" if table.schema == "public" else f"{table.schema}."
         earlier = writer.change.earlier_names  # a step that is resumed after its renames lists the new names
         recovered: dict[str, Values] = {}
-        for copy in copies:
+        newest = {tuple(copy["objects"]): copy for copy in copies}  # a step that has failed halfway may leave an earlier one
+        for copy in newest.values():
             name = copy["objects"][0]
             listed_table, _, column = name.removeprefix(prefix).partition(".")
             if (member := earlier.get(listed_table, listed_table)) not in table.members:
                 continue
             self._require_private(f"syzygy_dropped.{quoted(copy['copy'])}", member == table.name and table.security is not Security.NONE)
             is_ambiguous = sum(name in other["objects"] for other in copies) > 1
-            request = self._restore(Request(copy["copy"] if is_ambiguous else name, column or None), writer)
+            exact_name = f"{copy['copy']}.{column}" if column else copy["copy"]
+            request = self._restore(Request(exact_name if is_ambiguous else name, column or None), writer)
             if request.column:
                 relation, places = writer.relations[member], {column: request.new_name or column}
             else:

@@ -71,6 +71,8 @@ class Project:
         """True if the failure is an expected one, after which the same command is rerun."""
         if advice := _GRANT_ADVICE.search(error):
             self._database.execute(advice[1])
+        elif "migrate as a role with BYPASSRLS" in error:
+            self._database.execute(f"ALTER ROLE {self._database.name} BYPASSRLS")
         elif rules := set(_IGNORE_ADVICE.findall(error.partition("would lose data or expose it")[2])):
             comments = "".join(f"-- syzygy:ignore-file {rule} because the author is mistaken\n" for rule in sorted(rules))
             self._release.write_text(comments + self._release.read_text())

@@ -44,7 +44,7 @@ def literal(text: str) -> str:
 
 @dataclass(frozen=True)
 class Table:
-    """Its columns are id, part, tag, base, derived, and then `columns`."""
+    """Its columns are id, part, tag, visits, base, derived, and then `columns`."""
 
     prefix: str
     schema: str
@@ -73,7 +73,7 @@ class Table:
         columns = [
             f"id {self.own(_KEY_TYPES.get(self.key, 'int'))} NOT NULL",
             f"part int NOT NULL REFERENCES {self.prefix}_parts",
-            "tag int NOT NULL, base int, derived int GENERATED ALWAYS AS (base * 2) STORED",
+            "tag int NOT NULL, visits int, base int, derived int GENERATED ALWAYS AS (base * 2) STORED",
             *(f"{quoted(name)} {self.own(datatype.sql)}" for name, datatype in self.columns.items()),
         ]
         partitioning = " PARTITION BY LIST (part)" if self.layout is Layout.PARTITIONED else ""
@@ -122,7 +122,7 @@ class Table:
             Key.COMPOSITE: f"timestamptz '2024-03-04 00:00+00' + {tag // 3} * interval '1.000001 s'",  # unique only with `part`
         }
         values = (random_value(random, datatype) for datatype in self.columns.values())
-        return f"({keys.get(self.key, tag)}, {tag % 3}, {tag}, {random.randrange(1000)}, DEFAULT, {', '.join(values)})"
+        return f"({keys.get(self.key, tag)}, {tag % 3}, {tag}, 1, {random.randrange(1000)}, DEFAULT, {', '.join(values)})"
 
 
 def random_value(random: Random, datatype: Datatype) -> str:
