@@ -78,6 +78,8 @@ class Database:
         self.execute(f"SELECT pg_create_logical_replication_slot('{name}', 'pgoutput')")  # on one server, the subscription cannot
         source = f"host=127.0.0.1 port={self._server.port} user=postgres dbname={self.name}"
         options = "create_slot = false, copy_data = false, disable_on_error = true"
+        if subscriber.info.server_version >= 160000:  # it would apply rows as the table's owner, whom forced row security stops
+            options += ", run_as_owner = true"
         subscriber.execute(f"CREATE SUBSCRIPTION {name} CONNECTION '{source}' PUBLICATION everything WITH ({options})")
         self._cleanup.callback(subscriber.execute, f"DROP SUBSCRIPTION {name}")
 
