@@ -69,6 +69,8 @@ class Recovery:
             listed_table, _, column = name.removeprefix(prefix).partition(".")
             if (member := earlier.get(listed_table, listed_table)) not in table.members:
                 continue
+            if writer.change.suffix and member != table.name + writer.change.suffix:
+                continue  # another partition, which was only rewritten
             self._require_private(f"syzygy_dropped.{quoted(copy['copy'])}", member == table.name and table.security is not Security.NONE)
             is_ambiguous = sum(name in other["objects"] for other in copies) > 1
             exact_name = f"{copy['copy']}.{column}" if column else copy["copy"]
