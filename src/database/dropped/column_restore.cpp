@@ -37,6 +37,10 @@ constexpr std::string_view kUnconstrainedTypeQuery = R"sql(with /* syzygy */ rec
 select type from chain where depth > (select coalesce(max(depth), -1) from chain join pg_type on oid = id
   where typnotnull or exists (select from pg_constraint where contypid = id)) order by depth limit 1)sql";
 
+constexpr std::string_view kHeirQuery = R"sql(with /* syzygy */ recursive heirs (id) as (
+  select {}::oid union select inhrelid from pg_inherits join heirs on inhparent = id)
+select attrelid::regclass from pg_attribute join heirs on attrelid = id where attname = {} limit 1)sql";
+
 constexpr std::string_view kCountQuery = R"sql(select /* syzygy */ count(*) filter (where syzygy_live and {writes}),
   count(*) filter (where syzygy_live and {differs} and not ({writes})), count(*) filter (where syzygy_live is null),
   (select count(*) from {table}) - count(syzygy_live)
@@ -176,6 +180,15 @@ class ColumnRestore {
                                      ". To fill it where it is NULL or has its constant default, pass --into-existing. "
                                      "To restore the values beside it, pass --as " +
                                      for_shell(name_ + "_before")));
+    }
+    const auto heirs = SYZYGY_TRY(
+        session_.read("read the child tables", fmt::format(kHeirQuery, table_.oid, db::quoted_literal(name_))));
+    if (!heirs.empty()) {
+      return refusal("RESTORE_EXISTS",
+                     escape_controls(fmt::format("the child table {} already has a column {}. Run this, and then pass "
+                                                 "--into-existing: {} ADD COLUMN {} {};",
+                                                 heirs.front().front(), name_, alter_table(),
+                                                 migration::sql_name(name_), column_.type)));
     }
     SYZYGY_TRY(require_types(session_, {&column_}));
     if (!table_.root.empty()) {

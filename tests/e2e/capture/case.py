@@ -27,7 +27,7 @@ def columns(database: str) -> list[str]:
 
 
 def pg_dump(database: str, *options: str) -> str:
-    command = [os.path.join(_binaries(), "pg_dump"), "--no-owner", "--exclude-schema=syzygy", *options, database]
+    command = [os.path.join(_binaries(), "pg_dump"), "--no-owner", "--exclude-schema=syzygy*", *options, database]
     return re.sub(r"(?m)^\\(un)?restrict .*$", "", subprocess.run(command, check=True, capture_output=True, text=True).stdout)
 
 

@@ -37,9 +37,9 @@ class RegionsCase(unittest.TestCase):
         self.assertEqual(process.wait(), code, process.output())
         return process.output()
 
-    def report(self, region, release, ended=False):
-        instance = {"party": region, "release": release, "instance": f"{region}-{release}", "ended": ended}
-        post_json(f"{self.daemon.url}/v1/targets/{self.shop.target}/presences", instance)
+    def report(self, region, release, ended=False, instance=""):
+        report = {"party": region, "release": release, "instance": instance or f"{region}-{release}", "ended": ended}
+        post_json(f"{self.daemon.url}/v1/targets/{self.shop.target}/presences", report)
 
 
 class RegionsTest(RegionsCase):
@@ -56,10 +56,16 @@ class RegionsTest(RegionsCase):
             self.report(region, "v2", ended=True)
             self.migrate(region, "v2", "--deployed")
 
+    def stop_v1(self):
+        """v2 runs last in `us`, or its vote would be suspended."""
+        self.report("us", "v1", ended=True)
+        for ended in (False, True):
+            self.report("us", "v2", ended, instance="us-last")
+
     def test_a_schedule_applies_what_is_ready_from_a_commit_that_is_not_deployed(self):
         self.deploy_v2("eu", "us")
         self.assertIn("Still pending: shop.0003_less, shop.0004_color", self.migrate("eu", "v3"))
-        self.report("us", "v1", ended=True)
+        self.stop_v1()
         self.images["v3"].step("0003_less", STEPS["0004_less"], "0002_size", more="# corrected")
         self.migrate("eu", "v3")
         self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_size"])
@@ -72,7 +78,7 @@ class RegionsTest(RegionsCase):
 
     def test_a_schedule_does_not_overtake_a_pending_pre_deploy_migration(self):
         self.deploy_v2("eu", "us")
-        self.report("us", "v1", ended=True)
+        self.stop_v1()
         self.images["v3"].step("0004_color", V3["0004_color"], "0002_size", more='run_before = [("shop", "0003_less")]')
         self.migrate("eu", "v3")
         self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_size"])
@@ -80,7 +86,7 @@ class RegionsTest(RegionsCase):
     def test_a_rollback_ends_the_vote_and_neither_a_schedule_nor_a_retried_job_restores_it(self):
         self.deploy_v2("eu", "us")
         self.migrate("eu", "v1", "--pre-deploy")
-        self.report("us", "v1", ended=True)
+        self.stop_v1()
         self.assertIn("not voting", self.migrate("eu", "v2"))
         self.assertIn("not voting", self.migrate("eu", "v2", "--deployed"))
         self.assertIn("eu is missing", self.migrate("us", "v2", "--deployed"))
@@ -89,19 +95,19 @@ class RegionsTest(RegionsCase):
     def test_a_rollback_whose_pre_deploy_stage_missed_the_daemon_ends_the_vote_afterwards(self):
         self.deploy_v2("eu", "us")
         self.assertIn("the latest pipeline in eu was for v2", self.migrate("eu", "v1", "--deployed"))
-        self.report("us", "v1", ended=True)
+        self.stop_v1()
         self.assertIn("eu is missing", self.migrate("us", "v2", "--deployed"))
 
     def test_a_hotfix_ends_the_vote_before_its_own_migration_runs(self):
         self.deploy_v2("eu", "us")
         self.images["v1"].step("0002_fix", 'migrations.RunSQL("SELECT 1 / 0")', "0001_initial", more='stage = "pre_deploy"')
         self.migrate("eu", "v1", "--pre-deploy", code=1)
-        self.report("us", "v1", ended=True)
+        self.stop_v1()
         self.assertIn("eu is missing", self.migrate("us", "v2", "--deployed"))
 
     def test_an_exempt_region_votes_only_when_it_has_deployed(self):
         self.deploy_v2("us")
-        self.report("us", "v1", ended=True)
+        self.stop_v1()
         exempt = ["presence", "exempt", "eu", "--for=1h", "--reason=idle", "--target", self.shop.target, "--daemon", self.daemon.grpc]
         subprocess.run([os.environ["SYZYGY"], *exempt], check=True, capture_output=True)
         self.migrate("eu", "v2", "--pre-deploy", "--deployed", code=2)

@@ -117,6 +117,15 @@ class Columns(DroppedTest):
         self.restore("users.fax", "--as", "again", "--allow-triggers")
         self.assertEqual(self.sql("SELECT count(*) FROM seen"), [(2,)])
 
+    def test_a_parent_is_restored_after_its_child(self):
+        self.migrate(USERS + "CREATE TABLE admins (PRIMARY KEY (id)) INHERITS (users); INSERT INTO admins VALUES (4, 'di', '444');")
+        self.migrate(DROP_FAX)
+        self.restore("admins.fax")
+        ended = self.restore("users.fax", code=REFUSED, said=["the child table public.admins"])
+        self.sql(ended.err[ended.err.index("ALTER") :])
+        self.restore("users.fax", "--into-existing")
+        self.assertEqual(self.faxes(), [*FAXES, (4, "444")])
+
     def test_several_copies_of_one_name_need_a_choice(self):
         self.migrate(USERS)
         self.migrate(DROP_FAX)
