@@ -29,14 +29,15 @@ engine::TargetState state_without_applier(const char* target) {
   return state;
 }
 
-TEST(TargetGauges, ATargetIsStuckAfterFifteenMinutesWithoutAnUpdate) {
+TEST(TargetGauges, ATargetIsStuckAfterTwoHoursWithoutAnUpdate) {
   TargetGauges gauges;
   gauges.see(state_without_applier("orders"));
   const TargetGauges::Totals early = gauges.totals(kGaugesStart + std::chrono::minutes{14});
   EXPECT_EQ(early.stuck_targets, 0U);
   EXPECT_EQ(early.waiting_parties, 1U);
   EXPECT_EQ(early.oldest_wait, std::chrono::minutes{14});
-  EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::minutes{15}).stuck_targets, 1U);
+  EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::minutes{119}).stuck_targets, 0U);
+  EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::hours{2}).stuck_targets, 1U);
 }
 
 TEST(TargetGauges, APauseIsNotAWait) {

@@ -133,8 +133,8 @@ TEST_F(Alerts, AReadyStepWithoutAnApplierIsStuckAndOtherEventsDoNotPostponeThat)
   pass(2h);
   const std::optional<api::Alert> first = alert(AlertKind::kNoApplier);
   ASSERT_TRUE(first);
-  EXPECT_EQ(first->from, now_ + 15min);
-  pass(10min);
+  EXPECT_EQ(first->from, now_ + 2h);
+  pass(115min);
   report("eu", "v42");
   EXPECT_EQ(alert(AlertKind::kNoApplier).value().occurrence, first->occurrence);
   EXPECT_EQ(sent_within(4min), Kinds{});
@@ -194,6 +194,7 @@ TEST_F(Alerts, OverdueCountsFromTheEndOfTheHold) {
   EXPECT_EQ(alert(AlertKind::kOverdue).value().from, now_ + 5 * kOneDay);
   pass(4 * kOneDay);
   report("eu", "v41", true);
+  report("eu", "v42");  // or the vote would be suspended
   const Instant overdue_at = now_ + 5 * kOneDay;
   EXPECT_EQ(alert(AlertKind::kOverdue).value().from, overdue_at);
   pass(2 * kOneDay);

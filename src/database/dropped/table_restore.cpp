@@ -170,7 +170,7 @@ class TableRestore {
     for (const KeptColumn& column : copy_.columns) {
       const LiveColumn* const live = table_.successor_of(copy_, column);
       if (live == nullptr || live->is_generated) continue;
-      append_item(names, ", ", db::quoted_identifier(column.name));
+      append_item(names, ", ", db::quoted_identifier(live->name));
       append_item(values, ", ", kept_value(column, live->type));
     }
     return fmt::format("insert /* syzygy */ into {} ({}) overriding system value select {} from {} kept where true",

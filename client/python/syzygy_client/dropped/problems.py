@@ -47,11 +47,11 @@ def copy_failed(step: str, copy: Copy, limit: int, error: DatabaseError) -> NotK
     problem = known or Problem(words_of(error), "Fix the error and rerun this command.")
     objects = listed(copy["objects"])
     # The daemon redacts a database's message only if it arrives as `error`.
-    cause = {"cause": known.cause} if known else {"cause": "the database refused it", "error": problem.cause, "sql_state": state_of(error)}
+    cause, words, state = (known.cause, "", "") if known else ("the database refused it", problem.cause, state_of(error))
     return NotKept(
         f"{step} was not run, because no copy of {objects} could be kept: {problem.cause}",
         hint_for(copy, problem),
-        coded("COPY_FAILED", object=objects, **cause),
+        coded("COPY_FAILED", object=objects, cause=cause, error=words, sql_state=state),
     )
 
 
