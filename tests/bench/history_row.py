@@ -1,10 +1,11 @@
 """The largest history of the corpus, tutur3u/platform: `check` and `split` of one new file, and a new database beside psql.
 
 The files are downloaded as for ./dev check corpus, or read from SYZYGY_CORPUS_CLONES. The two commands are measured in processor time, with
-the git processes that they start. psql runs each file in a transaction. Each figure is the median of several runs.
+the git processes that they start. psql runs each file in a transaction, if it can. Each figure is the median of several runs.
 """
 
 import os
+import re
 import resource
 import statistics
 import subprocess
@@ -70,11 +71,16 @@ def one_new_file(bench: Bench) -> None:
             bench.line(what, f"{median:.2f} s", goal=f"< {GOAL_SECONDS} s", met=median < GOAL_SECONDS)
 
 
+def for_psql(sql: str) -> str:
+    is_atomic = not re.search(r"\bINDEX\s+CONCURRENTLY\b", sql, re.IGNORECASE)
+    return "RESET ALL;\n" + (f"BEGIN;\n{sql}\n;COMMIT;\n" if is_atomic else f"{sql}\n;\n")
+
+
 def whole_history(bench: Bench) -> None:
     checkout = check_out(bench, "history-database")
     setup, script, output = (checkout.root / name for name in ("setup.sql", "script.sql", "output"))
     setup.write_text(checkout.project.setup_sql)
-    script.write_text("".join(f"RESET ALL;\nBEGIN;\n{one.sql}\n;COMMIT;\n" for one in checkout.migrations))
+    script.write_text("".join(for_psql(one.sql) for one in checkout.migrations))
     migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", checkout.root / checkout.directory]
     seconds: dict[str, list[float]] = {"psql": [], "syzygy": []}
     for _ in range(1 if bench.quick else RUNS):

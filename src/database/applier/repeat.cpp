@@ -134,7 +134,7 @@ std::optional<std::size_t> resumable_index(const migration::PlannedStep& step) {
   }
   if (!found || step.analyses[*found].actions.size() != 1) return std::nullopt;
   const migration::Action& action = step.analyses[*found].actions.front();
-  const bool is_index = action.is<migration::op::CreateIndex, migration::op::Drop>() && action.concurrently;
+  const bool is_index = action.is<migration::op::CreateIndex>() || (action.is<migration::op::Drop>() && action.concurrently);
   const auto names_split = [](const migration::Comment& comment) {
     return migration::origin_of(migration::Dialect::kPostgres, comment.text) != migration::FileOrigin::kAuthor;
   };

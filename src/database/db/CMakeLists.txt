@@ -16,7 +16,7 @@ syzygy_library(syzygy_db_postgres
   postgres/advice.cpp postgres/split_support.cpp postgres/backfilling.cpp postgres/connect.cpp postgres/ddl_guard.cpp postgres/doctor.cpp postgres/driver.cpp postgres/estimate.cpp
   postgres/legacy_swap.cpp postgres/locks.cpp postgres/message.cpp postgres/password_command.cpp postgres/recovery.cpp postgres/session.cpp
   postgres/transactions.cpp postgres/visibility.cpp postgres/watch.cpp postgres/dependency_graph.cpp postgres/create_database.cpp postgres/dependents.cpp
-  postgres/error_class.cpp postgres/row_guard.cpp postgres/keeping.cpp)
+  postgres/error_class.cpp postgres/row_guard.cpp postgres/keeping.cpp postgres/partition_indexes.cpp)
 target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt Boost::json PkgConfig::PQ Threads::Threads)
 
 syzygy_library(syzygy_db_sqlite sqlite/backfilling.cpp sqlite/driver.cpp)

@@ -1,5 +1,5 @@
-// split_support.h - what the files that `split` writes need from a database: to walk a table page by page, and to
-// verify a copied column.
+// split_support.h - what the files that `split` writes need from a database: to walk a table page by page, to verify
+// a copied column, and to index a table partition by partition.
 //
 // It is an optional part of a Driver, like those in capabilities.h.
 #pragma once
@@ -7,9 +7,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "db/connection.h"
 #include "migration/rewrite/backfill.h"
+#include "migration/sql/action.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/validation.h"
 
@@ -27,6 +29,14 @@ struct SideEffects {
   std::string triggers;  // of the application, that it fires
   bool rows_hidden = false;
   std::string bridge_removal;  // how to remove the helper column and its triggers; empty if it has none
+};
+
+// A partition's part of an index that its partitioned table does not have yet.
+struct PartitionIndex {
+  std::string partition;
+  std::string build;  // a statement that builds it without blocking writes
+  std::string drop;   // one that drops it; empty if no build has begun
+  bool is_valid = false;
 };
 
 class SplitSupport {
@@ -50,6 +60,10 @@ class SplitSupport {
   // The check that proves a copied column equal to its original, derived from the live catalog. `index` is that of the
   // swap's statement, and makes the constraint's name unique.
   virtual Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) = 0;
+
+  // For each partition with rows that this CREATE INDEX would read. Empty if its table is not partitioned, or its name
+  // is taken. REQUIRES: no transaction.
+  virtual Sql<std::vector<PartitionIndex>> partition_indexes(const migration::Action& create) = 0;
 };
 
 }  // namespace syzygy::db

@@ -10,6 +10,7 @@
 #include "base/join.h"
 #include "db/quote.h"
 #include "migration/rewrite/backfill.h"
+#include "migration/rewrite/preconditions.h"
 #include "migration/sql/clause_text.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/generated/pattern.h"
@@ -65,6 +66,7 @@ class RowPlanner {
       : tables_(tables), filled_by_steps_(std::move(filled_by_steps)) {}
 
   [[nodiscard]] const FilledColumns& filled() const { return filled_; }
+  [[nodiscard]] const std::vector<RowCheck>& of_backfills() const { return of_backfills_; }
 
   void follow(const migration::PlannedStep& step) {
     file_ = step.file;
@@ -107,6 +109,7 @@ class RowPlanner {
     const ObjectName& name = analysis.actions.front().object;
     const PendingBridge* bridge = assignment ? bridges_.named_in(name, assignment->at("column")) : nullptr;
     Table* table = tables_.find(name);
+    if (table != nullptr) require_unvalidated_checks(analysis.actions.front(), *table);
     if (bridge == nullptr || bridge->kind == PendingBridge::Kind::kFill || table == nullptr)
       return follow_actions(plain, analysis);
     // The copy gets what the original statement would leave in the column.
@@ -126,6 +129,22 @@ class RowPlanner {
       tables_.apply(std::move(required));
     }
     if (backfill.triggers == migration::Triggers::kSkipIfAllowed) changes_.lose_track(here());
+  }
+
+  void require_unvalidated_checks(const Action& update, const Table& table) {
+    const migration::KnownTable* known = tables_.schema().find_table(table.name);
+    if (known == nullptr) return;
+    for (const migration::KnownConstraint* check : migration::checks_in_the_way(*known, columns_of(update))) {
+      const auto constraint = constraint_of(*check);
+      if (!constraint) continue;
+      std::string subject = fmt::format("NOT VALID constraint {} on {}, which a backfill must satisfy", check->name,
+                                        update.object.name);
+      if (std::ranges::count(checks_, subject, &RowCheck::subject) > 0) continue;
+      const std::size_t before = checks_.size();
+      require(table, std::move(subject), expressions_of(*constraint),
+              counting_for(*constraint, {table, update.object.name}));
+      if (checks_.size() > before) of_backfills_.push_back(checks_.back());
+    }
   }
 
   // A swap adds only the constraints that the column has had.
@@ -418,6 +437,7 @@ class RowPlanner {
   Changes changes_{tables_};
   PendingBridges bridges_{tables_};
   std::vector<RowCheck> checks_;
+  std::vector<RowCheck> of_backfills_;  // those of checks_ that no statement of the author implies
   // The current statement and action.
   std::string file_;
   std::size_t line_ = 0;
@@ -453,6 +473,9 @@ std::vector<RowCheck> plan_row_checks(std::span<const migration::PlannedStep> pe
   RowPlanner as_written(tables, filled);
   for (const migration::PlannedStep& step : pending) as_written.follow(step);
   std::vector<RowCheck> checks = std::move(as_written).checks();
+  for (const RowCheck& check : of_steps.of_backfills()) {
+    if (std::ranges::count(checks, check.subject, &RowCheck::subject) == 0) checks.push_back(check);
+  }
   complete_with(checks, std::move(of_steps).checks(), filled);
   return checks;
 }

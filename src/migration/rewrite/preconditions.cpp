@@ -329,6 +329,15 @@ std::vector<std::string> update_triggers(const Schema& schema, const ObjectName&
   return {names.begin(), names.end()};
 }
 
+std::vector<const KnownConstraint*> checks_in_the_way(const KnownTable& table, std::span<const std::string> filled) {
+  std::vector<const KnownConstraint*> checks;
+  for (const auto& [name, check] : table.constraints) {
+    if (check.kind != ConstraintKind::kCheck || check.valid || is_split_helper(name)) continue;
+    if (std::ranges::find_first_of(check.columns, filled) == check.columns.end()) checks.push_back(&check);
+  }
+  return checks;
+}
+
 std::string with_column_sql(const std::string& table_sql, const std::string& column) {
   return fmt::format(
       R"(WITH RECURSIVE part (id) AS (SELECT {}::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN part ON inhparent = id),

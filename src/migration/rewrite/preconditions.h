@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,10 @@ std::optional<LayoutChange> layout_change(const Preconditions& preconditions);
 
 // The known triggers of the table and its partitions that every UPDATE fires, sorted.
 std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table);
+
+// The NOT VALID checks that a backfill of these columns cannot repair. PostgreSQL enforces them on every updated row, so
+// an old row that violates one stops the backfill.
+std::vector<const KnownConstraint*> checks_in_the_way(const KnownTable& table, std::span<const std::string> filled);
 
 // PL/pgSQL statements that raise an error unless the live table meets the preconditions. For guarded_block().
 std::string guard_sql(const Preconditions& preconditions, const Tolerated& tolerated);

@@ -102,8 +102,8 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
   if (index && action.concurrently) {
     report.add(
         "builds an index CONCURRENTLY on " + of,
-        "CREATE INDEX " + sql_name(action.object.name) + " ON ONLY " + sql_name(action.on) +
-            " ...;\n-- then, on each partition, CREATE INDEX CONCURRENTLY, and ALTER INDEX ... ATTACH PARTITION");
+        "-- syzygy:no-transaction\nCREATE INDEX " + sql_name(action.object.name) + " ON " + sql_name(action.on) +
+            " ...;  -- syzygy migrate first builds it CONCURRENTLY on each partition");
   }
   if (drops(action, ObjectKind::kIndex) && action.concurrently) {
     report.add("drops an index CONCURRENTLY of " + of, "DROP INDEX " + sql_name(action.object) + ";");

@@ -87,4 +87,14 @@ Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Durati
   return rows::check_rows(pending, steps, context.config.database, database.options, time_limit);
 }
 
+Result<schema::PrivilegeReport> privilege_report(const Context& context) {
+  if (dialect_of(context.config) != migration::Dialect::kPostgres) return schema::PrivilegeReport{};
+  auto files = SYZYGY_TRY(read_project(context));
+  const auto database = SYZYGY_TRY(open_for_inspection(context, files));
+  const auto snapshot = SYZYGY_TRY(database.target->snapshot());
+  const auto applied = SYZYGY_TRY(applied_in(database, snapshot, files.directory));
+  const auto pending = SYZYGY_TRY(schema::pending_steps(files.directory, applied, replay_request(context)));
+  return schema::check_privileges(pending, context.config.database, database.options);
+}
+
 }  // namespace syzygy::workflow

@@ -1,5 +1,5 @@
-// inspected_target.h - the configured database, for the commands that compare it with the directory: drift and
-// check --rows.
+// inspected_target.h - the configured database, for the commands that compare it with the directory: drift, and
+// the questions of check and doctor about rows and privileges.
 //
 // Unlike Migrations, it accepts a role that can only read Syzygy's tables and has another search path than the applier.
 #pragma once
@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "rows/row_check.h"
 #include "schema/drift.h"
+#include "schema/privileges.h"
 #include "workflow/check/replay_setup.h"
 
 namespace syzygy::workflow {
@@ -27,5 +28,8 @@ Result<DriftReport> drift_report(const Context& context, const std::vector<std::
 
 // Checks every migration that is pending in the configured database, which must be PostgreSQL.
 Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Duration time_limit);
+
+// What the connected role lacks for the pending steps of both stages. Empty for SQLite.
+Result<schema::PrivilegeReport> privilege_report(const Context& context);
 
 }  // namespace syzygy::workflow

@@ -10,6 +10,7 @@
 #include "base/shell.h"
 #include "client/cpp/next_move.h"
 #include "client/cpp/probe.h"
+#include "workflow/check/inspected_target.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/repair/dropped.h"
@@ -373,6 +374,13 @@ class Doctor {
     }
   }
 
+  void check_pending_privileges() {
+    const auto report = privilege_report(context_);
+    if (!report) return;  // the other findings say why
+    for (const schema::MissingPrivilege& one : report->missing)
+      bad("rights for " + escape_controls(one.file), escape_controls(one.text), escape_controls(one.grant));
+  }
+
   void check_directory() {
     const auto directory = migration::read_directory(config_.dir, source_options(config_));
     if (!directory) return bad("migrations", directory.error().message, "ls -l " + for_shell(config_.dir));
@@ -400,6 +408,7 @@ class Doctor {
                  migration::suggest(migration::suggested::kHistory, command_flags(config_)));
     }
     check_pending_copies(*opened);
+    check_pending_privileges();
     const std::string more = join_text(current->plan.not_in_directory, ", ", &StepId::value);
     if (!more.empty()) {
       return bad("history", "applied, but not in this directory: " + more + " (is this an older image?)",

@@ -6,6 +6,7 @@
 #include "applier/progress.h"
 #include "applier/repeat.h"
 #include "applier/statements.h"
+#include "applier/steps/partition_indexes.h"
 
 namespace syzygy::applier {
 
@@ -26,6 +27,8 @@ std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t en
   // After COMMIT AND CHAIN, a statement cannot be retried by itself.
   const bool inside = db_.in_transaction();
   const bool alone = !inside && end == index + 1;
+  if (const auto built = alone ? index_partitions(runner_, index) : db::Sql<void>(); !built)
+    return std::unexpected(Rejection{built.error(), index, ""});
   LockWaiter waiter = runner_.lock_waiter(inside ? db::LockRequest{} : locks_of_unit(step_, index));
   const YieldPolicy yield = alone ? yield_policy(index) : YieldPolicy::kNever;
   const bool keeps_waiting = yield == YieldPolicy::kWhileWaiting;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "db/postgres/legacy_swap.h"
+#include "db/postgres/partition_indexes.h"
 #include "db/split_support.h"
 
 namespace syzygy::db {
@@ -23,6 +24,9 @@ class PostgresSplitSupport final : public SplitSupport {
   [[nodiscard]] std::string none_filled() const override { return "pg_catalog.current_setting('syzygy.filled') = '0'"; }
   Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) override {
     return swap_verification(db_, swap, index);
+  }
+  Sql<std::vector<PartitionIndex>> partition_indexes(const migration::Action& create) override {
+    return read_partition_indexes(db_, create);
   }
 
  private:
