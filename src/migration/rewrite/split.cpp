@@ -17,6 +17,7 @@
 #include "migration/rewrite/rerunnable_indexes.h"
 #include "migration/rewrite/restate.h"
 #include "migration/rewrite/schedule.h"
+#include "migration/rules/messages.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
 #include "migration/sql/copy_rows.h"
@@ -405,7 +406,16 @@ class Splitter {
       file.part.stage = file.stage;
       file.part.no_transaction = file.outside;
       file.part.purposes = purposes_of(file);
+      if (file.outside) file.part.kind = kind_outside(draft_.pieces[file.pieces.front()]);
     }
+  }
+
+  static StepKind kind_outside(const Piece& piece) {
+    if (read_backfill(piece.text)) return StepKind::kBackfill;
+    if (read_validation(piece.text)) return StepKind::kVerify;
+    if (piece.confirms || (piece.purpose && piece.purpose->name.starts_with("analyze_"))) return StepKind::kMaintenance;
+    if (piece.down_outside || piece.subject().is<op::CreateIndex>()) return StepKind::kCreateIndex;
+    return drops(piece.subject(), ObjectKind::kIndex) ? StepKind::kDropIndex : StepKind::kNoTransaction;
   }
 
   // Neutral statements, such as COMMENT, count only in a file that has no others.

@@ -17,6 +17,7 @@
 #include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
+#include "migration/source/step_kind.h"
 #include "migration/source/steps_file.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
@@ -72,6 +73,7 @@ struct SplitPart {
   std::vector<Purpose> purposes = {};  // of its statements
   Undo undo = {.obstacle = "runs statements that have no automatic undo"};
   bool answered = false;  // one of SplitOptions::answers names its stage, which the file records
+  StepKind kind = no_transaction ? StepKind::kNoTransaction : StepKind::kTransaction;
 };
 
 // SQL of the result, and the author's statement that it comes from.
