@@ -1,12 +1,20 @@
-# Splits a change into its pre- and post-deploy parts.
-syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp bridge_pieces.cpp chunks.cpp column_pieces.cpp constraint_pieces.cpp conversion.cpp
-  deparse.cpp fill_pieces.cpp layout.cpp own_transactions.cpp pieces.cpp preconditions.cpp rename_pieces.cpp schedule.cpp split.cpp sqlite_pieces.cpp
-  staged_write.cpp type_pieces.cpp derived_pieces.cpp purpose.cpp split_verdict.cpp lineage.cpp
+# Splits a change into its pre- and post-deploy parts. recipes/ has one recipe per file, and pieces/ their building blocks.
+syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp chunks.cpp conversion.cpp
+  deparse.cpp layout.cpp own_transactions.cpp preconditions.cpp schedule.cpp split.cpp
+  staged_write.cpp purpose.cpp split_verdict.cpp lineage.cpp
   draft.cpp draft_checks.cpp draft_text.cpp enum_replacement.cpp
   missing_steps.cpp steps_layout.cpp undo.cpp
-  follower_pieces.cpp refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
+  refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
   bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
   answers.cpp origins.cpp
-  cleanup_pieces.cpp column_fills.cpp opened_rows.cpp renames_in_routines.cpp)
+  opened_rows.cpp renames_in_routines.cpp
+  context.cpp piece.cpp reversal.cpp rewriter.cpp
+  pieces/bridge_pieces.cpp pieces/column_fills.cpp pieces/column_pieces.cpp pieces/constraint_pieces.cpp
+  pieces/derived_pieces.cpp pieces/follower_pieces.cpp
+  recipes/add_column.cpp recipes/add_constraint.cpp recipes/add_key.cpp recipes/change_type.cpp
+  recipes/change_type_in_place.cpp recipes/clean_rows.cpp recipes/create_index.cpp recipes/drop_column.cpp
+  recipes/drop_default.cpp recipes/drop_index.cpp recipes/fill_columns.cpp recipes/rename_column.cpp
+  recipes/rename_table.cpp recipes/set_default.cpp recipes/set_not_null.cpp recipes/sqlite_add_column.cpp
+  recipes/sqlite_drop_column.cpp recipes/sqlite_rename.cpp recipes/sqlite_unique_index.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

@@ -11,7 +11,7 @@ namespace syzygy::migration {
 namespace {
 
 bool changes_bridged_table(const SplitDraft& draft, const Piece& piece, const Piece& bridge) {
-  if (!piece.principal || piece.ends_bridge) return false;
+  if (!piece.principal() || piece.ends_bridge()) return false;
   return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
     if (redefines_trigger_function(draft, action)) return has_any_name(piece.sql, bridge.bridged, kRoutineBodyDepth);
     const bool changes = belongs_to_table(action.object.kind) && !action.is<op::Adjust>();
@@ -67,7 +67,7 @@ bool redefines_trigger_function(const SplitDraft& draft, const Action& action) {
 Result<void> check_bridged_tables(const SplitDraft& draft) {
   for (std::size_t end = 0; end < draft.pieces.size(); ++end) {
     const Piece& bridge = draft.pieces[end];
-    if (!bridge.ends_bridge) continue;
+    if (!bridge.ends_bridge()) continue;
     // After a rename, the old definitions would fail until they are replaced.
     const bool may_follow = !bridge.subject().is<op::RenameColumn>();
     for (std::size_t i = 0; i < draft.pieces.size(); ++i) {

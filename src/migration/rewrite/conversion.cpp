@@ -209,7 +209,6 @@ class ConversionAnalyzer {
     const ObjectName function = postgres::qualified(names, ObjectKind::kFunction);
     const std::string& name = function.name;
     const std::vector<TypeGroup> arguments = infer_all(list(node, "args"));
-    const TypeGroup last = arguments.empty() ? kNeutral : arguments.back();
     const TypeGroup widest = arguments.empty() ? kPlain : std::max(kPlain, std::ranges::max(arguments));
     const auto volatility = postgres::is_builtin(names) ? volatility_of(name) : std::nullopt;
     if (!volatility) {
@@ -217,24 +216,10 @@ class ConversionAnalyzer {
       result_.functions.push_back(name);
       return kPlain;
     }
-    if (is_one_of(name, {"make_date", "to_date", "daterange"})) return kDate;
-    if (is_one_of(name, {"make_time", "make_timestamp", "tsrange"})) return kLocalTime;
-    if (name == "make_interval") return kInterval;
-    if (name == "decode" || name == "convert_to" || name.starts_with("sha")) return kFormatted;
+    if (const auto fixed = fixed_result_of(name)) return *fixed;
     if (name == "tstzrange" && arguments.size() >= 2) return unify({arguments[0], arguments[1], kZoned});
-    if (is_one_of(name, {"encode", "md5", "length", "convert_from"})) return kPlain;
     if (volatility == Volatility::kImmutable) return widest;
-
-    // pg_proc marks these STABLE because of other overloads than the ones accepted here.
-    if (name == "timezone" && arguments.size() == 2 && (last == kLocalTime || last == kZoned)) {
-      return last == kZoned ? kLocalTime : kZoned;
-    }
-    if (name == "to_timestamp" && arguments.size() == 1) return kZoned;
-    if (name == "date_trunc" && (last == kLocalTime || last == kInterval)) return last;
-    if ((name == "extract" || name == "date_part") && arguments.size() == 2) {
-      const JsonValue& field = child(child(list(node, "args").front(), "A_Const"), "sval");
-      if (last < kZoned || to_lower(postgres::view(field, "sval")) == "epoch") return kPlain;
-    }
+    if (const auto result = immutable_overload(name, list(node, "args"), arguments)) return *result;
     if (is_one_of(name, {"array_to_string", "concat", "concat_ws", "format", "json_build_array", "json_build_object",
                          "jsonb_build_array", "jsonb_build_object", "to_json", "to_jsonb"})) {
       cast(widest, kText);
@@ -245,6 +230,32 @@ class ConversionAnalyzer {
     object_to("calls " + name + "(), which " +
               (volatility == Volatility::kVolatile ? "is volatile" : "depends on the clock or the session"));
     return kPlain;
+  }
+
+  // Of the built-in functions whose result is of one group, whatever their arguments.
+  static std::optional<TypeGroup> fixed_result_of(const std::string& name) {
+    if (is_one_of(name, {"make_date", "to_date", "daterange"})) return kDate;
+    if (is_one_of(name, {"make_time", "make_timestamp", "tsrange"})) return kLocalTime;
+    if (name == "make_interval") return kInterval;
+    if (name == "decode" || name == "convert_to" || name.starts_with("sha")) return kFormatted;
+    if (is_one_of(name, {"encode", "md5", "length", "convert_from"})) return kPlain;
+    return std::nullopt;
+  }
+
+  // pg_proc marks these STABLE because of other overloads than the ones accepted here.
+  static std::optional<TypeGroup> immutable_overload(const std::string& name, const JsonValue& nodes,
+                                                     const std::vector<TypeGroup>& arguments) {
+    const TypeGroup last = arguments.empty() ? kNeutral : arguments.back();
+    if (name == "timezone" && arguments.size() == 2 && (last == kLocalTime || last == kZoned)) {
+      return last == kZoned ? kLocalTime : kZoned;
+    }
+    if (name == "to_timestamp" && arguments.size() == 1) return kZoned;
+    if (name == "date_trunc" && (last == kLocalTime || last == kInterval)) return last;
+    if ((name == "extract" || name == "date_part") && arguments.size() == 2) {
+      const JsonValue& field = child(child(nodes.front(), "A_Const"), "sval");
+      if (last < kZoned || to_lower(postgres::view(field, "sval")) == "epoch") return kPlain;
+    }
+    return std::nullopt;
   }
 
   const Schema& schema_;

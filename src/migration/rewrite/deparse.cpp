@@ -168,6 +168,53 @@ std::optional<std::string> expression_text(PgQuery__Node* expression) {
   return text->substr(kSelect.size());
 }
 
+// A table's name, with ONLY, by putting it into a SELECT.
+std::optional<std::string> relation_text(PgQuery__RangeVar* relation) {
+  constexpr std::string_view kSelectFrom = "SELECT FROM ";
+  auto select = Tree::read(std::string(kSelectFrom) + "t");
+  if (select == nullptr) return std::nullopt;
+  select->statement()->select_stmt->from_clause[0]->range_var = relation;
+  auto text = select->write();
+  if (!text || !text->starts_with(kSelectFrom)) return std::nullopt;
+  return text->substr(kSelectFrom.size());
+}
+
+std::optional<CheckClause> check_clause_of(const PgQuery__AlterTableStmt& alter, const PgQuery__Constraint& check) {
+  if (alter.objtype != PG_QUERY__OBJECT_TYPE__OBJECT_TABLE) return std::nullopt;
+  const auto table = relation_text(alter.relation);
+  const auto condition = expression_text(check.raw_expr);
+  if (!table || !condition) return std::nullopt;
+  return CheckClause{(alter.missing_ok != 0 ? "IF EXISTS " : "") + *table,
+                     "(" + *condition + ")" + (check.is_no_inherit != 0 ? " NO INHERIT" : "") +
+                         (check.is_enforced != 0 ? "" : " NOT ENFORCED")};
+}
+
+// Of the constraints that can be a part of a column's definition, and be added without it; kNone for the others.
+ConstraintKind separable_kind(const PgQuery__Constraint& constraint) {
+  if (constraint.contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN) return ConstraintKind::kForeignKey;
+  if (constraint.contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE) return ConstraintKind::kUnique;
+  return constraint.contype == PG_QUERY__CONSTR_TYPE__CONSTR_CHECK ? ConstraintKind::kCheck : ConstraintKind::kNone;
+}
+
+// REQUIRES: the tree is an ALTER TABLE whose only subcommand adds that constraint.
+std::optional<Apart> constraint_apart(Tree& tree, const PgQuery__Constraint& constraint) {
+  auto text = tree.write();
+  if (!text) return std::nullopt;
+  Apart apart{std::move(*text), constraint.conname, separable_kind(constraint)};
+  if (apart.kind == ConstraintKind::kCheck) apart.check = check_clause_of(*alter_table(tree), constraint);
+  return apart;
+}
+
+// In a column definition, DEFERRABLE and INITIALLY are separate nodes that follow their constraint, the n-th item.
+void absorb_attributes(const PgQuery__ColumnDef& column, std::size_t n) {
+  PgQuery__Constraint* constraint = constraint_of(column.constraints[n]);
+  for (++n; n < column.n_constraints && is_attribute(constraint_of(column.constraints[n])); ++n) {
+    const PgQuery__ConstrType attribute = constraint_of(column.constraints[n])->contype;
+    if (attribute == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE) constraint->deferrable = 1;
+    if (attribute == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRED) constraint->deferrable = constraint->initdeferred = 1;
+  }
+}
+
 }  // namespace
 
 std::size_t command_count(std::string_view statement) {
@@ -293,18 +340,11 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
     if (column == nullptr || i >= column->n_constraints || apart.size() == names.size()) return apart;
     PgQuery__Constraint* constraint = constraint_of(column->constraints[i]);
     if (constraint == nullptr || is_unenforced(*column, i)) continue;
-    const bool foreign = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN;
-    const bool unique = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE;
-    if (!foreign && !unique && constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_CHECK) continue;
-    // In a column definition, DEFERRABLE and INITIALLY are separate nodes that follow their constraint.
-    for (std::size_t j = i + 1; j < column->n_constraints; ++j) {
-      const PgQuery__Constraint* next = constraint_of(column->constraints[j]);
-      if (!is_attribute(next)) break;
-      if (next->contype == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE) constraint->deferrable = 1;
-      if (next->contype == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRED)
-        constraint->deferrable = constraint->initdeferred = 1;
-    }
-    if (foreign || unique) {
+    const ConstraintKind kind = separable_kind(*constraint);
+    if (kind == ConstraintKind::kNone) continue;
+    const bool unique = kind == ConstraintKind::kUnique;
+    absorb_attributes(*column, i);
+    if (kind != ConstraintKind::kCheck) {
       PgQuery__String string = PG_QUERY__STRING__INIT;
       string.sval = column->colname;
       PgQuery__Node node = PG_QUERY__NODE__INIT;
@@ -319,7 +359,7 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
     command->subtype = PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint;
     command->missing_ok = 0;  // ADD CONSTRAINT has no IF NOT EXISTS
     command->def = column->constraints[i];
-    if (auto text = tree->write()) apart.push_back({std::move(*text), constraint->conname, unique});
+    if (auto one = constraint_apart(*tree, *constraint)) apart.push_back(std::move(*one));
   }
 }
 
@@ -331,9 +371,7 @@ std::optional<Apart> not_valid(std::string_view statement, std::size_t position,
   name_unless_named(*tree, *constraint, name);
   constraint->skip_validation = 1;
   constraint->initially_valid = 0;
-  auto text = tree->write();
-  if (!text) return std::nullopt;
-  return Apart{std::move(*text), constraint->conname};
+  return constraint_apart(*tree, *constraint);
 }
 
 std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t position, const std::string& table,

@@ -50,14 +50,20 @@ struct ColumnType {
 std::optional<ColumnType> type_of(std::string_view statement, std::size_t position);
 // Its USING expression as written, since the deparser can lose parentheses; nullopt if it has none.
 std::optional<std::string> using_of(std::string_view statement, const Action& action);
-// The constraints of an ADD COLUMN (REFERENCES, CHECK, UNIQUE), each as a separate ALTER TABLE ... ADD CONSTRAINT. They
-// are NOT VALID unless `unique`.
+// The parts of an ALTER TABLE that adds a CHECK.
+struct CheckClause {
+  std::string table;      // with IF EXISTS and ONLY
+  std::string condition;  // what follows CHECK: "(total > 0) NO INHERIT"
+};
+// A statement about one constraint or index.
 struct Apart {
   std::string sql;
   std::string name;
-  bool unique = false;
+  ConstraintKind kind = ConstraintKind::kNone;  // of the constraint
+  std::optional<CheckClause> check = {};
 };
-// `names` has a name for each constraint, in order; it is used for the unnamed ones.
+// The constraints of an ADD COLUMN (REFERENCES, CHECK, UNIQUE), each as a separate ALTER TABLE ... ADD CONSTRAINT. All
+// but UNIQUE are NOT VALID. `names` has a name for each constraint, in order; it is used for the unnamed ones.
 std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position,
                                             const std::vector<std::string>& names);
 // The ALTER TABLE with only its n-th command, an ADD CONSTRAINT, named (unless it is) and NOT VALID.

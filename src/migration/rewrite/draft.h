@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "migration/rewrite/chunks.h"
-#include "migration/rewrite/pieces.h"
+#include "migration/rewrite/piece.h"
 #include "migration/rewrite/split.h"
 
 namespace syzygy::migration {

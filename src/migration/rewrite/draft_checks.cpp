@@ -87,7 +87,7 @@ Result<void> check_drops(const SplitDraft& draft) {
     const Piece* in_earlier_file = removal;
     for (const std::size_t index : file.pieces) {
       const Piece& piece = draft.pieces[index];
-      if (in_earlier_file != nullptr && !piece.confirms && (piece.outside || piece.scans) &&
+      if (in_earlier_file != nullptr && !piece.is(Piece::Role::kConfirms) && (piece.outside() || piece.scans()) &&
           std::ranges::any_of(piece.analysis.actions, validates)) {
         return draft.refuse(
             piece.statement, "SPLIT_ORDER",
@@ -96,7 +96,7 @@ Result<void> check_drops(const SplitDraft& draft) {
                 "), after which the previous release cannot run again. Move it above that statement, "
                 "with the names that exist there, or to a later migration");
       }
-      const bool is_scratch = piece.neutral || !piece.drops.empty();
+      const bool is_scratch = piece.neutral() || !piece.drops.empty();
       if (removal == nullptr && !is_scratch && std::ranges::any_of(piece.analysis.actions, removes)) removal = &piece;
     }
   }
@@ -136,7 +136,7 @@ std::optional<std::size_t> restoring_piece(const SplitDraft& draft, std::size_t 
   std::optional<std::size_t> first;
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
     const Piece& piece = draft.pieces[i];
-    if (!piece.principal || piece.command <= draft.pieces[dropping].command) continue;
+    if (!piece.principal() || piece.command <= draft.pieces[dropping].command) continue;
     if (first && draft.pieces[*first].command < piece.command) continue;
     const auto is_it = [&](const Action& made) { return restores(made, gone, draft.directory); };
     // After CASCADE, there may be several.
@@ -151,7 +151,7 @@ Result<void> check_recreated(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size() && !draft.migration.up.no_transaction; ++i) {
     const Piece& piece = draft.pieces[i];
     for (const Action& gone : piece.analysis.actions) {
-      if (!piece.principal || !removes_existing(gone, draft.directory)) continue;
+      if (!piece.principal() || !removes_existing(gone, draft.directory)) continue;
       const auto again = restoring_piece(draft, i, gone);
       if (!again || draft.file_of(*again) == draft.file_of(i)) continue;
       const std::string what(gone.is<op::DropConstraint>() ? "constraint"
@@ -192,7 +192,7 @@ Result<void> check_transaction(const SplitDraft& draft) {
             "a savepoint cannot span migrations. Recipe: remove it, together with the statements that are "
             "rolled back to it");
       }
-      if (draft.pieces[i].setting && select != nullptr && select->moves_sequence && draft.files.size() > 1) {
+      if (draft.pieces[i].setting() && select != nullptr && select->moves_sequence && draft.files.size() > 1) {
         return draft.refuse(
             statement, "SPLIT_REFUSED",
             "changes a setting, which each split file needs, and advances a sequence, which must happen "
@@ -215,7 +215,7 @@ Result<void> check_transaction(const SplitDraft& draft) {
 Result<void> check_types(const SplitDraft& draft) {
   const Piece* swap = nullptr;
   for (const Piece& piece : draft.pieces) {
-    if (piece.swaps) swap = &piece;
+    if (piece.is(Piece::Role::kSwaps)) swap = &piece;
     for (const Action& action : draft.effects[piece.statement].actions) {
       const bool type = action.object.kind == ObjectKind::kType || action.object.kind == ObjectKind::kDomain;
       if (swap != nullptr && type && takes_away(action) && piece.stage == Stage::kPreDeploy) {
@@ -229,7 +229,7 @@ Result<void> check_types(const SplitDraft& draft) {
 // Code casts to an enum by its name, so the type must get that name together with its columns.
 Result<void> check_renamed_types(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
-    if (!draft.pieces[i].swaps) continue;
+    if (!draft.pieces[i].is(Piece::Role::kSwaps)) continue;
     const ObjectName type = type_named(draft.pieces[i].analysis.actions.front().get<op::AlterColumnType>().type);
     const auto renames_type = [&](const Action& action) {
       return action.is<op::RenameObject>() && same_object(action.object, type);
@@ -255,11 +255,12 @@ bool may_bind_to_old_columns(const Piece& earlier, const Piece& later) {
 Result<void> check_order(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
     const Piece& earlier = draft.pieces[i];
-    if (earlier.stage != Stage::kPostDeploy || earlier.repeats || (earlier.neutral && !made_room_for(draft.pieces, i)))
+    if (earlier.stage != Stage::kPostDeploy || earlier.is(Piece::Role::kRepeats) ||
+        (earlier.neutral() && !made_room_for(draft.pieces, i)))
       continue;
     for (const Piece& later : draft.pieces) {
       if (later.command <= earlier.command || later.stage != Stage::kPreDeploy) continue;
-      if (later.neutral && !may_bind_to_old_columns(earlier, later)) continue;
+      if (later.neutral() && !may_bind_to_old_columns(earlier, later)) continue;
       const std::string why = why_not_after(earlier, later, draft.schema);
       if (why.empty()) continue;
       if (earlier.statement == later.statement) {
@@ -316,7 +317,7 @@ Result<void> check_columns(const SplitDraft& draft) {
       };
       const auto is_here = [&](Stage stage) {
         return std::ranges::any_of(draft.pieces, [&](const Piece& piece) {
-          return piece.statement == i && !piece.neutral && piece.stage == stage;
+          return piece.statement == i && !piece.neutral() && piece.stage == stage;
         });
       };
       if (!dropped.is<op::DropColumn>() || std::ranges::none_of(actions, again)) continue;

@@ -20,7 +20,7 @@ std::string_view without_line_end(std::string_view text) { return text.substr(0,
 // index. Lint cannot see that once the index is in its own file.
 bool is_kept_unique(const SplitDraft& draft, const Piece& piece) {
   const Action& index = piece.analysis.actions.front();
-  if (!piece.outside || piece.stage != Stage::kPreDeploy || constraint_kind(index) != ConstraintKind::kUnique)
+  if (!piece.outside() || piece.stage != Stage::kPreDeploy || constraint_kind(index) != ConstraintKind::kUnique)
     return false;
   const Actions& written = draft.effects[piece.statement].actions;
   for (std::size_t i = 0; i < written.size(); ++i) {
@@ -81,7 +81,7 @@ bool is_late_key_of_new_columns(const SplitDraft& draft, const Piece& piece) {
 void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<std::size_t>& to) {
   std::set<std::string> set;
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
-    if (!draft.pieces[i].setting) continue;
+    if (!draft.pieces[i].setting()) continue;
     const Action& action = draft.pieces[i].analysis.actions.back();
     if (file.outside && is_set_local(action)) continue;  // SET LOCAL has no effect outside a transaction
     const std::string name = action.is<op::Set>() ? action.get<op::Set>().name : "";
@@ -93,7 +93,7 @@ void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<st
 // A statement's ignore comments also go with the pieces that lint reports in its place.
 std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
   std::string text;
-  if (!piece.principal && !piece.analysis.actions.front().is<op::CreateIndex>()) return text;
+  if (!piece.principal() && !piece.analysis.actions.front().is<op::CreateIndex>()) return text;
   for (const Comment& comment : draft.up.statements[piece.statement].comments) {
     const auto ignore = read_ignore(comment);
     if (ignore && !piece.text.contains(comment.text)) text += comment.text + "\n";
@@ -177,7 +177,7 @@ std::optional<std::size_t> file_undone_by(const SplitDraft& draft, const Analysi
   for (const Match match : {Match::kInverse, Match::kPart, Match::kThing}) {
     for (std::size_t i = draft.pieces.size(); i-- > 0;) {
       const Piece& piece = draft.pieces[i];
-      if (!piece.principal || piece.setting) continue;
+      if (!piece.principal() || piece.setting()) continue;
       for (const Action& up : piece.analysis.actions) {
         for (const Action& undo : down.actions) {
           if (undoes(undo, up, match)) return draft.file_of(i);
@@ -210,9 +210,9 @@ Result<void> write_down(SplitDraft& draft) {
     std::string after;
     for (std::size_t k = draft.files[f].pieces.size(); k-- > 0;) {
       const Piece& piece = draft.pieces[draft.files[f].pieces[k]];
-      if (piece.down.empty()) continue;
-      (piece.down_last ? after : before) += piece.down + ";\n";
-      if (piece.down_outside) draft.files[f].part.down_no_transaction = true;
+      if (piece.down.sql.empty()) continue;
+      (piece.down.order == Piece::Down::Order::kAfterAuthors ? after : before) += piece.down.sql + ";\n";
+      if (piece.kind == StepKind::kCreateIndex) draft.files[f].part.down_no_transaction = true;
     }
     draft.files[f].part.down = before + texts[f] + after;
   }

@@ -285,7 +285,7 @@ class EnumWriter {
     if (!added_.empty() || !needs_copy()) {
       result.push_back(in_stage(Stage::kPreDeploy, "DO $syzygy$\nBEGIN\n" + add_values() + "END\n$syzygy$",
                                 {"extend_" + its_.type.name, "add the new values to " + describe(its_.type)}));
-      result.back().piece.value().outside = true;  // a new value cannot be used until it is committed
+      result.back().piece.value().kind = StepKind::kNoTransaction;  // a new value cannot be used until it is committed
     }
     for (const EnumColumn& column : its_.columns) {
       if (!column.new_default.empty()) result.push_back(restated_as(draft_, first_, set_default(column)));

@@ -58,7 +58,7 @@ std::vector<Opening> openings_in(const SplitDraft& draft, std::size_t statement)
 // The file of the last piece that has the statement's main effect.
 std::optional<std::size_t> file_of_statement(const SplitDraft& draft, std::size_t statement) {
   for (std::size_t i = draft.pieces.size(); i-- > 0;) {
-    if (draft.pieces[i].statement == statement && draft.pieces[i].principal) return draft.file_of(i);
+    if (draft.pieces[i].statement == statement && draft.pieces[i].principal()) return draft.file_of(i);
   }
   return std::nullopt;
 }
@@ -99,7 +99,8 @@ void keep_openings_with_drops(SplitDraft& draft) {
     Piece piece;
     piece.stage =
         of_drop == Verdict::kAmbiguous ? draft.answer_for(drop).value_or(Stage::kPostDeploy) : Stage::kPostDeploy;
-    piece.needs_marker = own != Verdict::kNeutral && own != of_drop && draft.migration.up.stage != piece.stage;
+    if (own != Verdict::kNeutral && own != of_drop && draft.migration.up.stage != piece.stage)
+      piece.staging = Piece::Staging::kMarked;
     piece.opens_until = drop;
     draft.up.prepared.try_emplace(i, std::move(piece));
   }
@@ -109,7 +110,7 @@ Result<void> check_openings(const SplitDraft& draft) {
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
     for (const Opening& opening : openings_in(draft, i)) {
       const auto is_early = [&](const Piece& piece) {
-        return piece.statement == i && piece.principal &&
+        return piece.statement == i && piece.principal() &&
                draft.file_of(static_cast<std::size_t>(&piece - draft.pieces.data())) <
                    file_of_statement(draft, opening.drop);
       };

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "migration/sql/split_output.h"
-
 namespace syzygy::migration {
 namespace {
 
@@ -34,14 +32,13 @@ bool adds_movable_key(const SplitDraft& draft, std::size_t statement) {
 
 // Whether the application can tell when the piece runs. Bridges, swaps and cleanups have notes of their own.
 bool takes_effect(const Piece& piece) {
-  if (piece.neutral || piece.repeats || piece.swaps || piece.ends_bridge || piece.cleans_early) return false;
+  if (piece.neutral() || piece.is(Piece::Role::kRepeats) || piece.ends_bridge() || piece.is(Piece::Role::kCleansEarly))
+    return false;
   const auto constrains = [](const Action& action) {
-    return action.is<op::RenameConstraint, op::SetNotNull>() ||
-           (constraint_kind(action) != ConstraintKind::kNone && !is_split_helper(action.part) &&
-            !is_split_helper(action.object.name));
+    return action.is<op::RenameConstraint, op::SetNotNull>() || constraint_kind(action) != ConstraintKind::kNone;
   };
-  return piece.principal ||
-         (piece.stage == Stage::kPostDeploy && std::ranges::any_of(piece.analysis.actions, constrains));
+  return piece.principal() || (piece.rank == Piece::Rank::kAuxiliary && piece.stage == Stage::kPostDeploy &&
+                               std::ranges::any_of(piece.analysis.actions, constrains));
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include "migration/rewrite/postponed_renames.h"
+#include "migration/rewrite/reversal.h"
 
 #include <fmt/format.h>
 
@@ -95,8 +96,9 @@ $syzygy$)",
                                           sql_name(servers_name({table.name, new_name_of(action), "not_null"}))));
   Piece& piece = made.piece.emplace();
   piece.stage = Stage::kPostDeploy;
-  piece.principal = false;
-  piece.follows_all = true;
+  piece.rank = Piece::Rank::kAuxiliary;
+  piece.undo = obstacle_in_block();
+  piece.timing = Piece::Timing::kAfterAll;
   piece.purpose = column_purpose("name_not_null", "name the NOT NULL of {}", table, new_name_of(action));
   return made;
 }

@@ -23,7 +23,7 @@ std::vector<std::size_t> renames_used_by(const std::vector<Piece>& pieces, const
     const Action& rename = pieces[i].subject();
     const bool replaces_view = rename.is<op::RenameObject>() && rename.object.kind == ObjectKind::kTable &&
                                pieces[i].stage == Stage::kPostDeploy && pieces[i - 1].command == pieces[i].command;
-    if (!replaces_view && !(pieces[i].ends_bridge && rename.is<op::RenameColumn>())) continue;
+    if (!replaces_view && !(pieces[i].ends_bridge() && rename.is<op::RenameColumn>())) continue;
     if (has_any_name(piece.sql, {&new_name_of(rename), 1}, kRoutineBodyDepth)) ends.push_back(i);
   }
   return ends;
@@ -55,10 +55,9 @@ bool needs_end_of_rename(const SplitDraft& draft, const Piece& routine, const Ac
 
 // Returns the note. As a part of the same step, the routine shares the rename's transaction.
 std::string wait_for_end(const SplitDraft& draft, Piece& routine, const Piece& end) {
-  routine.stage = end.stage;
+  routine.pin_to(end.stage);
   routine.command = end.command;
   routine.step = end.step;
-  routine.neutral = false;
   return draft.place(routine.statement) + ": " + describe(routine.subject().object) + " uses the name " +
          new_name_of(end.subject()) +
          ", so it is replaced when the rename ends, after the deployment; until then, its current definition serves "
@@ -68,10 +67,10 @@ std::string wait_for_end(const SplitDraft& draft, Piece& routine, const Piece& e
 // Old code may call the routine at once, so it must not meet a copy that is still being filled.
 void follow_copies(std::vector<Piece>& pieces, std::size_t routine, const std::vector<std::size_t>& ends) {
   if (const Piece* drop = made_room_for(pieces, routine)) {
-    if (drop->neutral || drop->stage != Stage::kPreDeploy) return;
-    pieces[static_cast<std::size_t>(drop - pieces.data())].delayed = true;
+    if (drop->neutral() || drop->stage != Stage::kPreDeploy) return;
+    pieces[static_cast<std::size_t>(drop - pieces.data())].timing = Piece::Timing::kDelayed;
   }
-  pieces[routine].follows_all = true;
+  pieces[routine].timing = Piece::Timing::kAfterAll;
   for (const std::size_t end : ends) pieces[routine].uses_copies.push_back(pieces[end].command);
 }
 

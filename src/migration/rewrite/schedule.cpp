@@ -5,7 +5,6 @@
 #include <span>
 
 #include "migration/rules/messages.h"
-#include "migration/sql/generated/validation.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
@@ -20,7 +19,7 @@ bool must_precede(const Piece& earlier, const Piece& later) {
 bool annotates(const Piece& piece, const Piece& earlier) {
   const bool is_annotation =
       std::ranges::all_of(piece.analysis.actions, [](const Action& action) { return action.is<op::Adjust>(); });
-  if (!piece.neutral || !is_annotation) return false;
+  if (!piece.neutral() || !is_annotation) return false;
   return std::ranges::any_of(piece.analysis.names, [&](const ObjectName& name) {
     return is_relation(name.kind) && std::ranges::any_of(earlier.analysis.actions, [&](const Action& action) {
              const bool its_index = name.kind == ObjectKind::kIndex && action.part == name.name;
@@ -65,7 +64,7 @@ bool index_other_columns(const Action& earlier, const Action& later) {
 
 bool is_indifferent_to_types(const Piece& piece) {
   return std::ranges::all_of(piece.analysis.actions, [&](const Action& action) {
-    if (drops(action, ObjectKind::kView)) return !piece.delayed;
+    if (drops(action, ObjectKind::kView)) return !piece.delayed();
     return drops(action, ObjectKind::kIndex) ||
            action.is<op::SetNotNull, op::DropDefault, op::AddConstraint, op::ValidateConstraint, op::DropConstraint>();
   });
@@ -75,14 +74,16 @@ bool is_indifferent_to_types(const Piece& piece) {
 bool is_indifferent_to_nulls(const Piece& earlier, const Piece& later) {
   const Action& first = earlier.analysis.actions.front();
   const bool only_writes = std::ranges::all_of(earlier.analysis.actions, &Action::is<op::Write>);
-  return (only_writes || earlier.swaps) && std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
+  return (only_writes || earlier.is(Piece::Role::kSwaps)) &&
+         std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
            return action.is<op::DropNotNull>() && (only_writes || action.part != first.part);
          });
 }
 
 // Sequelize sets NOT NULL before the default and the type. Neither of those changes which rows hold NULL.
 bool keeps_nulls(const Piece& earlier, const Piece& later) {
-  return (earlier.proves_not_null || std::ranges::all_of(earlier.analysis.actions, &Action::is<op::SetNotNull>)) &&
+  return (earlier.is(Piece::Role::kProvesNotNull) ||
+          std::ranges::all_of(earlier.analysis.actions, &Action::is<op::SetNotNull>)) &&
          std::ranges::all_of(later.analysis.actions, [](const Action& action) {
            const auto* const changed = action.as<op::AlterColumnType>();
            return changed != nullptr ? !changed->converts : action.is<op::SetDefault, op::DropDefault>();
@@ -91,12 +92,12 @@ bool keeps_nulls(const Piece& earlier, const Piece& later) {
 
 // A cleanup does not need an earlier statement's constraints, or the absence of a foreign key that is added again.
 bool is_needless_for_cleanup(const Piece& earlier, const Schema& before) {
-  return read_validation(earlier.text) || std::ranges::all_of(earlier.analysis.actions, [&](const Action& action) {
+  return earlier.kind == StepKind::kVerify || std::ranges::all_of(earlier.analysis.actions, [&](const Action& action) {
            if (!action.is<op::DropConstraint>())
              return action.is<op::SetNotNull, op::AddConstraint, op::ValidateConstraint, op::RenameConstraint,
                               op::CreateIndex>();
            const KnownConstraint* dropped = before.constraint(action.object, action.part);
-           return earlier.delayed && dropped != nullptr && dropped->kind == ConstraintKind::kForeignKey;
+           return earlier.delayed() && dropped != nullptr && dropped->kind == ConstraintKind::kForeignKey;
          });
 }
 
@@ -142,7 +143,9 @@ void mark_retired_overloads(std::vector<Piece>& pieces, const Schema& before) {
              return std::ranges::any_of(piece.analysis.actions, comes_in_its_way);
            });
   };
-  for (Piece& piece : pieces) piece.retires_overload = std::ranges::all_of(piece.analysis.actions, retires);
+  for (Piece& piece : pieces) {
+    if (std::ranges::all_of(piece.analysis.actions, retires)) piece.role = Piece::Role::kRetiresOverload;
+  }
 }
 
 // Whether the action removes something that code can only use by naming it.
@@ -154,17 +157,16 @@ bool removes_name(const Action& action) {
 // A default has its column's type, so it changes when the converted column is swapped in.
 void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
   for (const Piece& swap : pieces) {
-    if (!swap.swaps) continue;
+    if (!swap.is(Piece::Role::kSwaps)) continue;
     const Action& column = swap.analysis.actions.front();
     for (Piece& piece : pieces) {
       const bool drops = does_to<op::DropDefault>(piece, column);
       if (!drops && (&piece < &swap || !does_to<op::SetDefault>(piece, column))) continue;
       if (piece.analysis.actions.size() > 1) continue;
       // Old code needs the default until the deployment, unless the migration sets another one.
-      if (swap.stage == Stage::kPreDeploy && drops && !piece.neutral) continue;
-      piece.stage = swap.stage;
-      piece.neutral = false;
-      piece.delayed = &piece < &swap;
+      if (swap.stage == Stage::kPreDeploy && drops && !piece.neutral()) continue;
+      piece.pin_to(swap.stage);
+      piece.timing = &piece < &swap ? Piece::Timing::kDelayed : Piece::Timing::kInOrder;
     }
   }
 }
@@ -178,12 +180,11 @@ void keep_views_with_swaps(std::vector<Piece>& pieces) {
         drop + 1, pieces.end(), [&](const Piece& piece) { return does_to<op::CreateView>(piece, dropped.front()); });
     // The DROP of another view counts too, if this one reads it.
     const auto user = std::find_if(drop + 1, again, [&](const Piece& piece) {
-      return (piece.swaps || piece.delayed) && must_precede(*drop, piece);
+      return (piece.is(Piece::Role::kSwaps) || piece.delayed()) && must_precede(*drop, piece);
     });
     if (again == pieces.end() || user == again) continue;
-    drop->delayed = true;
-    if (drop->neutral) drop->stage = user->stage;
-    drop->neutral = false;
+    drop->timing = Piece::Timing::kDelayed;
+    if (drop->neutral()) drop->pin_to(user->stage);
   }
 }
 
@@ -195,16 +196,15 @@ void keep_drops_with_replacements(std::vector<Piece>& pieces) {
     const auto add = std::find_if(drop + 1, pieces.end(),
                                   [&](const Piece& piece) { return does_to<op::AddConstraint>(piece, dropped); });
     if (add == pieces.end()) continue;
-    drop->delayed = true;
-    if (!drop->neutral && drop->stage == Stage::kPostDeploy && add->principal) add->stage = Stage::kPostDeploy;
-    if (!drop->neutral || add->neutral) continue;
+    drop->timing = Piece::Timing::kDelayed;
+    if (!drop->neutral() && drop->stage == Stage::kPostDeploy && add->principal()) add->stage = Stage::kPostDeploy;
+    if (!drop->neutral() || add->neutral()) continue;
     // Without its foreign key, a table would miss the key's actions, and collect rows that the new key rejects.
     const bool is_key = std::ranges::count(add->analysis.actions, ConstraintKind::kForeignKey, constraint_kind) > 0;
     const bool needed_before = !is_key && std::any_of(drop + 1, pieces.end(), [&](const Piece& piece) {
-      return !piece.neutral && piece.stage == Stage::kPreDeploy && must_precede(*drop, piece);
+      return !piece.neutral() && piece.stage == Stage::kPreDeploy && must_precede(*drop, piece);
     });
-    drop->stage = needed_before ? Stage::kPreDeploy : add->stage;
-    drop->neutral = false;
+    drop->pin_to(needed_before ? Stage::kPreDeploy : add->stage);
   }
 }
 
@@ -213,7 +213,7 @@ void keep_drops_with_replacements(std::vector<Piece>& pieces) {
 // its DROP.
 void place_neutral(std::vector<Piece>& pieces) {
   const auto is_of = [&](Stage stage) {
-    return std::ranges::any_of(pieces, [&](const Piece& one) { return !one.neutral && one.stage == stage; });
+    return std::ranges::any_of(pieces, [&](const Piece& one) { return !one.neutral() && one.stage == stage; });
   };
   if (is_of(Stage::kPreDeploy) != is_of(Stage::kPostDeploy)) {  // only one stage is present
     const Stage only = is_of(Stage::kPreDeploy) ? Stage::kPreDeploy : Stage::kPostDeploy;
@@ -221,12 +221,12 @@ void place_neutral(std::vector<Piece>& pieces) {
     return;
   }
   for (std::size_t i = 0; i < pieces.size(); ++i) {
-    if (!pieces[i].neutral || pieces[i].setting) continue;
+    if (!pieces[i].neutral() || pieces[i].setting()) continue;
     bool needed_before = false;
     bool needed_after = false;
     for (std::size_t j = i + 1; j < pieces.size(); ++j) {
       const Piece& later = pieces[j];
-      if (later.neutral) continue;
+      if (later.neutral()) continue;
       bool& needed = later.stage == Stage::kPostDeploy ? needed_after : needed_before;
       needed = needed || !why_in_order(pieces[i].footprint, later.footprint).empty();
     }
@@ -242,10 +242,10 @@ void place_neutral(std::vector<Piece>& pieces) {
       continue;
     }
     for (std::size_t j = i; j-- > 0;) {
-      if (pieces[j].setting) continue;
+      if (pieces[j].setting()) continue;
       const Piece& mine = pieces[i];
       const Piece& other = pieces[j];
-      if (mine.command == other.command || !other.principal) continue;
+      if (mine.command == other.command || !other.principal()) continue;
       const std::string why = why_in_order(other.footprint, mine.footprint);
       if (why.empty()) continue;
       pieces[i].stage = pieces[j].stage;
@@ -258,11 +258,11 @@ void place_neutral(std::vector<Piece>& pieces) {
 void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
   Piece& made = pieces[index];
   const Action& action = made.analysis.actions.front();
-  if (made.outside || !action.is<op::CreateTable>()) return;
+  if (made.outside() || !action.is<op::CreateTable>()) return;
   std::optional<std::size_t> first;
   for (std::size_t i = index + 1; i < pieces.size(); ++i) {
     const Piece& later = pieces[i];
-    if (later.setting || later.stage != made.stage || (first && later.round >= *first)) continue;
+    if (later.setting() || later.stage != made.stage || (first && later.round >= *first)) continue;
     if (!why_in_order(made.footprint, later.footprint).empty()) first = later.round;
   }
   made.round = std::max(made.round, first.value_or(0));
@@ -271,9 +271,9 @@ void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
 // Moves each delayed piece to just before the first piece of its stage that needs it.
 void move_delayed(std::vector<Piece>& pieces) {
   for (auto piece = pieces.end(); piece != pieces.begin();) {
-    if (!(--piece)->delayed) continue;
+    if (!(--piece)->delayed()) continue;
     const auto user = std::find_if(piece + 1, pieces.end(), [&](const Piece& later) {
-      return later.setting || (later.stage == piece->stage && must_precede(*piece, later));
+      return later.setting() || (later.stage == piece->stage && must_precede(*piece, later));
     });
     if (user != pieces.end()) std::rotate(piece, piece + 1, user);
   }
@@ -285,74 +285,87 @@ bool may_be_freed_by(const Piece& drop, const Piece& earlier) {
     return drops(action, ObjectKind::kType) || drops(action, ObjectKind::kDomain) ||
            drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
   };
-  return !drop.ends_bridge && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
+  return !drop.ends_bridge() && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
          (earlier.opens_until || std::ranges::any_of(earlier.analysis.actions, removes_name));
 }
 
+// An index of a partitioned table adopts the matching indexes of its partitions.
+bool adopts_indexes(const Piece& piece, const Schema& before) {
+  return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
+    const bool index = action.is<op::CreateIndex>();
+    const KnownTable* table = before.find_table(index ? action.on : action.object);
+    return (index || action.is<op::AddConstraint>()) && table != nullptr && table->partitioned;
+  });
+}
+
 // Whether `piece` cannot run before the earlier one.
-bool depends_on(const Piece& piece, const Piece& earlier) {
+bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) {
   // A validation or a unique index must see the rows as the migration has left them so far.
-  const bool reads_its_rows = (piece.scans || piece.outside) && changes_rows(earlier);
-  const bool picks_index = (piece.adopts && earlier.outside) || may_bind_to_dropped_index(earlier, piece);
-  return earlier.command == piece.command || piece.follows_all || reads_its_rows || picks_index ||
-         must_precede(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier);
+  const bool reads_its_rows = (piece.scans() || piece.outside()) && changes_rows(earlier);
+  const bool picks_index =
+      (earlier.outside() && adopts_indexes(piece, before)) || may_bind_to_dropped_index(earlier, piece);
+  return earlier.command == piece.command || piece.timing == Piece::Timing::kAfterAll || reads_its_rows ||
+         picks_index || must_precede(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier);
 }
 
 // Whether the piece ends something that the previous release needs. It must not run if the migration can still fail.
 bool is_final(const Piece& piece) {
-  if (piece.stage != Stage::kPostDeploy || piece.neutral || piece.delayed || piece.scans) return false;
+  if (piece.stage != Stage::kPostDeploy || piece.neutral() || piece.delayed() || piece.scans()) return false;
   const auto is_final_action = [](const Action& action) {
     const bool writes = action.is<op::ChangeRows>();
     return takes_away(action) && !writes;
   };
-  return piece.ends_bridge || piece.opens_until || std::ranges::any_of(piece.analysis.actions, is_final_action);
+  return piece.ends_bridge() || piece.opens_until || std::ranges::any_of(piece.analysis.actions, is_final_action);
 }
 
 bool can_fail_later(const Piece& piece) {
-  return piece.stage == Stage::kPostDeploy && !piece.neutral && !piece.delayed && !piece.confirms && !is_final(piece);
+  return piece.stage == Stage::kPostDeploy && !piece.neutral() && !piece.delayed() &&
+         !piece.is(Piece::Role::kConfirms) && !is_final(piece);
 }
 
 // Moves each final piece, with those that depend on it, behind the last piece that can fail.
-void move_final_pieces(std::vector<Piece>& pieces) {
+void move_final_pieces(std::vector<Piece>& pieces, const Schema& before) {
   for (std::size_t i = pieces.size(); i-- > 0;) {
     if (!is_final(pieces[i])) continue;
     std::size_t end = i;
     for (std::size_t j = i + 1; j < pieces.size(); ++j) {
       // Any other setting may change what the piece means.
-      if (pieces[j].setting && !sets_timeout(pieces[j].analysis.actions.back())) break;
+      if (pieces[j].setting() && !sets_timeout(pieces[j].analysis.actions.back())) break;
       if (can_fail_later(pieces[j])) end = j + 1;
     }
     // [first, j) holds the pieces that move. Each independent piece is rotated in front of them.
     auto first = pieces.begin() + static_cast<std::ptrdiff_t>(i);
     for (auto piece = first + 1; piece < pieces.begin() + static_cast<std::ptrdiff_t>(end); ++piece) {
-      const bool follows = piece->stage == Stage::kPostDeploy && !piece->setting &&
-                           std::any_of(first, piece, [&](const Piece& moved) { return depends_on(*piece, moved); });
+      const bool follows =
+          piece->stage == Stage::kPostDeploy && !piece->setting() &&
+          std::any_of(first, piece, [&](const Piece& moved) { return depends_on(*piece, moved, before); });
       if (!follows) first = std::rotate(first, piece, piece + 1);
     }
   }
 }
 
 // The first round in which `piece` may run, as far as the earlier piece is concerned.
-std::size_t round_after(const Piece& earlier, const Piece& piece) {
+std::size_t round_after(const Piece& earlier, const Piece& piece, const Schema& before) {
   const std::size_t next = earlier.round + 1;
-  if (earlier.commits_first && !piece.subject().is<op::AddEnumValue>()) return next;
+  if (earlier.is(Piece::Role::kAddsUsedEnumValue) && !piece.subject().is<op::AddEnumValue>()) return next;
   // Nothing reads a whole table while an earlier statement of its transaction holds a lock on one.
-  if (piece.scans && !piece.outside && !earlier.neutral && !earlier.scans) return next;
+  if (piece.scans() && !piece.outside() && !earlier.neutral() && !earlier.scans()) return next;
   if (earlier.command == piece.command) {
     if (piece.step < earlier.step) return 0;
-    return piece.step > earlier.step && !piece.outside ? next : earlier.round;
+    return piece.step > earlier.step && !piece.outside() ? next : earlier.round;
   }
-  if (earlier.confirms && piece.swaps) return 0;  // a swap is followed by the validation of what it adds again
+  if (earlier.is(Piece::Role::kConfirms) && piece.is(Piece::Role::kSwaps))
+    return 0;  // a swap is followed by the validation of what it adds again
   const bool waits = is_final(piece) && can_fail_later(earlier);
-  if (!waits && !depends_on(piece, earlier)) return 0;
-  return earlier.outside && !piece.outside ? next : earlier.round;
+  if (!waits && !depends_on(piece, earlier, before)) return 0;
+  return earlier.outside() && !piece.outside() ? next : earlier.round;
 }
 
-void follow_earlier_pieces(std::vector<Piece>& pieces) {
+void follow_earlier_pieces(std::vector<Piece>& pieces, const Schema& before) {
   for (std::size_t i = 0; i < pieces.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
-      if (pieces[j].setting || pieces[j].stage != pieces[i].stage) continue;
-      pieces[i].round = std::max(pieces[i].round, round_after(pieces[j], pieces[i]));
+      if (pieces[j].setting() || pieces[j].stage != pieces[i].stage) continue;
+      pieces[i].round = std::max(pieces[i].round, round_after(pieces[j], pieces[i], before));
     }
   }
 }
@@ -361,11 +374,11 @@ void follow_earlier_pieces(std::vector<Piece>& pieces) {
 bool delay_to_users(std::vector<Piece>& pieces) {
   bool moved = false;
   for (auto piece = pieces.end(); piece != pieces.begin();) {
-    if (!(--piece)->delayed) continue;
+    if (!(--piece)->delayed()) continue;
     const auto user = std::find_if(piece + 1, pieces.end(),
-                                   [&](const Piece& later) { return !later.delayed || must_precede(*piece, later); });
+                                   [&](const Piece& later) { return !later.delayed() || must_precede(*piece, later); });
     if (user == pieces.end() || piece->round >= user->round || user->stage != piece->stage) continue;
-    if (user->setting || user->scans || !must_precede(*piece, *user)) continue;
+    if (user->setting() || user->scans() || !must_precede(*piece, *user)) continue;
     piece->round = user->round;
     moved = true;
   }
@@ -400,7 +413,7 @@ void mark_used_enum_values(std::vector<Piece>& pieces) {
                       uses_label(later, added.part);
              });
     };
-    piece->commits_first = std::ranges::any_of(piece->analysis.actions, is_used);
+    if (std::ranges::any_of(piece->analysis.actions, is_used)) piece->role = Piece::Role::kAddsUsedEnumValue;
   }
 }
 
@@ -422,7 +435,7 @@ const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) 
 
 std::string why_not_after(const Piece& earlier, const Piece& later, const Schema& before) {
   if (std::ranges::count(later.uses_copies, earlier.command) > 0) return {};
-  if (later.cleans_early && is_needless_for_cleanup(earlier, before)) return {};
+  if (later.is(Piece::Role::kCleansEarly) && is_needless_for_cleanup(earlier, before)) return {};
   const Action& first = earlier.analysis.actions.front();
   if (may_bind_to_dropped_index(earlier, later)) {
     return "the foreign key could come to depend on " + describe(first.object);
@@ -435,9 +448,9 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
   if (commute(earlier, later) || index_other_columns(first, second)) return {};
   if (is_indifferent_to_nulls(earlier, later) || keeps_nulls(earlier, later)) return {};
   // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
-  if (later.swaps && is_indifferent_to_types(earlier)) return {};
+  if (later.is(Piece::Role::kSwaps) && is_indifferent_to_types(earlier)) return {};
   if (std::ranges::all_of(later.analysis.actions, defines_routine)) {
-    if (earlier.retires_overload) return {};
+    if (earlier.is(Piece::Role::kRetiresOverload)) return {};
     if (std::ranges::all_of(earlier.analysis.actions, removes_name)) {
       // The dynamic SQL of a new routine does not run yet, and cannot use what the migration removes.
       const Footprint visible{.opaque = {}, .needs = later.footprint.needs, .changes = later.footprint.changes};
@@ -457,7 +470,8 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
 
 bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat) {
   return std::ranges::none_of(pieces, [&](const Piece& other) {
-    const bool in_between = other.command > repeat.command && other.stage == Stage::kPreDeploy && !other.cleans_early;
+    const bool in_between =
+        other.command > repeat.command && other.stage == Stage::kPreDeploy && !other.is(Piece::Role::kCleansEarly);
     return std::ranges::any_of(other.analysis.actions, [&](const Action& action) {
       // nextval() names its sequence in a string, which no footprint shows.
       const bool needed = action.object.kind == ObjectKind::kSequence || must_precede(repeat, other);
@@ -475,14 +489,14 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
   place_neutral(pieces);
 }
 
-void assign_rounds(std::vector<Piece>& pieces) {
+void assign_rounds(std::vector<Piece>& pieces, const Schema& before) {
   mark_used_enum_values(pieces);
-  move_final_pieces(pieces);
+  move_final_pieces(pieces, before);
   move_delayed(pieces);
-  follow_earlier_pieces(pieces);
+  follow_earlier_pieces(pieces, before);
   // A piece that is delayed takes everything that depends on it along.
   for (std::size_t passes = 0; passes < pieces.size() && (delay_to_users(pieces) || delay_to_drops(pieces)); ++passes)
-    follow_earlier_pieces(pieces);
+    follow_earlier_pieces(pieces, before);
   for (std::size_t i = pieces.size(); i-- > 0;) create_with_first_use(pieces, i);
 }
 

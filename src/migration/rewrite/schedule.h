@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "migration/rewrite/pieces.h"
+#include "migration/rewrite/piece.h"
+#include "migration/schema/schema.h"
 
 namespace syzygy::migration {
 
@@ -17,7 +18,7 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before);
 // Sets Piece::round, and may reorder independent pieces. Within a stage, rounds run in order; within a round, one
 // transaction runs first, then each piece that must run outside a transaction. After the deployment, what can
 // fail runs before what the previous release would miss, unless it depends on that.
-void assign_rounds(std::vector<Piece>& pieces);
+void assign_rounds(std::vector<Piece>& pieces, const Schema& before);
 
 // Why `earlier`, a post-deploy piece, cannot run after `later`; empty if it can. `before`: the schema before the
 // migration.

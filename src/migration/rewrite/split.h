@@ -11,14 +11,17 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "base/result.h"
+#include "migration/rewrite/backfill.h"
 #include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
 #include "migration/source/step_kind.h"
 #include "migration/source/steps_file.h"
+#include "migration/sql/generated/validation.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 
@@ -74,6 +77,7 @@ struct SplitPart {
   Undo undo = {.obstacle = "runs statements that have no automatic undo"};
   bool answered = false;  // one of SplitOptions::answers names its stage, which the file records
   StepKind kind = no_transaction ? StepKind::kNoTransaction : StepKind::kTransaction;
+  std::variant<std::monostate, Backfill, Validation> work = {};  // what a kBackfill or a kVerify part runs
 };
 
 // SQL of the result, and the author's statement that it comes from.

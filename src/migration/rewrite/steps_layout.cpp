@@ -13,21 +13,14 @@
 namespace syzygy::migration {
 namespace {
 
-bool does_only(const SplitPart& part, std::initializer_list<std::string_view> verbs) {
-  const auto is_one = [&](const Purpose& purpose) {
-    return std::ranges::any_of(verbs, [&](std::string_view verb) { return purpose.name.starts_with(verb); });
-  };
-  return !part.purposes.empty() && std::ranges::all_of(part.purposes, is_one);
-}
-
 // Outside a transaction every statement commits by itself, so such parts can share a step. That must leave nothing to
 // take back if the step fails halfway, and the applier recognises a backfill or a verification only if it is alone.
 bool can_share_step(const SplitPart& first, const SplitPart& second) {
   const auto is_plain = [](const SplitPart& part) {
-    return part.no_transaction && !part.up.contains("COMMIT") && !part.up.contains("syzygy:backfill");
+    return part.no_transaction && part.kind != StepKind::kBackfill && part.kind != StepKind::kVerify;
   };
-  return first.stage == second.stage && is_plain(first) && is_plain(second) && first.undo == Undo{} &&
-         second.undo == Undo{} && does_only(second, {"analyze_", "validate_"});
+  return first.stage == second.stage && is_plain(first) && first.undo == Undo{} &&
+         second.kind == StepKind::kMaintenance && second.undo == Undo{};
 }
 
 std::vector<SplitPart> merged_parts(const std::vector<SplitPart>& parts) {

@@ -1,15 +1,18 @@
-// A new column that an UPDATE computes from the other columns of its row, kept current while both releases write.
+#include "migration/rewrite/pieces/derived_pieces.h"
+
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "base/join.h"
-#include "migration/rewrite/pieces.h"
+#include "migration/rewrite/pieces/bridge_pieces.h"
+#include "migration/rewrite/pieces/column_pieces.h"
+#include "migration/rewrite/pieces/constraint_pieces.h"
+#include "migration/rewrite/reversal.h"
 #include "migration/rules/messages.h"
-#include "migration/schema/replay.h"
+#include "migration/schema/types.h"
 
-namespace syzygy::migration {
+namespace syzygy::migration::recipes {
 namespace {
 
 // The helper column holds the state of each row: NULL, not computed yet; 'c', the column equals its expression; 'w',
@@ -105,86 +108,66 @@ std::string decide_whether_to_follow(const Derivation& derivation, const Bridge&
       decide_on_update(derivation));
 }
 
-}  // namespace
-
-// A trigger computes the same values as the UPDATE only if the rest of the migration leaves its inputs alone.
-bool Rewriter::can_derive(const Action& action, const Fill& fill, const Conversion& conversion) const {
-  const bool input_changes = any_later(action.object, [&](const Action& later) {
-    const bool changes = later.is<op::Update, op::Rename, op::AlterColumnType>();
-    // Dropping an input is fine: that waits until the trigger is gone.
-    return (changes && names_any(later, conversion.columns)) ||
-           ((changes || later.is<op::DropColumn>()) && names_any(later, columns_of(action)) &&
-            !fill.updates.contains(&later));
-  });
-  const bool input_is_new = std::ranges::any_of(
-      conversion.columns, [&](const std::string& column) { return added_column(action.object, column) != nullptr; });
-  return conversion.problem.empty() && !input_changes && !input_is_new;
-}
-
-// By this migration, or by a later one, which may belong to the same release.
-bool Rewriter::is_dropped_later(const ObjectName& table, const std::string& column) const {
-  const auto drops_it = [&](const Action& action) {
-    return action.is<op::DropColumn>() && action.part == column && same_object(action.object, table);
-  };
-  return any_later(table, drops_it) || std::ranges::any_of(options_.later, [&](const Migration& later) {
-           const auto statements = statements_of(options_.dialect, later.up);
-           return statements && std::ranges::any_of(analyses_of(options_.dialect, *statements, schema_, later.schema),
-                                                    [&](const Analysis& analysis) {
-                                                      return std::ranges::any_of(analysis.actions, drops_it);
-                                                    });
-         });
-}
-
-Rewriter::Replacement Rewriter::derive_column(const Action& action, const std::string& value,
-                                              const Conversion& conversion) {
-  const std::string& name = columns_of(action).front();
-  const Added& added = *added_column(action.object, name);
-  const std::string helper = made_name({name, "syzygy_state"});
-  const Preconditions preconditions{.recipe = Preconditions::Recipe::kDerive,
-                                    .table = action.object,
-                                    .table_sql = table_of(action),
-                                    .column = name,
-                                    .conversion = conversion,
-                                    .helper = helper};
-  auto guard = SYZYGY_TRY(guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
-                                    "Pass --stage post_deploy to fill the column only after the deployment"));
-
+// Also notes where the result differs from that of the UPDATE.
+Derivation derivation_of(const Context& context, const Added& added, const std::string& helper,
+                         const std::string& value, const Conversion& conversion) {
+  const ObjectName& table = added.action.object;
+  const std::string& name = added.action.part;
   Derivation derivation{.column = field_name(name),
                         .state = sql_name(helper),
-                        .type = type_sql(schema_.stored_as(added.column().type)),
-                        .value = over_new_row(value, conversion, sql_name(action.object.name)),
+                        .type = type_sql(context.schema.stored_as(added.column().type)),
+                        .value = over_new_row(value, conversion, sql_name(table.name)),
                         .dropped = {},
                         .witnesses = {},
                         .not_null = added.column().not_null,
                         .has_default = !added.expression.empty()};
   std::vector<std::string> staying;
   for (const std::string& input : conversion.columns) {
-    if (!is_dropped_later(action.object, input)) {
+    if (!context.is_dropped_later(table, input)) {
       staying.push_back(input);
       continue;
     }
     derivation.dropped.push_back(field_name(input));
-    const KnownColumn* known = schema_.column(action.object, input);
+    const KnownColumn* known = context.schema.column(table, input);
     if (known != nullptr && !known->has_default) derivation.witnesses.push_back(field_name(input));
   }
   if (!staying.empty()) {
-    notes_.push_back(
-        fmt::format("{}: once new code has written column {} of a row, old code's changes to {} do not reach it",
-                    place_, name, fmt::join(staying, ", ")));
+    context.note(fmt::format("once new code has written column {} of a row, old code's changes to {} do not reach it",
+                             name, fmt::join(staying, ", ")));
   }
   if (derivation.has_default) {
-    notes_.push_back(
-        fmt::format("{}: until the post-deploy stage, a row that either release inserts without column {} gets "
+    context.note(
+        fmt::format("until the post-deploy stage, a row that either release inserts without column {} gets "
                     "the UPDATE's value instead of the default",
-                    place_, name));
+                    name));
   }
-  const bool required = !added.column().not_null && is_required_later(action.object, name);
+  return derivation;
+}
+
+}  // namespace
+
+Replacement derive_column(const Context& context, const Action& action, const std::string& value,
+                          const Conversion& conversion) {
+  const std::string& name = columns_of(action).front();
+  const Added& added = *context.added_column(action.object, name);
+  const std::string helper = made_name({name, "syzygy_state"});
+  const Preconditions preconditions{.recipe = Preconditions::Recipe::kDerive,
+                                    .table = action.object,
+                                    .table_sql = context.table_of(action),
+                                    .column = name,
+                                    .conversion = conversion,
+                                    .helper = helper};
+  auto guard = SYZYGY_TRY(guard_for(context, preconditions, "fills column " + name + " of " + describe(action.object),
+                                    "Pass --stage post_deploy to fill the column only after the deployment"));
+
+  const Derivation derivation = derivation_of(context, added, helper, value, conversion);
+  const bool required = !added.column().not_null && context.is_required_later(action.object, name);
   // Where new code may write neither NULL nor a default, NULL shows that the column was omitted.
   const bool marks_omission =
-      derivation.has_default || (!required && !schema_.is_constrained_domain(added.column().type));
+      derivation.has_default || (!required && !context.schema.is_constrained_domain(added.column().type));
 
   const std::string& column = derivation.column;
-  Bridge bridge = bridge_for(action, name, helper, "\"char\"");
+  Bridge bridge = bridge_for(context, action, name, helper, "\"char\"");
   bridge.triggers.insert(bridge.triggers.begin(),
                          {{trigger_name('!', action, name, "echo"), "UPDATE OF " + derivation.state, "e"},
                           {trigger_name('!', action, name, "sync"),
@@ -201,38 +184,38 @@ Rewriter::Replacement Rewriter::derive_column(const Action& action, const std::s
                              : column + " IS NOT NULL",
       bridge.table, bridge.backfill, bridge.condition);
 
-  const std::string alter = alter_column(added.action);
-  std::string mark;
-  std::string unmark;
-  if (marks_omission) {
-    const bool keeps_default = derivation.has_default && !(options_.drop_defaults && added.column().not_null);
-    mark = alter + " SET DEFAULT " +
-           bridge.marked_default(derivation.has_default ? added.expression : "NULL", derivation.type);
-    unmark = alter + (keeps_default ? " SET DEFAULT " + added.expression : " DROP DEFAULT");
-    bridge.on_abandon = unmark + ";";
-  }
+  const std::string alter = context.alter_column(added.action);
+  const bool keeps_default = derivation.has_default && !(context.options.drop_defaults && added.column().not_null);
+  const std::string unmark = alter + (keeps_default ? " SET DEFAULT " + added.expression : " DROP DEFAULT");
+  if (marks_omission) bridge.on_abandon = unmark + ";";
   // One scan verifies the values and proves a later SET NOT NULL.
-  const bool proves_not_null = required && !changes_rows_later(action.object);
+  const bool proves_not_null = required && !context.changes_rows_later(action.object);
   const Validation verification = bridge.verification(proves_not_null ? column + " IS NOT NULL" : "");
   const std::string finish =
       guarded_block(drop_guard_sql(preconditions, helper, constraint_name(action, name, "verify")),
                     (proves_not_null ? alter + " SET NOT NULL;\n" : "") + bridge.remove());
 
-  Pieces pieces = bridge_pieces(action, preconditions, guard, bridge, verification, finish);
+  Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, verification, finish);
   pieces.front().purpose = column_purpose("compute", "compute {} on every write", action.object, name);
-  pieces[kBackfillPiece].acts_as = analysis_of(action);  // later statements may read the filled column
+  pieces[kBackfillPiece].acts_as = context.analysis_of(action);  // later statements may read the filled column
+  pieces[kBackfillPiece].undo = obstacle_in(action);
   Piece& last = pieces.back();
   last.purpose = column_purpose("stop_computing", "stop computing {}", action.object, name);
   // After a revert, the values in the column are final.
-  last.down = bridge.install() + ";\n" + keep_values + ";\n" + verification.add() + ";\n" + verification.validate();
+  last.down.sql = bridge.install() + ";\n" + keep_values + ";\n" + verification.add() + ";\n" + verification.validate();
   if (proves_not_null) {
-    proved_not_null_.insert(apart_key(action.object, name));
+    context.memory.proved_not_null.insert(apart_key(action.object, name));
     last.acts_as.value().actions.push_back(action_on(op::SetNotNull{}, action.object, name));
-    last.down += ";\n" + alter + " DROP NOT NULL";
+    last.down.sql += ";\n" + alter + " DROP NOT NULL";
   }
   if (marks_omission) {
-    Piece marked = pre(0, mark, unmark);
-    Piece unmarked = post(last.step, unmark, mark);
+    const std::string mark = bridge.marked_default(derivation.has_default ? added.expression : "NULL", derivation.type);
+    Piece marked = set_default_piece(context, Stage::kPreDeploy, added.action, mark);
+    Piece unmarked = keeps_default ? set_default_piece(context, Stage::kPostDeploy, added.action, added.expression)
+                                   : drop_default_piece(context, added.action, mark);
+    unmarked.step = last.step;
+    marked.down.sql = unmarked.text;
+    unmarked.down.sql = marked.text;
     marked.purpose = pieces.front().purpose;
     unmarked.purpose = last.purpose;
     pieces.push_back(std::move(unmarked));
@@ -241,4 +224,4 @@ Rewriter::Replacement Rewriter::derive_column(const Action& action, const std::s
   return pieces;
 }
 
-}  // namespace syzygy::migration
+}  // namespace syzygy::migration::recipes

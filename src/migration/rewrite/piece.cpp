@@ -1,0 +1,48 @@
+#include "migration/rewrite/piece.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/schema/schema.h"
+
+namespace syzygy::migration {
+
+Piece principal_piece(Stage stage, std::size_t step, std::string text) {
+  Piece made;
+  made.stage = stage;
+  made.step = step;
+  made.text = std::move(text);
+  return made;
+}
+
+Piece auxiliary_piece(Stage stage, std::size_t step, std::string text, Undo undo, std::string down) {
+  Piece made = principal_piece(stage, step, std::move(text));
+  made.rank = Piece::Rank::kAuxiliary;
+  made.undo = std::move(undo);
+  made.down.sql = std::move(down);
+  return made;
+}
+
+Piece scaffolding_piece(StepKind kind, Stage stage, std::size_t step, std::string text, Undo undo, std::string down) {
+  Piece made = auxiliary_piece(stage, step, std::move(text), std::move(undo), std::move(down));
+  made.kind = kind;
+  made.rank = Piece::Rank::kScaffolding;
+  return made;
+}
+
+std::string described(const Action& action) { return "column " + action.part + " of " + describe(action.object); }
+
+bool names_any(const Action& action, std::span<const std::string> columns) {
+  const std::span<const std::string> named = action.is<op::Update>() ? columns_of(action) : std::span(&action.part, 1);
+  return std::ranges::find_first_of(named, columns) != named.end();
+}
+
+Action action_on(Operation operation, const ObjectName& table, std::string part) {
+  Action action(std::move(operation), table);
+  action.part = std::move(part);
+  return action;
+}
+
+std::string apart_key(const ObjectName& object, const std::string& column) { return key_of(object) + '\n' + column; }
+
+}  // namespace syzygy::migration

@@ -1,0 +1,42 @@
+// bridge_pieces.h - what the recipes with a backfill share: the guard, the bridge, the backfill and its verification.
+// Pure.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "migration/rewrite/backfill.h"
+#include "migration/rewrite/bridge.h"
+#include "migration/rewrite/context.h"
+#include "migration/rewrite/preconditions.h"
+
+namespace syzygy::migration::recipes {
+
+// Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternative`.
+Result<std::string> guard_for(const Context& context, const Preconditions& preconditions, const std::string& what,
+                              const std::string& alternative);
+// Before the current statement.
+Attachments current_attachments(const Context& context);
+std::unexpected<Error> refuse_domain(const Context& context, const std::string& what, const std::string& domain);
+// Refuses a rename that is to be bridged, but is not a statement of its own.
+Result<void> check_rename_is_statement(const Context& context);
+
+// A DO statement around PL/pgSQL that uses copy_privileges().
+std::string granting_block(const std::string& body);
+
+std::string trigger_name(char prefix, const Action& action, const std::string& column, std::string_view purpose);
+Bridge bridge_for(const Context& context, const Action& action, const std::string& column, const std::string& helper,
+                  std::string type);
+
+// A pre-deploy piece. The caller says what it acts as.
+Piece backfill_piece(const Context& context, const Action& action, const std::string& column, const Backfill& backfill,
+                     Undo undo);
+
+// Four pieces: install, backfill, verify, and `finish`, which is the principal one. The last two run in `end`.
+Pieces bridge_pieces(const Context& context, const Action& action, const Preconditions& preconditions,
+                     const std::string& guard, const Bridge& bridge, const Validation& verification, std::string finish,
+                     Stage end = Stage::kPostDeploy);
+inline constexpr std::size_t kBackfillPiece = 1;
+
+}  // namespace syzygy::migration::recipes

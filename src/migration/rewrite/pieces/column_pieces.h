@@ -1,0 +1,22 @@
+// column_pieces.h - the pieces that change a column's default or its rows, and the questions about them. Pure.
+#pragma once
+
+#include <string>
+
+#include "migration/rewrite/context.h"
+
+namespace syzygy::migration::recipes {
+
+// `column` is any action on the column.
+Piece set_default_piece(const Context& context, Stage stage, const Action& column, const std::string& value);
+// After the deployment. `value` is the default that the down migration restores.
+Piece drop_default_piece(const Context& context, const Action& column, const std::string& value);
+
+// A post-deploy statement for the few rows that an earlier run has left, which needs no batches.
+Piece second_pass(const Context& context, const Action& action, const std::string& sql);
+
+// Refuses a value of --default that is not an SQL expression.
+Result<void> check_given_default(const Context& context, const Action& action, const std::string& given);
+std::unexpected<Error> ask_about_two_defaults(const Context& context, const Action& action);
+
+}  // namespace syzygy::migration::recipes

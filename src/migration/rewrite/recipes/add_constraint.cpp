@@ -1,0 +1,80 @@
+// ADD CHECK and ADD FOREIGN KEY: added NOT VALID, and validated without blocking writes.
+#include <algorithm>
+
+#include "migration/rewrite/pieces/constraint_pieces.h"
+#include "migration/rewrite/recipes/recipes.h"
+
+namespace syzygy::migration::recipes {
+namespace {
+
+// Another action must not arrive later than in the unsplit migration, unless the author says so. A key that is only
+// restated around a type change waits for the new type.
+bool may_replace_key_late(const Context& context, const Action& key, const std::string& name) {
+  const auto& added = key.get<op::AddConstraint>();
+  if (!added.has_action) return false;
+  if (context.answer == Stage::kPostDeploy) return true;
+  const KnownConstraint* old = context.initial.constraint(key.object, name);
+  const auto retypes = [](const Analysis& one) {
+    return std::ranges::any_of(one.actions, &Action::is<op::AlterColumnType>);
+  };
+  return old != nullptr && old->cascade && old->on_delete == added.on_delete &&
+         std::ranges::any_of(context.migration, retypes);
+}
+
+// Old code may rely on the constraint that this one replaces, for example on its ON DELETE action.
+bool must_wait_for_drop(const Context& context, const Action& action, const std::string& name) {
+  const auto replaced = context.memory.dropped_constraints.find(apart_key(action.object, name));
+  if (replaced == context.memory.dropped_constraints.end()) return false;
+  return replaced->second ||
+         (constraint_kind(action) == ConstraintKind::kForeignKey && may_replace_key_late(context, action, name));
+}
+
+// Whether the migration adds one of its columns with a value, which only a scan proves to satisfy the constraint.
+bool covers_filled_column(const Context& context, const Action& action) {
+  return std::ranges::any_of(columns_of(action), [&](const std::string& column) {
+    const Added* added = context.added_column(action.object, column);
+    return added != nullptr &&
+           (added->column().fills_itself || context.memory.filled.contains(apart_key(action.object, column)));
+  });
+}
+
+bool adds_check_or_foreign_key(const Context& context, const Action& action, const ClassifiedAction& classified) {
+  return is_table_action<op::AddConstraint>(context, action, classified) &&
+         (constraint_kind(action) == ConstraintKind::kCheck || constraint_kind(action) == ConstraintKind::kForeignKey);
+}
+
+Replacement add_constraint(const Context& context, const Action& action, const ClassifiedAction& classified) {
+  if (constraint_kind(action) == ConstraintKind::kForeignKey && context.is_partitioned(action.object)) {
+    context.note(
+        "a foreign key on a partitioned table cannot be NOT VALID, so the statement is unchanged and "
+        "scans each partition under its lock; apply it when traffic is low");
+    return std::nullopt;
+  }
+  const std::string name = name_for(context, action);
+  const bool waits_for_drop = must_wait_for_drop(context, action, name);
+  const bool on_new_column = is_pre(classified) && !covers_filled_column(context, action) && !waits_for_drop;
+  Stage stage = on_new_column ? Stage::kPreDeploy : context.options.stages.new_constraint;
+  if (classified.classification.verdict == Verdict::kAmbiguous) stage = context.unclear.value_or(stage);
+  if (waits_for_drop) stage = Stage::kPostDeploy;
+  const auto apart = not_valid(context.statement, action.position, name);
+  if (!apart) return context.not_taken_apart();
+  if (action.get<op::AddConstraint>().not_valid) {
+    if (!on_new_column) return std::nullopt;
+    const bool alone = command_count(context.statement) == 1 && !action.part.empty();  // if so, keep its text
+    return Pieces{principal_piece(Stage::kPreDeploy, 0, alone ? "" : apart->sql)};
+  }
+  if (!on_new_column && apart->check) {
+    Pieces pieces;
+    append_check(context, pieces, stage, action, *apart);
+    return pieces;
+  }
+  const bool later = on_new_column && context.options.stages.new_constraint == Stage::kPostDeploy;
+  return Pieces{principal_piece(stage, 0, apart->sql),
+                validate_piece(context, later ? Stage::kPostDeploy : stage, later ? 0 : 1, action, apart->name)};
+}
+
+}  // namespace
+
+const Recipe kAddConstraint{.applies = adds_check_or_foreign_key, .rewrite = add_constraint};
+
+}  // namespace syzygy::migration::recipes

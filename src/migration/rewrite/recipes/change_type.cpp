@@ -1,0 +1,260 @@
+// ALTER COLUMN ... TYPE, where PostgreSQL would rewrite the table: a converted copy is filled, and then swapped in.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/rewrite/enum_replacement.h"
+#include "migration/rewrite/pieces/bridge_pieces.h"
+#include "migration/rewrite/pieces/constraint_pieces.h"
+#include "migration/rewrite/pieces/follower_pieces.h"
+#include "migration/rewrite/recipes/recipes.h"
+#include "migration/rules/type_family.h"
+#include "migration/schema/types.h"
+
+namespace syzygy::migration::recipes {
+namespace {
+
+constexpr const char* kApplyUnsplit = "Apply the statement unsplit during a maintenance window";
+
+constexpr const char* kRecreateView =
+    "Recipe: in this migration, drop the view above this statement, and create it again below";
+
+bool has_length_limit(std::string_view type) {
+  const std::string name = type_named(type).name;
+  return type.contains('(') && (name == "varchar" || name == "bpchar" || name == "bit" || name == "varbit");
+}
+
+// Whether the column's sequence still has the type of a serial column, which ALTER COLUMN ... TYPE does not change.
+bool is_serial(const KnownColumn& column, std::span<const Analysis> migration) {
+  const auto alters_sequence = [](const Analysis& statement) {
+    return std::ranges::any_of(statement.actions, [](const Action& action) { return action.is<op::AlterSequence>(); });
+  };
+  return column.type.contains("serial") && std::ranges::none_of(migration, alters_sequence);
+}
+
+// One column serves both releases, so one of them meets the other's type. Old code survives a wider type of the same
+// family. Whether new code survives the old type, only the author knows.
+Result<Stage> stage_of_swap(const Context& context, const Action& action) {
+  const auto& changed = action.get<op::AlterColumnType>();
+  if (context.answer == Stage::kPostDeploy || replaces_enum(changed)) return Stage::kPostDeploy;
+  const KnownColumn* known = context.schema.column(action.object, action.part);
+  const std::string from = known != nullptr ? known->type : "";
+  if (!changed.converts && is_wider_in_family(context.schema, from, changed.type)) return Stage::kPreDeploy;
+  const bool keeps_values = !changed.converts && !type_change(context.schema, from, changed.type).narrows;
+  if (keeps_values && context.answer == Stage::kPreDeploy) return Stage::kPreDeploy;
+
+  const std::string alter = "ALTER TABLE " + context.table_of(action);
+  const std::string column = sql_name(action.part);
+  const std::string other = sql_name(made_name({action.part, "new"}));
+  const std::string type = type_of(context.statement, action.position).value_or(ColumnType{}).name;
+  const std::string value = using_of(context.statement, action).value_or(column);
+  return context.refuse(
+      "SPLIT_STAGE_NEEDED",
+      fmt::format("changes the type of {0}{1} to {2}. Does new code work with the old type? If so, pass --stage "
+                  "post_deploy: the column keeps its type until then, and everything that new code has written is "
+                  "converted like the old values.{3} A column with a new name suits both releases; write this instead, "
+                  "and split it: {4} ADD COLUMN {5} {6}; UPDATE {7} SET {5} = {8}; {4} DROP COLUMN {9};{10}",
+                  described(action), from.empty() ? "" : " from " + from, changed.type,
+                  keeps_values ? " If old code works with the new type, pass --stage pre_deploy." : "", alter, other,
+                  type, context.table_of(action), value, column,
+                  from.empty() ? " The old type is unknown; with --database, split can recognise a wider type." : ""));
+}
+
+// Joins the question about unique keys to that about the stage, since --stage answers both.
+Result<void> ask_about_swap(const Context& context, const Action& action, const Followers& followers,
+                            const Result<Stage>& stage) {
+  if (context.answer || followers.contested_key.empty()) return stage ? Result<void>() : std::unexpected(stage.error());
+  const std::string race = "From its build until the swap, a second index for " + followers.contested_key +
+                           " exists, and " + kUpsertRace + ".";
+  if (!stage) {
+    Error both = stage.error();
+    both.message += "\n" + race + " --stage accepts that too.";
+    return std::unexpected(std::move(both));
+  }
+  return context.refuse(
+      "SPLIT_STAGE_NEEDED",
+      fmt::format("changes the type of {}, which is part of a unique key. {} If the application does not do "
+                  "that, or retries, pass --stage {}",
+                  described(action), race, to_string(*stage)));
+}
+
+// Whether the rows may not convert before the deployment: an earlier statement is yet to change them, or old code is
+// still writing the values that an enum loses.
+bool copies_after_deployment(const Context& context, const Action& action) {
+  const auto changes_rows = [&](const Action& earlier) {
+    return earlier.is<op::ChangeRows>() && same_object(earlier.object, action.object);
+  };
+  return replaces_enum(action.get<op::AlterColumnType>()) ||
+         std::ranges::any_of(context.earlier(), [&](const Analysis& earlier) {
+           return std::ranges::any_of(earlier.actions, changes_rows);
+         });
+}
+
+Result<void> check_column_users(const Context& context, const Action& action, const Preconditions& preconditions) {
+  const auto refuse_for = [&](const ColumnUser& user, const std::string& advice) {
+    return context.refuse("SPLIT_REFUSED", "changes the type of " + described(action) +
+                                               ", which split cannot do safely because " + user.description() +
+                                               " depends on the column. " + advice);
+  };
+  const std::vector<ColumnUser> users = current_attachments(context).users_of(action.object, action.part);
+  if (!users.empty()) {
+    const ObjectKind kind = users.front().object.kind;
+    const char* advice = kind == ObjectKind::kPolicy ? kApplyUnsplit : kRemoveDependent;
+    return refuse_for(users.front(), kind == ObjectKind::kView ? kRecreateView : advice);
+  }
+  if (copies_after_deployment(context, action)) return {};
+  for (const ColumnUser& user : context.directory.attachments().users_of(action.object, action.part)) {
+    const bool is_dropped = is_relation(user.object.kind) && context.schema.was_dropped(user.object);
+    if (is_dropped && std::ranges::count(preconditions.recreated_views, user.object.name) == 0)
+      return refuse_for(user, "Its DROP waits for the deployment; move that to an earlier release");
+  }
+  return {};
+}
+
+// Returns the guard of the first file.
+Result<std::string> check_conversion(const Context& context, const Action& action, const Preconditions& preconditions) {
+  const std::string changes = "changes the type of " + described(action);
+  SYZYGY_TRY(check_column_users(context, action, preconditions));
+  const KnownTable* table = context.schema.find_table(action.object);
+  const bool hides_rows = table != nullptr && table->forces_row_security;
+  auto guard = SYZYGY_TRY(guard_for(context, preconditions, changes, hides_rows ? kApplyUnsplit : kRemoveDependent));
+  if (!preconditions.conversion.problem.empty()) {
+    const bool known = context.schema.column(action.object, action.part) != nullptr;
+    return context.refuse(
+        "SPLIT_REFUSED",
+        changes + ", and the conversion " + preconditions.conversion.problem +
+            ". A trigger would evaluate it in the application's sessions and could get other values. Write "
+            "a USING expression that depends only on the row, for example with AT TIME ZONE 'UTC' or "
+            "to_date()" +
+            (known ? "" : "; if it already does, pass --database so that the column's type is known"));
+  }
+  const std::string& type = action.get<op::AlterColumnType>().type;
+  if (context.schema.is_constrained_domain(type)) return refuse_domain(context, changes, type);
+  return guard;
+}
+
+Bridge converting_bridge(const Context& context, const Action& action, const std::string& copy, const ColumnType& type,
+                         const std::string& value, const Conversion& conversion) {
+  Bridge bridge = bridge_for(context, action, action.part, copy, type.name + type.collation);
+  // Old code must not fail on a value that does not convert. Verification finds the row, and the migration stops.
+  const auto assign = [&](const std::string& copied) { return "    NEW." + bridge.column + " := " + copied + ";\n"; };
+  bridge.body =
+      with_handler(conversion, assign(over_new_row(value, conversion, sql_name(action.object.name))), assign("NULL"));
+  bridge.backfill = bridge.column + " = " + value;
+  bridge.condition = same_value(bridge.column, "(" + value + ")::" + type.name);
+  if (const std::string stored = context.schema.stored_as(action.get<op::AlterColumnType>().type);
+      has_length_limit(stored)) {
+    bridge.condition += " AND " + not_truncated(bridge.column, value, stored.ends_with("[]"));
+  }
+  return bridge;
+}
+
+// Proving a later SET NOT NULL with the copy saves a scan, and a NULL then stops the migration before the swap.
+bool becomes_not_null(const Context& context, const Action& action) {
+  const auto sets_not_null = [&](const Action& other) {
+    return other.is<op::SetNotNull>() && other.part == action.part;
+  };
+  return std::ranges::any_of(context.analysis.actions, sets_not_null) ||
+         (!context.changes_rows_later(action.object) && context.is_required_later(action.object, action.part));
+}
+
+// Those that the migration has dropped by now, and creates again.
+std::vector<std::string> recreated_views(const Context& context) {
+  const auto was_dropped = [&](const ObjectName& view) {
+    const auto drops_it = [&](const Action& action) {
+      return action.is<op::Drop>() && same_object(action.object, view);
+    };
+    return std::ranges::any_of(context.earlier(),
+                               [&](const Analysis& earlier) { return std::ranges::any_of(earlier.actions, drops_it); });
+  };
+  std::vector<std::string> names;
+  for (const Analysis& later : context.migration.subspan(context.index)) {
+    const Action& action = later.actions.front();
+    if (action.is<op::CreateView>() && was_dropped(action.object)) names.push_back(action.object.name);
+  }
+  return names;
+}
+
+void note_swap(const Context& context, const Action& action, Stage stage) {
+  context.note(described(action) + " becomes the last column of the table, and " +
+               (stage == Stage::kPostDeploy
+                    ? "keeps its old type until the post-deploy migrations"
+                    : "gets its new type before the deployment. Old code may notice that in functions that take "
+                      "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
+  context.note("prepared statements that return " + described(action) +
+               " fail after the swap, and a prepared SELECT * also once the copy is added (\"cached plan must not "
+               "change result type\"); reconnect the application then, unless its driver prepares them again. "
+               "PgBouncer keeps such statements even when the application restarts: run RECONNECT on its console");
+  const KnownColumn* known = context.schema.column(action.object, action.part);
+  if (action.get<op::AlterColumnType>().type == "int8" && (known == nullptr || is_integer(known->type))) {
+    context.note("node-postgres and postgres.js return a bigint as a string, so " + described(action) +
+                 " changes from a number to a string for code that uses them");
+  }
+}
+
+Replacement change_type(const Context& context, const Action& action, const ClassifiedAction&) {
+  const KnownColumn* known = context.schema.column(action.object, action.part);
+  const auto type = type_of(context.statement, action.position);
+  if (!type) return context.not_taken_apart();
+  const std::string value = using_of(context.statement, action).value_or(sql_name(action.part));
+  const Result<Stage> stage = stage_of_swap(context, action);
+  const bool late = stage.value_or(Stage::kPostDeploy) == Stage::kPostDeploy;
+  const std::string copy = made_name({action.part, "syzygy_new"});
+  const auto followers = SYZYGY_TRY(followers_of(context, action, copy, late));
+
+  // An earlier SET NOT NULL of this migration waits for the deployment.
+  const KnownColumn* initial = context.initial.column(action.object, action.part);
+  const Preconditions preconditions{
+      .recipe = Preconditions::Recipe::kConvert,
+      .table = action.object,
+      .table_sql = context.table_of(action),
+      .column = action.part,
+      .conversion = analyze_conversion(context.schema, action.object, value, action.get<op::AlterColumnType>().type),
+      .not_null = known != nullptr && known->not_null && (late || initial == nullptr || initial->not_null),
+      .handled = followers.names,
+      .moves_sequence = followers.has_sequence,
+      .recreated_views = recreated_views(context),
+      .helper = copy};
+  const auto guard = SYZYGY_TRY(check_conversion(context, action, preconditions));
+  // The questions come last, because no answer overcomes the refusals above.
+  SYZYGY_TRY(ask_about_swap(context, action, followers, stage));
+
+  const Bridge bridge = converting_bridge(context, action, copy, *type, value, preconditions.conversion);
+  Swap swap = swap_with(context, followers, action);
+  swap.copy = copy;
+  swap.verified_by = constraint_name(action, action.part, "verify");
+  swap.not_null = preconditions.not_null || (late && becomes_not_null(context, action));
+  swap.type = type->name;
+  if (swap.not_null) context.memory.proved_not_null.insert(apart_key(action.object, action.part));
+  std::vector<std::string> required = followers.conditions;
+  if (swap.not_null) required.push_back(bridge.column + " IS NOT NULL");
+  const Validation verification = bridge.verification(fmt::format("{}", fmt::join(required, " AND ")));
+  const char* lossless = late && is_lossless(context, action)
+                             ? "-- syzygy:ignore dropped-data because the copy has the same values\n"
+                             : "";
+  Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, verification,
+                                lossless + swap_sql(swap, bridge, preconditions), *stage);
+  Piece& last = pieces.back();
+  last.role = Piece::Role::kSwaps;
+  if (followers.has_sequence && is_serial(*known, context.migration))
+    last.down.sql += ";\n" + restore_sequence_sql(preconditions);
+  last.acts_as = context.analysis_of(action);
+  // The original statement converts the rows as they are at this point of the migration: an earlier UPDATE may remove
+  // values that do not convert, and a later one may change the other columns that USING reads.
+  Action reads(op::ReadInBody{{}, preconditions.conversion.columns}, action.object);
+  if (preconditions.conversion.columns != std::vector{action.part}) last.acts_as.value().actions.push_back(reads);
+  pieces[kBackfillPiece].acts_as.value().actions.push_back(std::move(reads));
+  if (late && copies_after_deployment(context, action)) {
+    for (Piece& piece : pieces) piece.stage = Stage::kPostDeploy;
+  }
+  note_swap(context, action, *stage);
+  add_follower_pieces(context, pieces, action, copy, followers);
+  return pieces;
+}
+
+}  // namespace
+
+const Recipe kChangeType{.applies = is_table_action<op::AlterColumnType>, .rewrite = change_type};
+
+}  // namespace syzygy::migration::recipes

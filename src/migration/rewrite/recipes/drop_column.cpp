@@ -1,0 +1,124 @@
+// DROP COLUMN: new code can omit the column before the deployment, and it is dropped afterwards.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "migration/rewrite/bridge.h"
+#include "migration/rewrite/pieces/column_pieces.h"
+#include "migration/rewrite/recipes/recipes.h"
+#include "migration/rewrite/reversal.h"
+#include "migration/sql/keywords.h"
+
+namespace syzygy::migration::recipes {
+namespace {
+
+// Since PostgreSQL 18, DROP NOT NULL on the table leaves one that a partition has also declared itself.
+std::string relax_partitions_sql(const std::string& table, const std::string& column) {
+  return guarded_block("", fmt::format(R"(  FOR given IN
+    SELECT relid FROM pg_partition_tree(to_regclass({0})) JOIN pg_attribute ON attrelid = relid
+      WHERE attname = {1} AND attnotnull ORDER BY level
+  LOOP
+    EXECUTE format('ALTER TABLE %s ALTER COLUMN %I DROP NOT NULL', given.relid, {1});
+  END LOOP)",
+                                       as_sql_text(table), as_sql_text(column)));
+}
+
+// Lets new code omit the column. It must tolerate a missing column or table if the DROP does.
+Piece drop_prelude(const Context& context, const Action& action, Piece prelude) {
+  if (action.if_exists || context.table_clause.if_exists) {
+    prelude.text = "DO $syzygy$\nBEGIN\n  " + prelude.text +
+                   ";\nEXCEPTION WHEN undefined_column OR undefined_table THEN\n  NULL;\nEND\n$syzygy$";
+    prelude.undo = obstacle_in_block();
+  }
+  prelude.purpose = column_purpose("relax", "let inserts omit {}", action.object, action.part);
+  return prelude;
+}
+
+// `sql` drops the NOT NULL of the column in `table`.
+Piece drop_not_null_piece(const Context& context, const ObjectName& table, const std::string& column, std::string sql) {
+  return auxiliary_piece(Stage::kPreDeploy, 0, std::move(sql),
+                         reversal_of(action_on(op::DropNotNull{}, table, column), context.initial));
+}
+
+// An INSERT may omit the column as far as the table is concerned, but a partition can have a NOT NULL of its own.
+Replacement drop_from_partitions(const Context& context, const Action& action) {
+  const KnownColumn* column = context.schema.column(action.object, action.part);
+  if (column == nullptr || column->has_default || column->not_null) return std::nullopt;
+  Pieces pieces;
+  for (const KnownTable* partition : context.directory.partitions_of(action.object)) {
+    const KnownColumn* own = partition->column(action.part);
+    if (own == nullptr || !own->not_null) continue;
+    const std::string sql = "ALTER TABLE " + context.name_of_table(partition->name) + " ALTER COLUMN " +
+                            sql_name(action.part) + " DROP NOT NULL";
+    pieces.push_back(drop_prelude(context, action, drop_not_null_piece(context, partition->name, action.part, sql)));
+  }
+  if (pieces.empty()) return std::nullopt;
+  auto drop = context.as_written(Stage::kPostDeploy, action);
+  if (!drop) return context.not_taken_apart();
+  pieces.push_back(std::move(*drop));
+  return pieces;
+}
+
+// The column existed only for this migration, so no code uses it.
+Replacement drop_new_column(const Context& context, const Action& action) {
+  auto drop = context.as_written(Stage::kPostDeploy, action);
+  if (!drop) return context.not_taken_apart();
+  drop->drops = apart_key(action.object, action.part);
+  return Pieces{std::move(*drop)};
+}
+
+Replacement drop_column(const Context& context, const Action& action, const ClassifiedAction&) {
+  if (context.drops_what_was_added_apart(action)) return drop_new_column(context, action);
+  const KnownTable* table = context.schema.table(action.object);
+  const KnownColumn* column = context.schema.column(action.object, action.part);
+  if (context.schema.is_omittable(action.object, action.part).value_or(false))
+    return drop_from_partitions(context, action);
+  if (table != nullptr) {
+    const bool key =
+        std::ranges::any_of(table->constraints | std::views::values, [&](const KnownConstraint& constraint) {
+          return constraint.kind == ConstraintKind::kPrimaryKey &&
+                 std::ranges::find(constraint.columns, action.part) != constraint.columns.end();
+        });
+    if (key) {
+      return context.refuse(
+          "SPLIT_REFUSED",
+          "drops " + described(action) +
+              ", which is part of the primary key, so new code that omits it cannot insert. Recipe: give the "
+              "table another key first (build a unique index CONCURRENTLY, then ADD PRIMARY KEY USING "
+              "INDEX), release that, and drop the column in a later migration");
+    }
+  }
+  auto drop = context.as_written(Stage::kPostDeploy, action);
+  if (!drop) return context.not_taken_apart();
+  Pieces pieces;
+  if (const auto given = context.given_default(action)) {
+    SYZYGY_TRY(check_given_default(context, action, *given));
+    pieces.push_back(drop_prelude(context, action, set_default_piece(context, Stage::kPreDeploy, action, *given)));
+    if (column != nullptr) pieces.back().down.sql = context.alter_column(action) + " DROP DEFAULT";
+  } else {
+    pieces.push_back(drop_prelude(
+        context, action,
+        drop_not_null_piece(context, action.object, action.part, context.alter_column(action) + " DROP NOT NULL")));
+    if (context.is_partitioned(action.object)) {
+      pieces.push_back(drop_not_null_piece(context, action.object, action.part,
+                                           relax_partitions_sql(context.table_of(action), action.part)));
+      pieces.back().purpose = pieces.front().purpose;
+      pieces.back().acts_as = context.analysis_of(action_on(op::DropNotNull{}, action.object, action.part));
+    }
+  }
+  if (column == nullptr) {
+    context.note("the definition of " + described(action) +
+                 " is unknown, so split assumes NOT NULL without a default, which would make new code's inserts "
+                 "fail (pass --database to check)");
+  }
+  pieces.push_back(std::move(*drop));
+  return pieces;
+}
+
+}  // namespace
+
+const Recipe kDropColumn{.applies = is_table_action<op::DropColumn>, .rewrite = drop_column};
+
+}  // namespace syzygy::migration::recipes

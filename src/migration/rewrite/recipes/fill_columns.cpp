@@ -1,0 +1,219 @@
+// An UPDATE that fills a column. Run once before the deployment, it would miss what old code writes afterwards.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <ranges>
+#include <utility>
+
+#include "migration/rewrite/pieces/column_fills.h"
+#include "migration/rewrite/pieces/column_pieces.h"
+#include "migration/rewrite/recipes/recipes.h"
+#include "migration/rules/stale_fill.h"
+#include "migration/sql/edits.h"
+#include "migration/sql/own_conditions.h"
+#include "migration/sql/postgres/tree.h"
+#include "migration/sql/postgres_parser.h"
+
+namespace syzygy::migration::recipes {
+namespace {
+
+// The UPDATE, restricted to rows in which all of `columns` are NULL; unchanged if it already is. Nullopt if it is not a
+// plain UPDATE.
+std::optional<std::string> only_where_null(const std::string& statement, const std::vector<std::string>& columns) {
+  const auto tree = parse_postgres(statement);
+  if (!tree) return std::nullopt;
+  const JsonValue& update = postgres::child(tree->root(), "UpdateStmt");
+  if (update.empty() || update.contains("returningClause")) return std::nullopt;
+  const JsonValue& relation = postgres::child(update, "relation");
+  const std::string table = relation.contains("alias") ? postgres::text(postgres::child(relation, "alias"), "aliasname")
+                                                       : postgres::text(relation, "relname");
+  std::vector<std::string> missing;
+  for (const std::string& column : columns) {
+    if (!may_select_complete_rows(statement, postgres::view(relation, "relname"), {column})) continue;
+    missing.push_back(sql_name(table) + "." + sql_name(column) + " IS NULL");
+  }
+  if (missing.empty()) return statement;
+  return with_restriction(statement, fmt::format("{}", fmt::join(missing, " AND ")));
+}
+
+// `action` has one of the statement's assignments. A CHECK may reject a row in which only that one has been made.
+bool may_fill_alone(const Context& context, const Action& action, const ClassifiedAction& classified) {
+  const std::string& column = columns_of(action).front();
+  if (columns_of(context.analysis.actions.front()).size() == 1) return is_pre(classified);
+  if (context.schema.use_of_column(action.object, column) != Use::kNew) return false;
+  const KnownConstraint* check = context.schema.check_on(action.object, column);
+  return is_pre(classified) ? check == nullptr || check->columns.size() == 1
+                            : !context.schema.is_constrained(action.object, column);
+}
+
+// The columns' defaults then give old code's rows the same values.
+bool assigns_defaults(const Context& context, const Action& action, const std::string& sql) {
+  const auto update = read_update_text(sql);
+  const auto is_default = [&](const UpdateText::Assignment& assignment) {
+    const Added* added = context.added_column(action.object, assignment.column);
+    return added != nullptr && added->has_default(assignment.value);
+  };
+  const auto fills_again = [&](const Action& later) {
+    return later.is<op::Update>() && names_any(later, columns_of(action));
+  };
+  return update && update->is_simple && update->condition.empty() &&
+         std::ranges::all_of(update->assignments, is_default) && !context.any_later(action.object, fills_again);
+}
+
+// An UPDATE of the rows in which all of its columns are NULL skips one in which only some are, and SET NOT NULL would
+// fail on that.
+Pieces remaining_nulls(const Context& context, const Action& action, const std::string& sql) {
+  Pieces pieces;
+  const auto update = read_update_text(sql);
+  if (!update || update->assignments.size() == 1) return pieces;
+  for (const UpdateText::Assignment& assignment : update->assignments) {
+    if (!context.is_required_later(action.object, assignment.column)) continue;
+    if (const auto alone = only_where_null(update->with_only({&assignment, 1}), {assignment.column}))
+      pieces.push_back(second_pass(context, action, *alone));
+  }
+  return pieces;
+}
+
+Pieces before_and_after(const Context& context, const Action& action, const std::string& sql,
+                        const std::string& repeatable) {
+  Pieces pieces{principal_piece(Stage::kPreDeploy), second_pass(context, action, repeatable)};
+  pieces.front().reads = Piece::Reads::kEveryRow;
+  std::ranges::move(remaining_nulls(context, action, sql), std::back_inserter(pieces));
+  for (Piece& piece : pieces | std::views::drop(1)) piece.role = Piece::Role::kRepeats;
+  return pieces;
+}
+
+// `repeats`: with --stage pre_deploy, the UPDATE would run again after the deployment.
+std::unexpected<Error> ask_about_fill(const Context& context, const std::string& fills, bool constant, bool repeatable,
+                                      bool repeats) {
+  if (constant) {
+    return context.refuse("SPLIT_STAGE_NEEDED",
+                          fills +
+                              ", and a row that is inserted without it during the deployment may come from either " +
+                              "release. Pass --stage pre_deploy to fill the rows that exist before the deployment" +
+                              (repeatable ? ", or --stage post_deploy to fill every row that is NULL afterwards" : ""));
+  }
+  return context.refuse(
+      "SPLIT_STAGE_NEEDED",
+      fills +
+          " with an UPDATE that split cannot keep current while old code writes. Pass --stage pre_deploy "
+          "to run it before the deployment" +
+          (repeats ? " and again afterwards for rows that are still NULL" : " only") +
+          " (later changes to its inputs are not copied)" +
+          (repeatable ? ", or --stage post_deploy to run it only afterwards (until then new code finds "
+                        "the column unfilled)"
+                      : "") +
+          ". To miss no write, use a value and a condition that read only the row's existing columns");
+}
+
+// Only the author knows which rows the UPDATE is for. `repeatable` is its form for the rows that are still unfilled, if
+// those can be told from the ones that new code has written.
+Replacement fill_as_staged(const Context& context, const Action& action, const std::string& sql,
+                           const std::optional<std::string>& repeatable, bool constant) {
+  const std::string fills = "fills column " + columns_of(action).front() + " of " + describe(action.object);
+  // A NULL that new code inserts must stay, unless the column cannot hold one in the end.
+  const bool required = std::ranges::all_of(
+      columns_of(action), [&](const std::string& column) { return context.is_required_later(action.object, column); });
+  const bool has_own_default = context.later_default(action.object, columns_of(action).front()).has_value();
+  const bool repeats = repeatable && (!constant || (required && !has_own_default));
+  if (!context.unclear) return ask_about_fill(context, fills, constant, repeatable.has_value(), repeats);
+  const bool before = context.unclear == Stage::kPreDeploy;
+  if (before && !constant) {
+    context.note(fills +
+                 " before the deployment, as requested by --stage; if old code then changes the UPDATE's inputs, "
+                 "the column keeps its earlier value");
+  }
+  if (before && repeats) return before_and_after(context, action, sql, *repeatable);
+  if (!before && !repeatable) {
+    return context.refuse(
+        "SPLIT_REFUSED",
+        fills +
+            " and would overwrite what new code writes there if it ran after the deployment. Add the column "
+            "without a default and fill it with one UPDATE, or pass --stage pre_deploy");
+  }
+  for (const std::string& column : columns_of(action))
+    context.memory.filled[apart_key(action.object, column)] = *context.unclear;
+  Pieces pieces{principal_piece(*context.unclear, 0, before || repeatable == sql ? "" : *repeatable)};
+  pieces.back().reads = Piece::Reads::kEveryRow;
+  pieces.back().staging = Piece::Staging::kMarked;
+  if (!before) std::ranges::move(remaining_nulls(context, action, sql), std::back_inserter(pieces));
+  return pieces;
+}
+
+// `sql` is the current statement, or what remains of it. It is the first piece, whose text is empty if it is unchanged.
+Replacement fill_once(const Context& context, const Action& action, const ClassifiedAction& classified,
+                      const std::string& sql) {
+  const auto& update = action.get<op::Update>();
+  // Even in a file that needs nothing else, old code goes on writing the inputs of a new column.
+  const bool needs_upkeep = is_pre(classified) && fills_from_existing_data(action, context.schema);
+  if (!context.staged && !needs_upkeep) return std::nullopt;
+  if (context.analysis.actions.size() > 1) {
+    if (!is_pre(classified) || context.unclear == Stage::kPreDeploy) return std::nullopt;
+    return context.refuse("SPLIT_STAGE_NEEDED",
+                          "fills column " + update.assigned.front() + " of " + describe(action.object) +
+                              " as part of a larger statement, so rows that old code writes later would stay unfilled. "
+                              "Write the UPDATE as a statement of its own, or pass --stage pre_deploy to accept that");
+  }
+  const std::optional<std::string> repeatable = only_where_null(sql, update.assigned);
+  const bool restricted = repeatable == sql;
+  if (!is_pre(classified)) {
+    // Of an existing column, only the NULLs that SET NOT NULL would fail on are known to need filling again.
+    const bool required = std::ranges::any_of(
+        update.assigned, [&](const std::string& column) { return context.is_required_later(action.object, column); });
+    if (context.unclear != Stage::kPreDeploy || !required || !restricted) return std::nullopt;
+    return before_and_after(context, action, sql, sql);
+  }
+
+  bool null_marks_rows = repeatable.has_value();
+  for (const std::string& column : update.assigned) {
+    const Added* added = context.added_column(action.object, column);
+    const bool first =
+        context.memory.filled.insert_or_assign(apart_key(action.object, column), Stage::kPostDeploy).second;
+    null_marks_rows = null_marks_rows && added != nullptr && added->starts_null() && (first || restricted);
+  }
+  if (assigns_defaults(context, action, sql)) return std::nullopt;
+  return fill_as_staged(context, action, sql, null_marks_rows ? repeatable : std::nullopt, !needs_upkeep);
+}
+
+// Each assignment is a fill of its own. Those that no trigger or default can keep current remain one statement.
+Replacement fill_columns(const Context& context, const Action& action, const ClassifiedAction& classified) {
+  if (columns_of(action).empty()) return std::nullopt;
+  const std::optional<UpdateText> update = separable_update(context, context.index);
+  if (!update) return fill_once(context, action, classified, context.statement);
+  Pieces pieces;
+  std::vector<UpdateText::Assignment> remaining;
+  for (const UpdateText::Assignment& assignment : update->assignments) {
+    if (context.memory.derived.contains({&action, assignment.column})) continue;
+    Action alone = action;
+    alone.as<op::Update>()->assigned = {assignment.column};
+    std::optional<Pieces> own;
+    if (may_fill_alone(context, alone, classified)) own = SYZYGY_TRY(fill_column(context, alone, *update, assignment));
+    if (own) {
+      std::ranges::move(*own, std::back_inserter(pieces));
+    } else {
+      remaining.push_back(assignment);
+    }
+  }
+  if (remaining.empty()) return pieces;
+  if (remaining.size() == update->assignments.size()) return fill_once(context, action, classified, context.statement);
+
+  const std::string sql = update->with_only(remaining);
+  Action rest = analyze_statement(Dialect::kPostgres, sql).actions.front();
+  rest.object = action.object;
+  auto once = SYZYGY_TRY(fill_once(context, rest, classified, sql));
+  if (!once) {
+    Piece kept = SYZYGY_TRY(context.as_classified(classified.classification, sql));
+    kept.reads = Piece::Reads::kEveryRow;
+    once = Pieces{std::move(kept)};
+  }
+  if (once->front().text.empty()) once->front().text = sql;
+  std::ranges::move(pieces, std::back_inserter(*once));
+  return once;
+}
+
+}  // namespace
+
+const Recipe kFillColumns{.applies = is_action<op::Update>, .rewrite = fill_columns};
+
+}  // namespace syzygy::migration::recipes

@@ -1,0 +1,268 @@
+// RENAME COLUMN: a copy under the new name is kept equal to the column for the duration of a deployment.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/rewrite/pieces/bridge_pieces.h"
+#include "migration/rewrite/pieces/constraint_pieces.h"
+#include "migration/rewrite/pieces/follower_pieces.h"
+#include "migration/rewrite/recipes/recipes.h"
+#include "migration/rules/messages.h"
+#include "migration/schema/table_indexes.h"
+#include "migration/schema/types.h"
+
+namespace syzygy::migration::recipes {
+namespace {
+
+bool is_in_unique_key(const Schema& schema, const ObjectName& name, const std::string& column) {
+  const KnownTable* table = schema.find_table(name);
+  if (table == nullptr) return false;
+  const bool by_constraint = std::ranges::any_of(table->constraints, [&](const auto& named) {
+    const KnownConstraint& key = named.second;
+    return (key.kind == ConstraintKind::kUnique || key.kind == ConstraintKind::kPrimaryKey) &&
+           std::ranges::count(key.columns, column) > 0;
+  });
+  return by_constraint || std::ranges::any_of(indexes_of(schema, *table), [&](const KnownIndex* index) {
+           return index->unique && std::ranges::count(index->columns, column) > 0;
+         });
+}
+
+// PL/pgSQL that stops if the migrations were wrong about the type: copying back could then round or truncate values.
+std::string require_same_type(const std::string& table, const std::string& column, const std::string& copy) {
+  return fmt::format(R"(  IF (SELECT count(DISTINCT (atttypid, atttypmod)) FROM pg_attribute
+      WHERE attrelid = {0}::regclass AND attname IN ({1}, {2})) <> 1 THEN
+    RAISE EXCEPTION 'column % of % does not have the type that split expected', {1}, {0}
+      USING HINT = 'Split the original migration again with --database.';
+  END IF;
+)",
+                     as_sql_text(table), as_sql_text(column), as_sql_text(copy));
+}
+
+// The table's own triggers know only the old name, so new code's value goes there first and is copied back last.
+//
+// A statement that gives both columns different values is resolved by the one that it changes, and otherwise rejected.
+// An INSERT has no earlier values, and cannot tell a default in the original column from a given value. It therefore
+// signals the value that it has copied: if its ON CONFLICT clause then names the original column, it had named both.
+std::string rename_body(const Bridge& bridge, const Action& rename, const KnownColumn& known) {
+  const std::string original = field_name(rename.part);
+  const bool marks_omission = !bridge.column_default.empty();
+  const auto changed = [](const std::string& column) { return differs_sql("NEW." + column, "OLD." + column); };
+  const std::string token = "statement_timestamp() || ROW(NEW." + bridge.column + ")::text";
+  const std::string has_value = "NEW." + bridge.column + " IS DISTINCT FROM NULL";
+  // The copy lacks the original's default, so SET ... = DEFAULT would write NULL.
+  const std::string no_default =
+      marks_omission && known.has_default
+          ? reject_write_sql(bridge.read_signal() + " = 'omitted'",
+                             "column " + new_name_of(rename) + " has no default until its rename is complete",
+                             "Write the value instead of DEFAULT.", "    ")
+          : "";
+  // Before the backfill, old code may upsert the NULL that it has read from the copy. That looks like an omission, and
+  // so arrives here as the original's default.
+  const std::string keeps_original =
+      marks_omission ? changed(original)
+                     : fmt::format("({} OR OLD.{} IS NOT DISTINCT FROM NULL AND OLD.{} IS DISTINCT FROM NULL)",
+                                   changed(original), bridge.column, original);
+  return fmt::format(
+             R"(  IF TG_NARGS = 0 THEN
+    NEW.{copy} := NEW.{original};
+  ELSIF TG_ARGV[0] = 'named' THEN
+    syzygy_conflict := {signal} = {token}
+      OR NEW.{copy} IS NOT DISTINCT FROM NULL AND OLD.{copy} IS DISTINCT FROM NULL AND NEW.{original} IS DISTINCT FROM NULL;
+  ELSIF TG_OP = 'UPDATE' THEN
+{no_default}    IF {copy_changed} THEN
+      syzygy_conflict := {keeps_original} AND {differ};
+      NEW.{original} := NEW.{copy};
+    END IF;
+  ELSIF {differ} AND {given} THEN
+    syzygy_conflict := NEW.{original} IS DISTINCT FROM NULL AND NOT EXISTS (SELECT FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
+      WHERE attrelid IN (TG_RELID, pg_partition_root(TG_RELID)) AND attname = {original_name}
+        AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL));
+    IF syzygy_conflict AND NEW.{copy} IS NOT DISTINCT FROM NULL THEN  -- some ORMs insert NULL into every unused column
+      syzygy_conflict := false;
+      NEW.{copy} := NEW.{original};
+    END IF;
+    NEW.{original} := NEW.{copy};
+    PERFORM {set_token};
+  ELSE
+    PERFORM {reset};
+  END IF;
+)",
+             fmt::arg("copy", bridge.column), fmt::arg("original", original),
+             fmt::arg("original_name", as_sql_text(rename.part)), fmt::arg("signal", bridge.read_signal()),
+             fmt::arg("token", token), fmt::arg("no_default", no_default),
+             fmt::arg("copy_changed", changed(bridge.column)), fmt::arg("keeps_original", keeps_original),
+             fmt::arg("differ", differs_sql("NEW." + original, "NEW." + bridge.column)),
+             fmt::arg("given", marks_omission ? "(" + has_value + " OR NOT " + bridge.was_omitted(bridge.column) + ")"
+                                              : has_value),
+             fmt::arg("set_token", bridge.set_signal(token)), fmt::arg("reset", bridge.set_signal("''"))) +
+         reject_write_sql("syzygy_conflict",
+                          "columns " + rename.part + " and " + new_name_of(rename) + " were given different values",
+                          "They are the old and the new name of one column. Write only one of them.", "  ");
+}
+
+Bridge renaming_bridge(const Context& context, const Action& action) {
+  const KnownColumn* known = context.schema.column(action.object, action.part);
+  const std::string old_name = sql_name(action.part);
+  const std::string collation = known->collation.value_or("");
+  Bridge bridge = bridge_for(context, action, new_name_of(action), new_name_of(action),
+                             type_sql(known->type) + (collation.empty() ? "" : " COLLATE " + sql_name(collation)));
+  // DEFAULT NULL overrides the default of a domain, which would look like a value written by new code.
+  bridge.type += " DEFAULT NULL";
+  // Where NULL is a valid value, it does not show that the copy was omitted. A new NOT NULL waits for the deployment.
+  const KnownColumn* initial = context.initial.column(action.object, action.part);
+  if (!known->not_null || (initial != nullptr && !initial->not_null))
+    bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
+  bridge.triggers.insert(bridge.triggers.begin(),
+                         {{trigger_name('!', action, new_name_of(action), "named"), "UPDATE OF " + old_name, "named"},
+                          {trigger_name('!', action, new_name_of(action), "sync"), "INSERT OR UPDATE", "first"}});
+  bridge.declarations = "  syzygy_conflict boolean;\n";
+  bridge.body = rename_body(bridge, action, *known);
+  bridge.backfill = bridge.column + " = " + old_name;
+  bridge.condition = same_value(bridge.column, old_name);
+  bridge.repair = rename_repair(bridge.table, old_name, bridge.column);
+  bridge.caveat = rename_caveat(old_name, bridge.column);
+  return bridge;
+}
+
+std::string renamed_index_name(const Dependent& index) { return made_name({"syzygy", index.name, "copy"}); }
+
+// The column's indexes that new code gets on the new name.
+std::vector<Dependent> indexes_for_new_name(const Context& context, const Action& rename) {
+  std::vector<Dependent> indexes = context.schema.dependents_of(rename.object, rename.part);
+  std::erase_if(indexes, [&](const Dependent& one) {
+    return !one.is_index() || context.is_partitioned(one.table) || one.deferrable ||
+           !one.body_with(rename.part, new_name_of(rename));
+  });
+  return indexes;
+}
+
+// `pieces` are those of bridge_pieces(). The indexes are dropped with the copy.
+void add_indexes_for_new_name(const Context& context, Pieces& pieces, const Action& rename,
+                              const std::vector<Dependent>& indexes) {
+  const Piece backfill = pieces[kBackfillPiece];
+  Pieces added;
+  for (const Dependent& one : indexes) {
+    // The last rename among its columns builds it, with all the new names.
+    const auto renames_another = [&](const Action& later) {
+      return later.is<op::RenameColumn>() && std::ranges::count(one.columns, later.part) > 0;
+    };
+    if (context.any_later(rename.object, renames_another)) continue;
+    Dependent index = one;
+    index.body = one.body_with(rename.part, new_name_of(rename));
+    index.name = renamed_index_name(one);
+    if (context.answer != Stage::kPreDeploy || !context.initial.dependent(one.table, one.name))
+      index.kind = ConstraintKind::kNone;
+    std::vector<std::string> needs = one.columns;
+    const bool needs_copies = std::erase_if(needs, [&](const std::string& column) {
+                                return context.memory.copies.contains(apart_key(one.table, column));
+                              }) > 0;
+    added.push_back(index_of_copy(context, index, one, backfill, needs));
+    if (needs_copies) added.back().timing = Piece::Timing::kAfterAll;
+    if (!needs_copies) pieces.back().down.sql += ";\n" + create_index_sql(index, context.table_of(rename), false);
+  }
+  if (!indexes.empty())
+    added.push_back(statistics_of_copy(context, rename, new_name_of(rename), new_name_of(rename), backfill));
+  pieces.insert(pieces.begin() + kBackfillPiece + 1, added.begin(), added.end());
+  context.memory.copies.insert(apart_key(rename.object, new_name_of(rename)));
+}
+
+std::unexpected<Error> ask_about_renamed_key(const Context& context, const Action& rename, bool can_copy_key) {
+  const std::string with_key =
+      fmt::format("--stage pre_deploy gives it a unique index, so ON CONFLICT on it works, but in either release {}. ",
+                  kUpsertRace);
+  return context.refuse(
+      "SPLIT_STAGE_NEEDED",
+      fmt::format("renames {}, which is part of a unique key. Until the post-deploy migrations {} is a copy. "
+                  "{}--stage post_deploy leaves it without the key, so ON CONFLICT on it fails. Otherwise keep "
+                  "the column's name, and change only what the code calls it",
+                  described(rename), new_name_of(rename), can_copy_key ? with_key : ""));
+}
+
+Result<void> check_column_rename(const Context& context, const Action& action, const std::string& renames) {
+  if (!context.options.bridge_renames) {
+    return context.refuse(
+        "SPLIT_REFUSED",
+        renames + " to " + new_name_of(action) +
+            ", but old code uses only the old name and new code only the new one. Recipe (expand, contract): add the "
+            "new column, have the code write both and read the new one, and drop the old one in a later release; or "
+            "pass --bridge-renames, which adds the new column and keeps both in sync with a trigger until post-deploy",
+        {{"flag", "--bridge-renames"}});
+  }
+  const KnownColumn* known = context.schema.column(action.object, action.part);
+  if (known == nullptr || known->type.empty() || known->type.contains("...")) {
+    return context.refuse("SPLIT_REFUSED",
+                          renames +
+                              ", but the bridge needs its type, which no earlier migration defines; pass "
+                              "--database to read it from the catalog");
+  }
+  if (context.schema.is_constrained_domain(known->type)) return refuse_domain(context, renames, known->type);
+  const std::string ahead =
+      context.directory.attachments().function_ahead_of_rename(action.object, action.part, new_name_of(action));
+  if (!ahead.empty()) {
+    return context.refuse(
+        "SPLIT_REFUSED",
+        renames + ", but an earlier migration has already given trigger function " + ahead + " the name " +
+            new_name_of(action) +
+            ", where it would find an outdated value until the rename ends. Recipe: move that CREATE OR "
+            "REPLACE FUNCTION into this migration");
+  }
+  return {};
+}
+
+Replacement rename_column(const Context& context, const Action& action, const ClassifiedAction& classified) {
+  const std::string renames = "renames " + described(action);
+  if (is_pre(classified)) {  // a column that this migration adds
+    if (!context.memory.apart.contains(apart_key(action.object, action.part))) return std::nullopt;
+    return context.refuse("SPLIT_REFUSED", renames + ", which this migration adds; add it as " + new_name_of(action));
+  }
+  SYZYGY_TRY(check_rename_is_statement(context));
+  SYZYGY_TRY(check_column_rename(context, action, renames));
+  Preconditions preconditions{.recipe = Preconditions::Recipe::kRename,
+                              .table = action.object,
+                              .table_sql = context.table_of(action),
+                              .column = action.part,
+                              .helper = new_name_of(action)};
+  const std::vector<Dependent> indexes = indexes_for_new_name(context, action);
+  for (const Dependent& index : indexes) preconditions.handled.push_back(renamed_index_name(index));
+  auto guard = SYZYGY_TRY(
+      guard_for(context, preconditions, renames, "Keep the column's name, and change only what the code calls it"));
+  if (!context.answer && is_in_unique_key(context.schema, action.object, action.part) &&
+      is_in_unique_key(context.initial, action.object, action.part))
+    return ask_about_renamed_key(context, action, std::ranges::any_of(indexes, &Dependent::is_unique));
+
+  const Bridge bridge = renaming_bridge(context, action);
+  // The old column keeps its constraints, indexes, default and privileges: it is the one that stays.
+  std::string swap = guarded_block(
+      drop_guard_sql(preconditions, new_name_of(action), constraint_name(action, new_name_of(action), "verify")),
+      bridge.remove() + ";\n" + context.statement);
+  Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, bridge.verification(), std::move(swap));
+  pieces.front().purpose = column_purpose("add", "add {} as a copy", action.object, new_name_of(action));
+  pieces.front().purpose->phrase += " of " + action.part;
+  pieces.back().acts_as = context.analysis_of(action);
+
+  const std::string limits =
+      fmt::format("Until the post-deploy migrations, column {} is a copy of {} without its constraints and default.",
+                  bridge.column, sql_name(action.part));
+  const std::string privileges =
+      ";\n" + granting_block(require_same_type(bridge.table, action.part, new_name_of(action)) +
+                             copy_privileges("pg_attribute, aclexplode(attacl) AS acl WHERE attrelid = " +
+                                                 as_sql_text(bridge.table) +
+                                                 "::regclass AND attname = " + as_sql_text(action.part),
+                                             as_sql_text("(" + bridge.column + ") ON " + bridge.table) + "::text"));
+  pieces.front().text = as_comment(limits) + pieces.front().text + privileges;
+  pieces.back().down.sql += privileges;
+  add_indexes_for_new_name(context, pieces, action, indexes);
+  const bool lacks_indexes = indexes.empty() && context.schema.is_indexed(action.object, action.part);
+  context.note("until the post-deploy migrations, " + new_name_of(action) + " lacks the " +
+               (lacks_indexes ? "indexes, " : "") + "constraints and default of " + action.part);
+  context.note("a prepared SELECT * on " + describe(action.object) +
+               " fails after each stage, until it is prepared again");
+  return pieces;
+}
+
+}  // namespace
+
+const Recipe kRenameColumn{.applies = is_table_action<op::RenameColumn>, .rewrite = rename_column};
+
+}  // namespace syzygy::migration::recipes

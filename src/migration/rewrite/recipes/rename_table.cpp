@@ -1,0 +1,129 @@
+// RENAME TO: a view serves one of the names for the duration of a deployment.
+#include <fmt/format.h>
+
+#include "migration/rewrite/pieces/bridge_pieces.h"
+#include "migration/rewrite/recipes/recipes.h"
+#include "migration/rewrite/reversal.h"
+#include "migration/rules/messages.h"
+
+namespace syzygy::migration::recipes {
+namespace {
+
+constexpr const char* kThroughView =
+    "A view can stand for the table, but these do not work on it: GROUP BY the primary key while selecting other "
+    "columns, ON CONFLICT ON CONSTRAINT, system columns such as xmin, MERGE before PostgreSQL 17, TRUNCATE and COPY. "
+    "If old code uses none of them, pass --stage pre_deploy; if new code uses none, pass --stage post_deploy";
+
+// Inside a string literal that format() reads.
+std::string doubled(std::string_view text) {
+  std::string twice;
+  for (const char c : text) {
+    twice.push_back(c);
+    if (c == '\'' || c == '%') twice.push_back(c);
+  }
+  return twice;
+}
+
+// The table's owner has no explicit privileges that could be copied, and needs none as the owner of the view.
+std::string same_owner(const std::string& view, const std::string& table) {
+  return fmt::format(R"(  FOR given IN
+    SELECT relowner::regrole AS owner FROM pg_class WHERE oid = {1}::regclass AND pg_get_userbyid(relowner) <> current_user
+  LOOP
+    EXECUTE format('ALTER VIEW %s OWNER TO %s', {0}, given.owner);
+  END LOOP;
+)",
+                     as_sql_text(view), as_sql_text(table));
+}
+
+// The view must not allow more than the table: revoke what default privileges granted, and apply row security for the
+// caller instead of the owner.
+std::string no_more_open(const std::string& view, const std::string& table) {
+  return fmt::format(R"(  FOR given IN
+    SELECT DISTINCT CASE WHEN acl.grantee = 0 THEN 'PUBLIC' ELSE acl.grantee::regrole::text END AS who
+      FROM pg_class, aclexplode(relacl) AS acl WHERE pg_class.oid = {0}::regclass AND acl.grantee <> relowner
+  LOOP
+    EXECUTE format('REVOKE ALL ON {1} FROM %s', given.who);
+  END LOOP;
+  IF (SELECT relrowsecurity FROM pg_class WHERE oid = {2}::regclass) THEN
+    IF current_setting('server_version_num')::int < 150000 THEN
+      RAISE EXCEPTION 'row level security of % does not hold through a view before PostgreSQL 15', {2}
+        USING HINT = 'Keep the name of the table, or rename it while no code runs.';
+    END IF;
+    EXECUTE 'ALTER VIEW {1} SET (security_invoker = true)';
+  END IF;
+)",
+                     as_sql_text(view), doubled(view), as_sql_text(table));
+}
+
+// A view's column takes its domain's default, which would hide the one that the table gives it.
+std::string same_defaults(const std::string& view, const std::string& table) {
+  return fmt::format(R"(  FOR given IN
+    SELECT attname, pg_get_expr(adbin, adrelid) AS value FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
+      JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+      WHERE attrelid = {1}::regclass AND typdefault IS NOT NULL AND attgenerated = ''
+  LOOP
+    EXECUTE format('ALTER VIEW %s ALTER COLUMN %I SET DEFAULT %s', {0}, given.attname, given.value);
+  END LOOP;
+)",
+                     as_sql_text(view), as_sql_text(table));
+}
+
+Replacement rename_table(const Context& context, const Action& action, const ClassifiedAction& classified) {
+  if (is_pre(classified)) return std::nullopt;
+  SYZYGY_TRY(check_rename_is_statement(context));
+  if (!context.options.bridge_renames) {
+    return context.refuse(
+        "SPLIT_REFUSED",
+        "renames " + describe(action.object) + " to " + new_name_of(action) +
+            ", but old code uses only the old name and new code only the new one. Recipe: keep the name and "
+            "change only what the code calls it; or pass --bridge-renames, with which a view serves one of "
+            "the names until post-deploy",
+        {{"flag", "--bridge-renames"}});
+  }
+  const bool name_reused = context.any_later(action.object, [](const Action& later) { return later.is<op::Create>(); });
+  const bool retyped = context.any_later({action.object.kind, action.object.schema, new_name_of(action)},
+                                         [](const Action& later) { return later.is<op::AlterColumnType>(); });
+  if (name_reused || retyped) {
+    return context.refuse(
+        "SPLIT_REFUSED",
+        "renames " + describe(action.object) + ", and a view under the old name would keep the migration from " +
+            (name_reused ? "reusing that name" : "changing a column's type") +
+            ". Do that in a later release, or leave the file unsplit and give it a stage with -- syzygy:stage");
+  }
+  if (!context.answer) {
+    return context.refuse("SPLIT_STAGE_NEEDED", "renames " + describe(action.object) + " to " + new_name_of(action) +
+                                                    ", so one release must use a view during the deployment. " +
+                                                    kThroughView);
+  }
+  const bool before = context.answer == Stage::kPreDeploy;
+  const ObjectName view_name{ObjectKind::kView, action.object.schema,
+                             before ? action.object.name : new_name_of(action)};
+  const std::string view = context.name_of_table(view_name);
+  const std::string table = context.name_beside(action, before ? new_name_of(action) : action.object.name);
+  const std::string create = "CREATE VIEW " + view + " AS SELECT * FROM " + table;
+  const std::string of_table = as_sql_text(table) + "::regclass";
+  const std::string privileges =
+      granting_block(same_defaults(view, table) + same_owner(view, table) + no_more_open(view, table) +
+                     copy_privileges("pg_class, aclexplode(relacl) AS acl WHERE pg_class.oid = " + of_table +
+                                         " AND acl.grantee <> relowner",
+                                     as_sql_text("ON " + view) + "::text") +
+                     copy_privileges("pg_attribute, aclexplode(attacl) AS acl WHERE attrelid = " + of_table +
+                                         " AND attnum > 0 AND NOT attisdropped",
+                                     "format('(%I) ON %s', attname, " + as_sql_text(view) + ")"));
+  const Undo undo = reversal_of(Action(op::CreateView{}, view_name), context.initial);
+  Pieces pieces{auxiliary_piece(Stage::kPreDeploy, 0, create, undo, "DROP VIEW IF EXISTS " + view),
+                auxiliary_piece(Stage::kPreDeploy, 0, privileges, undo),
+                auxiliary_piece(Stage::kPostDeploy, 0, "DROP VIEW " + view, obstacle_in(Action(op::Drop{}, view_name)),
+                                create + ";\n" + privileges)};
+  pieces[1].acts_as = analyze_statement(Dialect::kPostgres, create);
+  if (!before)
+    pieces.back().down.order = Piece::Down::Order::kAfterAuthors;  // the author's down migration frees the name
+  pieces.insert(before ? pieces.begin() : pieces.end(), principal_piece(*context.answer));
+  return pieces;
+}
+
+}  // namespace
+
+const Recipe kRenameTable{.applies = is_table_action<op::RenameObject>, .rewrite = rename_table};
+
+}  // namespace syzygy::migration::recipes
