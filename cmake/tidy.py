@@ -40,12 +40,21 @@ def sources_of(unit: Unit) -> list[Path]:
     return [Path(name) for name in re.findall(r'^#include "(.*)"', file.read_text(), re.MULTILINE)]
 
 
+def folder_settings(unit: Unit) -> Path | None:
+    """The .clang-tidy that is nearest to the sources. clang-tidy itself would search from the unity file, in the build tree."""
+    candidates = (folder / ".clang-tidy" for folder in sources_of(unit)[0].parents)
+    return next(filter(Path.exists, candidates), None)
+
+
 def check(unit: Unit, database: str, records: Path, settings: bytes) -> bool:
+    own = folder_settings(unit)
+    options = [f"--config-file={own}"] if own else []
+    settings += own.read_bytes() if own else b""
     inputs = digest(unit, settings)
     record = records / inputs
     if record.exists():
         return True
-    result = subprocess.run([*TIDY, "-p", database, unit["file"]], capture_output=True, text=True, check=False)
+    result = subprocess.run([*TIDY, *options, "-p", database, unit["file"]], capture_output=True, text=True, check=False)
     if result.returncode != 0:
         print(result.stdout or result.stderr, flush=True)
         return False

@@ -123,6 +123,14 @@ class SelectionTest(Repository):
         self.append("src/rules/rules.cpp")
         self.assertEqual(self.read(), ["build/src/rules/Unity/unity.cxx"])
 
+    def test_a_folder_is_read_with_its_own_settings(self):
+        self.append("src/rules/rules.cpp")
+        self.assertEqual(self.read(), ["build/src/rules/Unity/unity.cxx"])
+        self.append("src/rules/.clang-tidy", "Checks: stricter\n")
+        with mock.patch("subprocess.run", wraps=subprocess.run) as run:
+            self.assertEqual(self.read(), ["build/src/rules/Unity/unity.cxx"])
+        self.assertIn(f"--config-file={self.root}/src/rules/.clang-tidy", [word for call in run.call_args_list for word in call.args[0]])
+
     def test_a_finding_fails_the_check(self):
         self.append("tests/new.cpp", "int finding;\n")
         self.assertEqual(self.read(status=1), ["tests/new.cpp"])

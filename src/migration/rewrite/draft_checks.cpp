@@ -164,6 +164,43 @@ Result<void> check_recreated(const SplitDraft& draft) {
   return {};
 }
 
+// `action` belongs to the statement of pieces[index].
+Result<void> check_temporary(const SplitDraft& draft, std::size_t index, const Action& action) {
+  const std::size_t statement = draft.pieces[index].statement;
+  for (std::size_t j = index + 1; is_temporary(action) && j < draft.pieces.size(); ++j) {
+    const bool uses = std::ranges::count(draft.pieces[j].analysis.names, action.object.name, &ObjectName::name) > 0;
+    if (uses && draft.file_of(j) != draft.file_of(index)) {
+      return parted(draft, draft.pieces[j].statement, statement, "a temporary object does not outlive its migration");
+    }
+  }
+  return {};
+}
+
+// `action` belongs to the statement of pieces[index].
+Result<void> check_session_state(const SplitDraft& draft, std::size_t index, const Action& action) {
+  const std::size_t statement = draft.pieces[index].statement;
+  const bool local = is_set_local(action) && (sets(action, "search_path") || sets(action, "role"));
+  const auto* const select = action.as<op::Select>();
+  if (action.is<op::Savepoint>() && draft.files.size() > 1) {
+    return draft.refuse(statement, "SPLIT_REFUSED",
+                        "a savepoint cannot span migrations. Recipe: remove it, together with the statements that are "
+                        "rolled back to it");
+  }
+  if (draft.pieces[index].setting() && select != nullptr && select->moves_sequence && draft.files.size() > 1) {
+    return draft.refuse(statement, "SPLIT_REFUSED",
+                        "changes a setting, which each split file needs, and advances a sequence, which must happen "
+                        "only once. Recipe: use two separate statements");
+  }
+  if (local && std::ranges::any_of(draft.files,
+                                   [&](const DraftFile& file) { return file.outside && file.pieces.back() > index; })) {
+    return draft.refuse(statement, "SPLIT_REFUSED",
+                        "sets " + action.get<op::Set>().name +
+                            " for its transaction, but a later statement must run outside a transaction. Recipe: use "
+                            "SET without LOCAL");
+  }
+  return {};
+}
+
 // Checks what else must stay within one transaction: savepoints, SET LOCAL, disabled triggers and temporary objects.
 Result<void> check_transaction(const SplitDraft& draft) {
   const Lookahead lookahead(draft.effects, draft.migration.up.no_transaction);
@@ -177,35 +214,8 @@ Result<void> check_transaction(const SplitDraft& draft) {
         return parted(draft, statement, draft.pieces[by->second].statement,
                       "the triggers would be disabled for all sessions in between");
       }
-      for (std::size_t j = i + 1; is_temporary(action) && j < draft.pieces.size(); ++j) {
-        const bool uses = std::ranges::count(draft.pieces[j].analysis.names, action.object.name, &ObjectName::name) > 0;
-        if (uses && draft.file_of(j) != draft.file_of(i)) {
-          return parted(draft, draft.pieces[j].statement, statement,
-                        "a temporary object does not outlive its migration");
-        }
-      }
-      const bool local = is_set_local(action) && (sets(action, "search_path") || sets(action, "role"));
-      const auto* const select = action.as<op::Select>();
-      if (action.is<op::Savepoint>() && draft.files.size() > 1) {
-        return draft.refuse(
-            statement, "SPLIT_REFUSED",
-            "a savepoint cannot span migrations. Recipe: remove it, together with the statements that are "
-            "rolled back to it");
-      }
-      if (draft.pieces[i].setting() && select != nullptr && select->moves_sequence && draft.files.size() > 1) {
-        return draft.refuse(
-            statement, "SPLIT_REFUSED",
-            "changes a setting, which each split file needs, and advances a sequence, which must happen "
-            "only once. Recipe: use two separate statements");
-      }
-      if (local && std::ranges::any_of(draft.files,
-                                       [&](const DraftFile& file) { return file.outside && file.pieces.back() > i; })) {
-        return draft.refuse(
-            statement, "SPLIT_REFUSED",
-            "sets " + action.get<op::Set>().name +
-                " for its transaction, but a later statement must run outside a transaction. Recipe: use "
-                "SET without LOCAL");
-      }
+      SYZYGY_TRY(check_temporary(draft, i, action));
+      SYZYGY_TRY(check_session_state(draft, i, action));
     }
   }
   return {};

@@ -101,6 +101,32 @@ std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
   return text;
 }
 
+// The findings that lint would report only because the piece is now in a file of its own.
+std::string ignores_of_split(const SplitDraft& draft, const Piece& piece, const DraftFile& file) {
+  std::string text;
+  if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
+  if (is_late_key_of_new_columns(draft, piece)) text += "-- syzygy:ignore late-unique because the column is new\n";
+  for (const Action& action : piece.analysis.actions) {
+    const std::string_view rule = rule_misled_by_split(draft, action, file);
+    if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
+  }
+  return text;
+}
+
+// `leads`: the piece gets the comments of its statement.
+std::string text_of_piece(const SplitDraft& draft, const Piece& piece, bool leads) {
+  const Chunk& chunk = draft.up.chunks.statements[piece.statement];
+  if (piece.text.empty()) return ended(chunk.text());
+  if (!leads) return ignores_to_repeat(draft, piece) + piece.text + ";\n";
+  const Statement& statement = draft.up.statements[piece.statement];
+  std::string text = ended(chunk.before);
+  for (const Comment& comment : statement.comments) {
+    if (comment.place > statement.place && !piece.text.contains(comment.text)) text += comment.text + "\n";
+  }
+  const std::string after(trimmed(without_line_end(chunk.after)));
+  return text + piece.text + ";" + (after.empty() ? "" : "  " + after) + "\n";
+}
+
 void write_up(SplitDraft& draft) {
   std::set<std::size_t> led;  // statements whose comments were written
   // Comments stay with the original statement if it is kept, and otherwise go with its first piece.
@@ -116,28 +142,8 @@ void write_up(SplitDraft& draft) {
     std::ranges::sort(in_order);
     for (const std::size_t index : in_order) {
       const Piece& piece = draft.pieces[index];
-      const Chunk& chunk = draft.up.chunks.statements[piece.statement];
       const bool leads = !kept.contains(piece.statement) && led.insert(piece.statement).second;
-      if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
-      if (is_late_key_of_new_columns(draft, piece)) text += "-- syzygy:ignore late-unique because the column is new\n";
-      for (const Action& action : piece.analysis.actions) {
-        const std::string_view rule = rule_misled_by_split(draft, action, file);
-        if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
-      }
-      if (piece.text.empty()) {
-        text += ended(chunk.text());
-        continue;
-      }
-      if (leads) {
-        text += ended(chunk.before);
-        for (const Comment& comment : draft.up.statements[piece.statement].comments) {
-          const bool inside = comment.place > draft.up.statements[piece.statement].place;
-          if (inside && !piece.text.contains(comment.text)) text += comment.text + "\n";
-        }
-      }
-      if (!leads) text += ignores_to_repeat(draft, piece);
-      const std::string after = leads ? std::string(trimmed(without_line_end(chunk.after))) : "";
-      text += piece.text + ";" + (after.empty() ? "" : "  " + after) + "\n";
+      text += ignores_of_split(draft, piece, file) + text_of_piece(draft, piece, leads);
     }
     if (text.starts_with('\n') && &file != &draft.files.front()) text.erase(0, text.find_first_not_of('\n'));
   }

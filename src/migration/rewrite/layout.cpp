@@ -155,10 +155,7 @@ class Layout {
     const bool down_apart = migration_.down && migration_.down->path != migration_.up.path;
     const bool by_author = origin_of(dialect_, migration_.up.text) == FileOrigin::kAuthor;
     const std::string lineage = by_author ? lineage_comment(migration_.up.content, numbers) : "";
-    std::vector<std::string> inherited;  // the markers that every part needs
-    if (dialect_ == Dialect::kPostgres && allows_filtered_rows(migration_.up))
-      inherited.emplace_back("-- syzygy:allow-filtered-rows");
-    if (dialect_ == Dialect::kPostgres && forbids_copies(migration_.up)) inherited.emplace_back("-- syzygy:no-copy");
+    const std::vector<std::string> inherited = inherited_markers();
     std::vector<std::string> earlier;
     for (std::size_t i = 0; i < parts_.size(); ++i) {
       const SplitPart& part = parts_[i];
@@ -170,12 +167,7 @@ class Layout {
       }
       add(name, up_text(part, header, !down_apart && migration_.down.has_value()), i == 0 ? up : nullptr, *up);
       if (&format_ == &kFlyway) add_settings(*up, name, part.no_transaction);
-      if (down_apart) {
-        const SourceFile* down = file_of(migration_.down->path);
-        const std::string down_name = i == 0 ? down->name : renamed(down->name, numbers[i], title);
-        add(down_name, down_text(part), i == 0 ? down : nullptr, *down);
-        if (&format_ == &kFlyway) add_settings(*down, down_name, part.down_no_transaction);
-      }
+      if (down_apart) add_down(i, numbers[i], title);
       earlier.push_back(numbers[i]);
     }
     SYZYGY_TRY(add_index(listing_, format_, dialect_, Instant{}, files_));
@@ -183,6 +175,23 @@ class Layout {
   }
 
  private:
+  // The markers that every part needs.
+  [[nodiscard]] std::vector<std::string> inherited_markers() const {
+    std::vector<std::string> markers;
+    if (dialect_ != Dialect::kPostgres) return markers;
+    if (allows_filtered_rows(migration_.up)) markers.emplace_back("-- syzygy:allow-filtered-rows");
+    if (forbids_copies(migration_.up)) markers.emplace_back("-- syzygy:no-copy");
+    return markers;
+  }
+
+  // For a format that keeps the down migration in a file of its own.
+  void add_down(std::size_t index, const std::string& number, const std::string& title) {
+    const SourceFile* down = file_of(migration_.down->path);
+    const std::string name = index == 0 ? down->name : renamed(down->name, number, title);
+    add(name, down_text(parts_[index]), index == 0 ? down : nullptr, *down);
+    if (&format_ == &kFlyway) add_settings(*down, name, parts_[index].down_no_transaction);
+  }
+
   [[nodiscard]] const SourceFile* file_of(const std::string& path) const {
     const auto found =
         std::ranges::find_if(listing_.files, [&](const SourceFile& file) { return file.path.string() == path; });

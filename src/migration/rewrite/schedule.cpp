@@ -90,6 +90,15 @@ bool keeps_nulls(const Piece& earlier, const Piece& later) {
          });
 }
 
+// DROP NOT NULL needs only a primary key to be gone.
+bool drops_not_null_after_constraint(const Piece& earlier, const Piece& later, const Schema& before) {
+  const Action& drop = earlier.subject();
+  const KnownConstraint* dropped = drop.is<op::DropConstraint>() ? before.constraint(drop.object, drop.part) : nullptr;
+  return dropped != nullptr && dropped->kind != ConstraintKind::kPrimaryKey && !drop.cascade &&
+         earlier.analysis.actions.size() == 1 && later.analysis.actions.size() == 1 &&
+         later.subject().is<op::DropNotNull>();
+}
+
 // A cleanup does not need an earlier statement's constraints, or the absence of a foreign key that is added again.
 bool is_needless_for_cleanup(const Piece& earlier, const Schema& before) {
   return earlier.kind == StepKind::kVerify || std::ranges::all_of(earlier.analysis.actions, [&](const Action& action) {
@@ -208,9 +217,33 @@ void keep_drops_with_replacements(std::vector<Piece>& pieces) {
   }
 }
 
+// Whether pieces[index] must precede a later piece that has this stage of its own.
+bool is_needed_in(Stage stage, const std::vector<Piece>& pieces, std::size_t index) {
+  return std::ranges::any_of(std::span(pieces).subspan(index + 1), [&](const Piece& later) {
+    return !later.neutral() && later.stage == stage && must_precede(pieces[index], later);
+  });
+}
+
 // A neutral statement (COMMENT, ANALYZE) takes the stage of the last earlier piece that it conflicts with. If there is
 // none (a scratch table that later pieces need), it takes that of the later ones. A recreated object takes the stage of
 // its DROP.
+Stage stage_of_neutral(const std::vector<Piece>& pieces, std::size_t index) {
+  const Piece& piece = pieces[index];
+  if (const Piece* dropped = made_room_for(pieces, index)) return dropped->stage;
+  const auto annotates_late = [&](const Piece& earlier) {
+    return earlier.stage == Stage::kPostDeploy && annotates(piece, earlier);
+  };
+  if (std::ranges::any_of(std::span(pieces).first(index), annotates_late)) return Stage::kPostDeploy;
+  for (std::size_t i = index; i-- > 0;) {
+    const Piece& earlier = pieces[i];
+    if (earlier.setting() || earlier.command == piece.command || !earlier.principal()) continue;
+    if (must_precede(earlier, piece)) return earlier.stage;
+  }
+  const bool only_after =
+      is_needed_in(Stage::kPostDeploy, pieces, index) && !is_needed_in(Stage::kPreDeploy, pieces, index);
+  return only_after ? Stage::kPostDeploy : piece.stage;
+}
+
 void place_neutral(std::vector<Piece>& pieces) {
   const auto is_of = [&](Stage stage) {
     return std::ranges::any_of(pieces, [&](const Piece& one) { return !one.neutral() && one.stage == stage; });
@@ -221,36 +254,7 @@ void place_neutral(std::vector<Piece>& pieces) {
     return;
   }
   for (std::size_t i = 0; i < pieces.size(); ++i) {
-    if (!pieces[i].neutral() || pieces[i].setting()) continue;
-    bool needed_before = false;
-    bool needed_after = false;
-    for (std::size_t j = i + 1; j < pieces.size(); ++j) {
-      const Piece& later = pieces[j];
-      if (later.neutral()) continue;
-      bool& needed = later.stage == Stage::kPostDeploy ? needed_after : needed_before;
-      needed = needed || !why_in_order(pieces[i].footprint, later.footprint).empty();
-    }
-    if (needed_after && !needed_before) pieces[i].stage = Stage::kPostDeploy;
-    if (const Piece* dropped = made_room_for(pieces, i)) {
-      pieces[i].stage = dropped->stage;
-      continue;
-    }
-    if (std::ranges::any_of(std::span(pieces).first(i), [&](const Piece& earlier) {
-          return earlier.stage == Stage::kPostDeploy && annotates(pieces[i], earlier);
-        })) {
-      pieces[i].stage = Stage::kPostDeploy;
-      continue;
-    }
-    for (std::size_t j = i; j-- > 0;) {
-      if (pieces[j].setting()) continue;
-      const Piece& mine = pieces[i];
-      const Piece& other = pieces[j];
-      if (mine.command == other.command || !other.principal()) continue;
-      const std::string why = why_in_order(other.footprint, mine.footprint);
-      if (why.empty()) continue;
-      pieces[i].stage = pieces[j].stage;
-      break;
-    }
+    if (pieces[i].staging == Piece::Staging::kNeutral) pieces[i].stage = stage_of_neutral(pieces, i);
   }
 }
 
@@ -457,14 +461,7 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
       return why_in_order(earlier.footprint, visible);
     }
   }
-  // DROP NOT NULL needs only a primary key to be gone.
-  const KnownConstraint* dropped =
-      first.is<op::DropConstraint>() ? before.constraint(first.object, first.part) : nullptr;
-  if (dropped != nullptr && dropped->kind != ConstraintKind::kPrimaryKey && !first.cascade &&
-      earlier.analysis.actions.size() == 1 && later.analysis.actions.size() == 1 &&
-      later.analysis.actions.front().is<op::DropNotNull>()) {
-    return {};
-  }
+  if (drops_not_null_after_constraint(earlier, later, before)) return {};
   return why_in_order(earlier.footprint, later.footprint);
 }
 
