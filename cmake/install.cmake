@@ -37,7 +37,7 @@ write_basic_package_version_file(${CMAKE_BINARY_DIR}/syzygy-config-version.cmake
 install(FILES ${CMAKE_BINARY_DIR}/syzygy-config.cmake ${CMAKE_BINARY_DIR}/syzygy-config-version.cmake cmake/re2.cmake DESTINATION ${package}
   COMPONENT development)
 install(DIRECTORY client/cpp/installed/ DESTINATION ${headers} COMPONENT development FILES_MATCHING PATTERN "*.h")
-foreach(name IN ITEMS boot_clock client endpoints next_move session stop)
+foreach(name IN ITEMS boot_clock bound client endpoints next_move session stop)
   install(FILES client/cpp/${name}.h DESTINATION ${headers}/client/cpp COMPONENT development)
 endforeach()
 install(FILES src/shared/base/ids.h src/shared/base/result.h src/shared/base/time.h src/shared/base/version.h DESTINATION ${headers}/base COMPONENT development)

@@ -2,9 +2,6 @@
 
 #include "base/text.h"
 #include "client/cli/output/result.h"
-#include "client/cli/run/process_exit.h"
-#include "workflow/daemon/convert.h"
-#include "workflow/text/region_terms.h"
 
 namespace syzygy::cli {
 
@@ -17,38 +14,6 @@ int conclude(const Context& context, const Exit& exit) {
   return code;
 }
 
-Attempt<std::shared_ptr<Client>> open_client(const Context& context) {
-  auto options = client_options(context.settings);
-  auto client = options ? Client::open(*std::move(options)) : std::unexpected(options.error());
-  if (!client) return exit_with(client.error());
-  keep(*client);
-  return *client;
-}
-
-Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Client& client, bool with_archived) {
-  std::vector<v1::TargetSummary> targets;
-  v1::ListTargetsRequest request;
-  request.set_page_size(1'000);
-  while (true) {
-    const auto page = SYZYGY_TRY(client.list_targets(request, context.call_bound()));
-    for (const v1::TargetSummary& target : page.targets()) {
-      if (with_archived || !target.archived()) targets.push_back(target);
-    }
-    if (page.next_page_token().empty()) return targets;
-    request.set_page_token(page.next_page_token());
-  }
-}
-
-Error explain_old_daemon(Error error, const std::string& feature) {
-  if (error.reason != "FIELD_MISSING" || metadata_of(error, "field") == "reason") return error;
-  return Error{ErrorCode::kUnimplemented,
-               "DAEMON_TOO_OLD",
-               "the daemon is older than this client and does not support " + feature +
-                   ", so nothing was changed; upgrade syzygyd",
-               {},
-               std::nullopt};
-}
-
 Attempt<void> require(const std::string& value, const std::string& flag, const std::string& example) {
   if (!value.empty()) return {};
   std::string variable = "SYZYGY_";
@@ -59,13 +24,6 @@ Attempt<void> require(const std::string& value, const std::string& flag, const s
   }
   return exit_with(kExitUsage, flag + " is required: pass " + flag + " " + example + ", set " + variable +
                                    ", or write " + key + " = \"" + example + "\" in syzygy.toml");
-}
-
-Attempt<void> require_party(const Context& context) {
-  const Settings& s = context.settings;
-  if (s.party.empty()) return exit_with(kExitUsage, missing_party_text(s));
-  if (is_listed(s)) return {};
-  return exit_with(kExitUsage, unlisted_text(s));
 }
 
 Attempt<void> require_directory(const Context& context) {

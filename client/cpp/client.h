@@ -17,6 +17,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "client/cpp/boot_clock.h"
+#include "client/cpp/bound.h"
 #include "client/cpp/endpoints.h"
 #include "client/cpp/stop.h"
 #include "syzygy/v1/syzygy.pb.h"
@@ -48,12 +49,6 @@ struct ClientOptions {
   std::string user_agent = "syzygy";
   bool connect_at_once = false;  // open() begins to connect to the first endpoint, on a thread of its own
   bool retries = true;           // false: a call fails once it has tried every endpoint. Streams always retry
-};
-
-// A call's deadline, and the stop source that can end it early.
-struct Bound {
-  BootTime until = BootTime::max();
-  const StopSource* stop = nullptr;
 };
 
 // 128 random bits as 32 hexadecimal digits.

@@ -22,7 +22,15 @@ class StopSource {
   // Stays readable once a stop is requested.
   [[nodiscard]] int fd() const noexcept { return fd_; }
 
+  // A source on which no stop is ever requested. It has no descriptor, so it exists on every platform.
+  static const StopSource& never() {
+    static const StopSource* const kNever = new StopSource(-1);
+    return *kNever;
+  }
+
  private:
+  explicit StopSource(int fd) noexcept : fd_(fd) {}
+
   std::atomic<int> signal_{0};
   int fd_;
 };

@@ -1,19 +1,31 @@
 # What the commands of `syzygy` decide. It takes values, returns results, and never prints.
-syzygy_library(syzygy_workflow
-  context.cpp exit_codes.cpp failure.cpp
-  check/branch_check.cpp check/captured_checks.cpp check/git.cpp check/inspected_target.cpp check/live_schema.cpp check/merged_checks.cpp
-  check/merged_directory.cpp check/replay_setup.cpp check/schema_file.cpp check/schema_stamp.cpp check/verification.cpp
-  daemon/activity_outbox.cpp daemon/activity_reporter.cpp daemon/coded_messages.cpp daemon/convert.cpp
-  edit/capture.cpp edit/schema_before.cpp edit/split.cpp edit/split_guards.cpp edit/withdraw.cpp
+# The commands that work on files. They reach a database only through database_access.h.
+syzygy_library(syzygy_workflow_portable
+  context.cpp exit_codes.cpp failure.cpp no_database.cpp project.cpp
+  check/branch_check.cpp check/captured_checks.cpp check/git.cpp check/merged_checks.cpp check/merged_directory.cpp check/problem.cpp
+  edit/obstacles.cpp edit/schema_before.cpp edit/split.cpp edit/withdraw.cpp
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
+  pending/release_verdict.cpp pending/steps_checks.cpp
+  text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp)
+target_link_libraries(syzygy_workflow_portable PUBLIC syzygy_address_core syzygy_capture_files syzygy_migration_plan syzygy_migration_rewrite
+  syzygy_migration_rules fmt::fmt)
+if(SYZYGY_PORTABLE)
+  return()
+endif()
+
+syzygy_library(syzygy_workflow
+  native_database.cpp
+  check/inspected_target.cpp check/live_schema.cpp check/replay_setup.cpp check/schema_file.cpp check/schema_stamp.cpp check/verification.cpp
+  daemon/activity_outbox.cpp daemon/activity_reporter.cpp daemon/calls.cpp daemon/coded_messages.cpp daemon/convert.cpp daemon/summaries.cpp
+  edit/capture.cpp edit/split_guards.cpp
   pending/accepted.cpp pending/amended_steps.cpp pending/default_schema.cpp pending/listing.cpp pending/local_database.cpp pending/migrations.cpp
-  pending/half_finished.cpp pending/release_verdict.cpp pending/steps_checks.cpp
+  pending/half_finished.cpp
   release/awaited.cpp release/compatibility.cpp release/deploy_check.cpp release/image_check.cpp release/manifest.cpp release/release_reader.cpp
   release/start_check.cpp release/wait.cpp
   repair/doctor.cpp repair/dropped.cpp repair/history_edits.cpp repair/recording_checks.cpp repair/resolve.cpp
   run/backfill_wait.cpp run/backfill_worker.cpp run/child.cpp run/direct.cpp run/driver.cpp run/exec.cpp run/filtered_rows.cpp run/migrate.cpp
   run/dropped_data.cpp run/native_runner.cpp run/region_vote.cpp run/regional.cpp run/run_end.cpp run/step_gate.cpp run/take_back.cpp run/tool_history.cpp run/usage_veto.cpp
-  text/backfill_report.cpp text/daemon_text.cpp text/messages.cpp text/migration_summary.cpp text/progress.cpp text/region_terms.cpp text/row_check_text.cpp
-  text/reconnect_text.cpp text/suggested_command.cpp text/usage_report.cpp)
-target_link_libraries(syzygy_workflow PUBLIC syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules syzygy_applier
-  syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_capture fmt::fmt PRIVATE syzygy_round Boost::url PkgConfig::PQ)
+  text/backfill_report.cpp text/daemon_text.cpp text/messages.cpp text/next_command.cpp text/progress.cpp text/region_terms.cpp
+  text/reconnect_text.cpp text/usage_report.cpp)
+target_link_libraries(syzygy_workflow PUBLIC syzygy_workflow_portable syzygy_client syzygy_applier
+  syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <map>
 #include "base/plan.h"
 #include "base/time.h"
 #include "capture/tool.h"
@@ -50,6 +51,8 @@ struct Config {
   // The database.
   std::string database;
   bool database_from_url = false;  // it is the value of DATABASE_URL
+  // Flyway's placeholders that follow from `database`. The program that can connect to it sets them.
+  std::map<std::string, std::string> url_placeholders;
   std::string password_command;
   std::vector<std::string> replicas;  // URLs
   std::string application = "default";
@@ -199,6 +202,7 @@ struct CheckOptions {
   std::string base;      // empty: the default branch
   std::string database;  // only from the command line
   bool strict = false;
+  std::string schema_flag = {};  // a flag on the command line that asks for the check of the schema file
 };
 
 struct WithdrawOptions {

@@ -6,10 +6,13 @@
 #include <stop_token>
 #include <string>
 
-#include "client/cpp/client.h"
+#include "base/result.h"
+#include "client/cpp/bound.h"
 #include "workflow/config.h"
 
 namespace syzygy::workflow {
+
+class DatabaseAccess;  // database_access.h
 
 // Called by one thread at a time.
 class Reporter {
@@ -31,8 +34,9 @@ struct Context {
   Reporter& reporter;
   const StopSource& stop;
   std::stop_token quit;  // triggered by `stop`
+  const DatabaseAccess& database;
 
-  [[nodiscard]] Context with(const Config& other) const { return {other, reporter, stop, quit}; }
+  [[nodiscard]] Context with(const Config& other) const { return {other, reporter, stop, quit, database}; }
   // For a call to the daemon.
   [[nodiscard]] Bound within(Duration most) const { return {plus(BootClock::now(), most), &stop}; }
   [[nodiscard]] Bound call_bound() const { return within(config.connect_timeout); }
@@ -40,7 +44,5 @@ struct Context {
 
 // The name recorded for an action: --actor, else user@host.
 std::string actor_of(const Config& config);
-
-Result<v1::GetTargetResponse> get_target(Client& client, const std::string& name, const Bound& bound);
 
 }  // namespace syzygy::workflow

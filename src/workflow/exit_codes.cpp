@@ -36,58 +36,9 @@ int exit_code(const Error& error) {
 }
 
 int plan_exit_code(const Error& error) {
+  if (error.reason == kCannotConnect) return kExitUsage;
   if (error.reason == "TARGET_NAME_DIFFERS" || error.reason == "COORDINATED") return kExitDisagree;
   return std::string_view(error.reason).starts_with("DATABASE_") ? kExitDatabase : kExitPlan;
-}
-
-int exit_code(const happening::Finished& finished) {
-  switch (finished.ending) {
-    case happening::Ending::kApplied:
-    case happening::Ending::kNothingPending:
-    case happening::Ending::kAlreadyApplied:
-    case happening::Ending::kVoted:
-      return kExitOk;
-    case happening::Ending::kFailed:
-      return finished.round && !finished.round->sever_reason().empty() ? kExitSevered : kExitFailed;
-    case happening::Ending::kIndeterminate:
-      return kExitIndeterminate;
-    case happening::Ending::kDissolved:
-      return kExitSevered;
-  }
-  return kExitIndeterminate;
-}
-
-int exit_code(WaitsFor waited_for) {
-  switch (waited_for) {
-    case WaitsFor::kParties:
-    case WaitsFor::kApplier:
-      return kExitNoQuorum;
-    case WaitsFor::kAgreement:
-      return kExitDisagree;
-    case WaitsFor::kTarget:
-    case WaitsFor::kOutcome:
-      return kExitElsewhere;
-    case WaitsFor::kGate:
-      return kExitGate;
-    case WaitsFor::kOperator:
-      return kExitIndeterminate;
-    case WaitsFor::kDaemon:
-      return kExitDaemon;
-  }
-  return kExitDaemon;
-}
-
-int exit_code(const v1::Compatibility& answer) {
-  switch (answer.kind()) {
-    case v1::Compatibility::KIND_COMPATIBLE:
-      return kExitOk;
-    case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
-    case v1::Compatibility::KIND_LACKS_APPLIED:
-    case v1::Compatibility::KIND_NEEDS_PENDING:
-      return kExitPlan;
-    default:
-      return kExitGate;
-  }
 }
 
 }  // namespace syzygy::workflow

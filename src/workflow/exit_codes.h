@@ -2,7 +2,6 @@
 #pragma once
 
 #include "base/result.h"
-#include "client/cpp/session.h"
 
 namespace syzygy::workflow {
 
@@ -25,13 +24,12 @@ enum ExitCode : int {
   kExitSignalBase = 128,    // plus the signal's number
 };
 
+// The reason of an error in the portable program, which has no code to reach a database or the daemon.
+inline constexpr const char* kCannotConnect = "CANNOT_CONNECT";
+
 // For an error from the daemon or from the connection to it.
 int exit_code(const Error& error);
 // For an error from reading the directory, from planning, or from the target database.
 int plan_exit_code(const Error& error);
-int exit_code(const happening::Finished& finished);
-int exit_code(WaitsFor waited_for);
-// For `can-deploy`: safe, kExitPlan if not safe, or kExitGate if that is unknown.
-int exit_code(const v1::Compatibility& answer);
 
 }  // namespace syzygy::workflow

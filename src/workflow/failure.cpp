@@ -1,7 +1,6 @@
 #include "workflow/failure.h"
 
 #include "base/escaping.h"
-#include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 
@@ -18,11 +17,6 @@ std::unexpected<Failure> exit_with(int exit_code, std::string message) {
 std::unexpected<Failure> exit_with(const Error& error) { return exit_with(exit_code(error), error); }
 
 std::unexpected<Failure> exit_on(int signal) { return std::unexpected(Failure{kExitSignalBase + signal, {}, true}); }
-
-std::unexpected<Failure> daemon_failure(const Config& config, Error error) {
-  error.message = error_text(config, error);
-  return exit_with(error);
-}
 
 std::unexpected<Failure> replay_failure(const Context& context, Error error) {
   if (const int signal = context.stop.signal()) {

@@ -2,8 +2,6 @@
 #pragma once
 
 #include <expected>
-#include <functional>
-#include <memory>
 #include <string>
 #include <utility>
 
@@ -21,9 +19,6 @@ struct Failure {
 template <class T>
 using Attempt = std::expected<T, Failure>;
 
-// Opens a client of the daemon. A workflow calls it only once it needs the daemon.
-using Connect = std::function<Attempt<std::shared_ptr<Client>>()>;
-
 // An error without a reason. The JSON output gives it the name of the exit code.
 Error plain_error(std::string message);
 
@@ -32,8 +27,6 @@ std::unexpected<Failure> exit_with(int exit_code, std::string message);
 std::unexpected<Failure> exit_on(int signal);  // silently
 // With the exit_code() of the error.
 std::unexpected<Failure> exit_with(const Error& error);
-// For a failed call to the daemon. It completes the commands in the daemon's text.
-std::unexpected<Failure> daemon_failure(const Config& config, Error error);
 // For an error in a temporary database.
 std::unexpected<Failure> replay_failure(const Context& context, Error error);
 
@@ -54,10 +47,6 @@ Attempt<T> or_exit(int exit_code, Result<T> result) {
 template <class T>
 Attempt<T> from_plan(Result<T> result) {
   return to_attempt(std::move(result), [](const Error& error) { return exit_with(plan_exit_code(error), error); });
-}
-template <class T>
-Attempt<T> from_daemon(const Context& context, Result<T> result) {
-  return to_attempt(std::move(result), [&](const Error& error) { return daemon_failure(context.config, error); });
 }
 template <class T>
 Attempt<T> from_replay(const Context& context, Result<T> result) {

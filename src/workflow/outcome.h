@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "syzygy/v1/syzygy.pb.h"
 #include "workflow/exit_codes.h"
 
 namespace syzygy::workflow {

@@ -3,6 +3,9 @@ find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_test(NAME architecture_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/arrows_test.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(architecture_test PROPERTIES TIMEOUT 60 LABELS unit)
 
+add_test(NAME portable_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/portable_test.py)
+set_tests_properties(portable_test PROPERTIES TIMEOUT 60 LABELS unit)
+
 add_test(NAME messages_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/messages_test.py)
 set_tests_properties(messages_test PROPERTIES TIMEOUT 60 LABELS unit)
 

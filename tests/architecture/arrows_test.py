@@ -5,7 +5,7 @@ base <- migration <- db <- history <- applier <- workflow <- client/cli;  db <- 
 {applier, scratch} <- schema <- capture <- workflow;  db <- {rows, dropped} <- workflow;  {round, client/cpp} <- workflow
 access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
-src/workflow never prints, and only main.cpp and the commands themselves include client/cli/commands.
+src/workflow never prints, and only the two main files and the commands themselves include client/cli/commands.
 
 arrows_test.py REPOSITORY
 """
@@ -63,6 +63,8 @@ MAY_INCLUDE = {
     "client/cli": {"client/cli", "workflow", "client/cpp", "access", "syzygy", *DATABASE},
 }
 
+RUN_COMMANDS = ("client/cli/commands/", "client/cli/main.cpp", "client/cli/portable_main.cpp")
+
 # What has no place in the heart. The standard headers are those that come with a clock, a thread, or a way out.
 IMPURE_HEADERS = re.compile(
     r"<(random|thread|mutex|shared_mutex|atomic|condition_variable|future|iostream|fstream|istream|ostream|cstdio|stdio\.h|"
@@ -105,7 +107,7 @@ def against_the_arrows(path: str, text: str) -> list[str]:
             wrong.append(f'{path}: "{quoted}" is against the arrows: {folder} may include {sorted(MAY_INCLUDE[folder])}')
         if folder == "src/coordinator/round" and angled and IMPURE_HEADERS.fullmatch(angled):
             wrong.append(f"{path}: {angled} has no place in the pure core")
-        if quoted.startswith("client/cli/commands/") and not path.startswith(("client/cli/commands/", "client/cli/main.cpp")):
+        if quoted.startswith("client/cli/commands/") and not path.startswith(RUN_COMMANDS):
             wrong.append(f'{path}: "{quoted}" is for commands only: move what both need out of that folder')
     if folder == "src/workflow":
         wrong += [f"{path}: {word} prints: use the Reporter, or return the text" for word in PRINTING.findall(COMMENT.sub("", text))]

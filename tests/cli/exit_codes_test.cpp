@@ -1,6 +1,7 @@
 #include "workflow/exit_codes.h"
 
 #include <gtest/gtest.h>
+#include "workflow/daemon/calls.h"
 
 namespace syzygy::workflow {
 namespace {

@@ -3,9 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "client/cli/context.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/gate_report.h"
 #include "workflow/text/daemon_text.h"
 #include "workflow/text/messages.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {

@@ -49,6 +49,7 @@ e2e_python(e2e_hostile_long tests.e2e.test_hostile SYZYGY_LONG=1)
 e2e_command(e2e_kill_loop -m tests.e2e.kill_loop --rounds 12 --seed 1 --state ${CMAKE_BINARY_DIR}/kill-loop)
 e2e_command(compare -m tests.compare.run)
 
+set_property(TEST e2e_cli_portable APPEND PROPERTY ENVIRONMENT SYZYGY_PORTABLE=$<TARGET_FILE:syzygy-portable>)
 set_property(TEST e2e_install APPEND PROPERTY ENVIRONMENT BUILD=${CMAKE_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER} CC=${CMAKE_C_COMPILER})
 if(SYZYGY_ONCE)  # tests/package builds it only then
   set_property(TEST e2e_gate APPEND PROPERTY ENVIRONMENT OLDER=$<TARGET_FILE:older>)

@@ -6,7 +6,7 @@
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 set(core_tests
   # the sources
-  architecture_test messages_test token_scans_test base_test
+  architecture_test portable_test messages_test token_scans_test base_test
   # the protocol and the daemon
   round_test engine_test daemon_test
   # the contract of the stores

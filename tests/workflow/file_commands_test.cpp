@@ -5,6 +5,7 @@
 #include "workflow/edit/split.h"
 #include "workflow/edit/withdraw.h"
 #include "workflow/lint/lint.h"
+#include "workflow/no_database.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -27,7 +28,7 @@ class FileCommands : public WithoutDaemon {
     git({"commit", "--no-gpg-sign", "--message", "merged"});
   }
 
-  [[nodiscard]] CheckReport check() const { return check_branch(config, {.base = "HEAD", .database = ""}).value(); }
+  [[nodiscard]] CheckReport check() const { return check_branch(context, {.base = "HEAD", .database = ""}).value(); }
 
   SplitFiles split(const AskDefault& ask) {
     SplitRequest options;
@@ -78,6 +79,69 @@ TEST_F(FileCommands, SplitAsksForAMissingDefaultAndWritesNothing) {
   EXPECT_THAT(answered.files,
               testing::Contains(testing::Field(&migration::LaidFile::bytes, testing::HasSubstr("DEFAULT 42"))));
   EXPECT_EQ(read_migrations(context).value().size(), 2U);
+}
+
+// The same directory, in the portable program.
+class PortableCommands : public FileCommands {
+ protected:
+  PortableCommands() { write("0002_index", "CREATE INDEX users_fax ON users (fax);"); }
+
+  const NoDatabase none{"Run it in the container"};
+  const Context portable{config, reporter, StopSource::never(), {}, none};
+};
+
+MATCHER_P(RefusesFlag, flag, "") {
+  *result_listener << arg.message;
+  return arg.reason == kCannotConnect && plan_exit_code(arg) == kExitUsage && arg.message.starts_with(flag) &&
+         arg.message.contains("Run it in the container");
+}
+
+TEST_F(PortableCommands, CheckListsTheSchemaFileAsSkipped) {
+  const CheckOptions options{.base = "HEAD", .database = ""};
+  CheckReport report = check_branch(portable, options).value();
+  ASSERT_TRUE(check_schema(portable, options, report));
+  EXPECT_THAT(report.skipped, testing::IsEmpty());
+
+  config.schema_file = "schema.sql";
+  ASSERT_TRUE(check_schema(portable, options, report));
+  EXPECT_THAT(report.skipped, testing::ElementsAre(testing::Field(&SkippedCheck::part, "schema_file")));
+  EXPECT_EQ(exit_code(report), kExitOk);
+}
+
+TEST_F(PortableCommands, CheckFailsIfAFlagAsksForADatabase) {
+  config.schema_file = "schema.sql";
+  CheckReport report;
+  const auto schema = check_schema(portable, {.base = "HEAD", .database = "", .schema_flag = "--scratch"}, report);
+  EXPECT_THAT(schema.error().error, RefusesFlag("--scratch"));
+  EXPECT_THAT(none.check_rows(portable, Duration{0}, report).error().error, RefusesFlag("--rows"));
+  const auto catalog = check_branch(portable, {.base = "HEAD", .database = "postgresql://db/orders"});
+  EXPECT_THAT(catalog.error().error, RefusesFlag("--database"));
+  EXPECT_EQ(catalog.error().exit_code, kExitUsage);
+}
+
+// Their results would differ from the native program's, so they do not go on without the database.
+TEST_F(PortableCommands, LintAndSplitRefuseAConfiguredDatabase) {
+  SplitRequest request;
+  request.since = "HEAD";
+  const AskDefault no_answer = [](const std::string&) { return std::nullopt; };
+  EXPECT_THAT(lint_directory(portable, {}, false).value().report.findings, testing::Not(testing::IsEmpty()));
+  EXPECT_THAT(split_files(portable, request, no_answer).value().files, testing::Not(testing::IsEmpty()));
+
+  config.database = "postgresql://db/orders";
+  EXPECT_THAT(lint_directory(portable, {}, false).error(), RefusesFlag("--database"));
+  const auto refused = split_files(portable, request, no_answer);
+  EXPECT_THAT(refused.error().error, RefusesFlag("--database"));
+  EXPECT_EQ(refused.error().exit_code, kExitUsage);
+}
+
+TEST_F(WithoutDaemon, TheNativeAccessReadsTheHistoryAndThePlan) {
+  ASSERT_EQ(migrate().exit_code, kExitOk);
+  write("0002_phone", "ALTER TABLE users ADD COLUMN phone text;");
+  EXPECT_THAT(native.history(context, DatabaseAccess::Unadopted::kRefuse).value(), testing::SizeIs(1));
+  const DatabasePlan pending = native.plan(context).value();
+  EXPECT_THAT(pending.directory, testing::SizeIs(2));
+  ASSERT_THAT(pending.plan.steps, testing::SizeIs(1));
+  EXPECT_EQ(pending.plan.steps.front().name, "phone");
 }
 
 }  // namespace

@@ -9,7 +9,8 @@
 #include <fstream>
 
 #include "tests/store/temporary_directory.h"
-#include "workflow/failure.h"
+#include "workflow/daemon/calls.h"
+#include "workflow/native_database.h"
 #include "workflow/run/direct.h"
 
 namespace syzygy::workflow {
@@ -50,7 +51,8 @@ class WithoutDaemon : public testing::Test {
   Config config;
   RecordingReporter reporter;
   StopSource stop;
-  const Context context{config, reporter, stop, {}};
+  const NativeDatabase native;
+  const Context context{config, reporter, stop, {}, native};
   const Connect no_daemon = [] { return exit_with(kExitDaemon, "there is no daemon"); };
 };
 

@@ -1,6 +1,6 @@
 // syzygy abandon: takes back the applied steps of a half-finished migration, under the fence and without a daemon.
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/result.h"
+#include "client/cli/output/run_result.h"
 #include "client/cli/run/process_exit.h"
 #include "workflow/run/take_back.h"
 

@@ -10,6 +10,7 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/result.h"
 #include "workflow/text/messages.h"

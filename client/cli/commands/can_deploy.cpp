@@ -3,6 +3,7 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/result.h"
 #include "workflow/release/deploy_check.h"
 

@@ -5,6 +5,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/check_report.h"
 #include "client/cli/run/process_exit.h"
+#include "workflow/database_access.h"
 
 namespace syzygy::cli {
 
@@ -13,15 +14,16 @@ Exit run_command(const Context& given, const CheckArgs& args) {
   if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) settings.dir = SYZYGY_TRY(or_exit(kExitUsage, without_reason(find_directory(settings))));
   const Context context = given.with(settings);
-  auto report = check_branch(settings, args);
+  if (args.rows) SYZYGY_TRY(or_exit(kExitUsage, context.database.require("--rows")));
+  auto report = check_branch(context, args);
   if (!report) return exit_with(report.error().exit_code, report.error().error.message);
   end_on_signal(false);  // a temporary database must be removed first
-  const auto checked = check_schema(context, *report);
+  const auto checked = check_schema(context, args, *report);
   end_on_signal(true);
   SYZYGY_TRY(checked);
   if (args.rows) {
     SYZYGY_TRY(require_project(context));
-    SYZYGY_TRY(check_existing_rows(context, args.rows_timeout, *report));
+    SYZYGY_TRY(context.database.check_rows(context, args.rows_timeout, *report));
   }
   const int code = exit_code(*report);
   const std::string text = render_check(std::move(*report), settings.output);

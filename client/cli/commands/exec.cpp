@@ -7,7 +7,8 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/result.h"
+#include "client/cli/daemon.h"
+#include "client/cli/output/run_result.h"
 
 namespace syzygy::cli {
 

@@ -6,7 +6,7 @@
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "migration/rules/page.h"
-#include "verify/findings.h"
+#include "verify/rules.h"
 #include "workflow/lint/exposed_down.h"
 
 namespace syzygy::cli {

@@ -8,6 +8,7 @@
 #include "base/escaping.h"
 #include "base/join.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/result.h"
 #include "history/undo_record.h"

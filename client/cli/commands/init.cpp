@@ -13,7 +13,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/result.h"
 #include "migration/source/detect.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/project.h"
 
 namespace syzygy::cli {
 namespace {

@@ -1,7 +1,8 @@
 // syzygy migrate: checks the flags, chooses the kind of run, and prints its result.
 #include "workflow/run/migrate.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/result.h"
+#include "client/cli/daemon.h"
+#include "client/cli/output/run_result.h"
 #include "client/cli/run/process_exit.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/run/direct.h"

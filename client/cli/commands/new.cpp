@@ -10,7 +10,7 @@
 #include "migration/rewrite/staged_write.h"
 #include "migration/source/formats.h"
 #include "migration/source/new_migration.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/project.h"
 
 namespace syzygy::cli {
 

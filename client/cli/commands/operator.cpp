@@ -5,10 +5,12 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
 #include "workflow/repair/resolve.h"
 #include "workflow/run/driver.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {

@@ -12,10 +12,10 @@
 #include "migration/source/steps.h"
 #include "migration/stage/unmatched.h"
 #include "workflow/check/git.h"
-#include "workflow/check/replay_setup.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/database_access.h"
 #include "workflow/pending/release_verdict.h"
-#include "workflow/text/progress.h"
+#include "workflow/project.h"
+#include "workflow/text/plan_text.h"
 
 namespace syzygy::cli {
 namespace {
@@ -102,10 +102,9 @@ void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
 
 // In these two, `settings` has the directory of the command line.
 Exit plan_from_database(const Context& context, const Settings& settings) {
-  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context.with(settings))));
-  auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
-  preview_release(context, opened.directory(), current.plan);
-  const int code = show_plan(context, opened.describe(), current.plan);
+  const auto current = SYZYGY_TRY(from_plan(context.database.plan(context.with(settings))));
+  preview_release(context, current.directory, current.plan);
+  const int code = show_plan(context, current.database, current.plan);
   if (settings.target.empty() && settings.output == "text" && !current.plan.steps.empty()) {
     context.reporter.info("the plan hash needs --target, the name that the regions share");
   }
@@ -113,7 +112,7 @@ Exit plan_from_database(const Context& context, const Settings& settings) {
 }
 
 Exit plan_from_files(const Context& context, const Settings& settings, const PlanArgs& args) {
-  const auto files = SYZYGY_TRY(from_plan(read_project(context.with(settings))));
+  const auto files = SYZYGY_TRY(from_plan(read_project_directory(context.with(settings))));
   for (const std::string& why : migration::unmatched(settings.stages, files.directory)) context.reporter.warn(why);
   const auto applied =
       SYZYGY_TRY(or_exit(kExitUsage, without_reason(assumed_applied(settings, args, files.directory))));

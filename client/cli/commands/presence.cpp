@@ -8,6 +8,7 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/gate_report.h"
 #include "client/cli/output/json.h"
 #include "workflow/daemon/convert.h"

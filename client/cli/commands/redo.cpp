@@ -1,6 +1,6 @@
 // syzygy redo: reverts the last migration of a development database and applies it again, in one local run.
 #include "client/cli/commands/commands.h"
-#include "client/cli/output/result.h"
+#include "client/cli/output/run_result.h"
 #include "client/cli/run/process_exit.h"
 #include "workflow/run/take_back.h"
 

@@ -8,11 +8,13 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/activity_report.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
 #include "workflow/run/region_vote.h"
 #include "workflow/text/messages.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/region_terms.h"
 #include "workflow/text/suggested_command.h"
 

@@ -3,10 +3,12 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::cli {

@@ -3,6 +3,7 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cpp/next_move.h"
 #include "client/cpp/notice.h"

@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/daemon.h"
 #include "workflow/release/awaited.h"
 #include "workflow/release/image_check.h"
 #include "workflow/release/wait.h"

@@ -10,7 +10,6 @@
 #include <string_view>
 
 #include "address/address.h"
-#include "address/libpq_version.h"
 #include "base/commit.h"
 #include "base/escaping.h"
 #include "base/join.h"
@@ -28,11 +27,11 @@ namespace syzygy::cli {
 namespace {
 
 // Scripts read these lines by position, so the first has only the name and the version, and new ones go last.
-std::string version_text() {
+std::string version_text(const std::string& libpq_version) {
   const std::string commit = source_commit().empty() ? "" : "\ncommit " + std::string(source_commit());
   return "syzygy " + std::string(kVersion) + "\nPostgreSQL parser " +
-         migration::parser_version(migration::Dialect::kPostgres) + "\nlibpq " + address::libpq_version() +
-         "\nSQLite " + migration::parser_version(migration::Dialect::kSqlite) + commit;
+         migration::parser_version(migration::Dialect::kPostgres) + "\nlibpq " + libpq_version + "\nSQLite " +
+         migration::parser_version(migration::Dialect::kSqlite) + commit;
 }
 
 // Lists the commands that have no heading yet under this one.
@@ -170,10 +169,11 @@ std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
 }
 
 std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
-                                     const std::function<const char*(const std::string&)>& environment, Settings& s) {
+                                     const std::function<const char*(const std::string&)>& environment,
+                                     const std::string& libpq_version, Settings& s) {
   CLI::App app{"syzygy: Coordinate zero-downtime schema migrations across regions", "syzygy"};
   app.set_help_all_flag("--help-all", "Print all commands or flags, and the exit codes");
-  app.set_version_flag("--version", version_text());
+  app.set_version_flag("--version", version_text(libpq_version));
   std::string config;
   app.add_option("--config", config, "Configuration file [./syzygy.toml, if it exists]")->envname("SYZYGY_CONFIG");
   app.require_subcommand(1);
@@ -234,9 +234,10 @@ bool asks_for_json(int argc, const char* const* argv, const char* variable) {
 }  // namespace
 
 std::variant<Invocation, Ends> parse_command_line(int argc, const char* const* argv,
-                                                  const std::function<const char*(const std::string&)>& environment) {
+                                                  const std::function<const char*(const std::string&)>& environment,
+                                                  const std::string& libpq_version) {
   Settings settings;
-  auto parsed = parse(argc, argv, environment, settings);
+  auto parsed = parse(argc, argv, environment, libpq_version, settings);
   // An error echoes the arguments, which may include a misplaced URL with a password.
   if (Ends* ends = std::get_if<Ends>(&parsed); ends != nullptr && ends->code != 0) {
     ends->text = address::without_passwords(ends->text, {argv, argv + argc});

@@ -24,7 +24,9 @@ struct Ends {
 };
 
 // `environment` returns a variable's value, or nullptr. An error names the offending flag, variable or key.
+// `libpq_version` is for --version.
 std::variant<Invocation, Ends> parse_command_line(int argc, const char* const* argv,
-                                                  const std::function<const char*(const std::string&)>& environment);
+                                                  const std::function<const char*(const std::string&)>& environment,
+                                                  const std::string& libpq_version = "none");
 
 }  // namespace syzygy::cli

@@ -154,7 +154,12 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   sub->get_option("--database")
       ->description("Lint with this database's tables and sizes. Without --rows, only on the command line");
   // Runs before unset flags are filled from the environment and syzygy.toml.
-  sub->callback([&args, &s] { args.database = s.database; });
+  sub->callback([&args, &s] {
+    args.database = s.database;
+    if (!s.setup_file.empty()) args.schema_flag = "--setup-file";
+    if (!s.scratch.empty()) args.schema_flag = "--scratch";
+    if (!s.schema_file.empty()) args.schema_flag = "--schema-file";
+  });
   add_stages(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);

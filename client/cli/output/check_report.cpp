@@ -155,6 +155,7 @@ std::string check_as_lines(const CheckReport& report, std::string_view format) {
                          : rendered_findings(report, format) + "\n";
   for (const std::string& note : row_notes(report)) text += note + "\n\n";
   if (report.rows) text += row_summary(*report.rows) + "\n\n";
+  for (const workflow::SkippedCheck& skipped : report.skipped) text += "not checked: " + skipped.message + "\n\n";
   for (const CheckProblem& problem : report.problems) {
     text += format == "github" ? annotation_of(problem, report.directory) : problem.message + "\n\n";
   }
@@ -194,6 +195,10 @@ std::string check_as_json(const CheckReport& report) {
                       {"findings", linted.at("findings")},
                       {"strict_failures", strict_failures(report)}};
   if (report.rows) result["rows"] = row_checks_json(*report.rows);
+  json::array skipped;
+  for (const workflow::SkippedCheck& one : report.skipped)
+    skipped.push_back(json::object{{"part", one.part}, {"message", one.message}});
+  if (!skipped.empty()) result["skipped"] = std::move(skipped);
   return json::serialize(result) + "\n";
 }
 
@@ -275,6 +280,7 @@ std::string check_as_markdown(const CheckReport& report) {
   }
   text += notes_section(quantity(findings.size(), "lint finding"), findings);
   if (report.rows) text += notes_section(row_summary(*report.rows), row_notes(report));
+  for (const workflow::SkippedCheck& skipped : report.skipped) text += notes_section("Not checked", {skipped.message});
   text.pop_back();
   return text;
 }

@@ -5,7 +5,7 @@
 
 #include "base/escaping.h"
 #include "base/utf8.h"
-#include "workflow/text/messages.h"
+#include "workflow/text/duration_text.h"
 
 namespace syzygy::cli {
 namespace {
@@ -16,18 +16,19 @@ void put(const std::string& text) { std::fwrite(text.data(), 1, text.size(), std
 
 }  // namespace
 
-ProgressReporter::ProgressReporter(bool terminal, int columns)
-    : terminal_(terminal),
+ProgressReporter::ProgressReporter(bool terminal, int columns, Clock now)
+    : now_(now),
+      terminal_(terminal),
       columns_(columns > 20 ? static_cast<std::size_t>(columns) : 80),
-      since_(BootClock::now()),
+      since_(now_()),
       printed_at_(since_) {}
 
 void ProgressReporter::info(const std::string& line) {
-  if (line == last_line_ && BootClock::now() - printed_at_ < kSilenceMax) return;
+  if (line == last_line_ && now_() - printed_at_ < kSilenceMax) return;
   last_line_ = line;
   erase();
   put("syzygy: " + sanitize_text(line) + "\n");
-  printed_at_ = BootClock::now();
+  printed_at_ = now_();
   draw();
 }
 
@@ -41,7 +42,7 @@ void ProgressReporter::set_status(const std::string& line) {
     draw();
   } else if (!line_.empty()) {
     put("syzygy: " + line_ + "\n");
-    printed_at_ = BootClock::now();
+    printed_at_ = now_();
     last_line_.clear();
   }
 }
@@ -54,9 +55,9 @@ void ProgressReporter::show(const std::string& line) {
 
 void ProgressReporter::tick() {
   if (terminal_) return draw();
-  if (!line_.empty() && BootClock::now() - printed_at_ >= kSilenceMax) {
+  if (!line_.empty() && now_() - printed_at_ >= kSilenceMax) {
     put("syzygy: " + line_ + "; waiting " + waited() + "\n");
-    printed_at_ = BootClock::now();
+    printed_at_ = now_();
     last_line_.clear();
   }
 }
@@ -80,7 +81,7 @@ void ProgressReporter::erase() {
 }
 
 std::string ProgressReporter::waited() const {
-  return workflow::duration_text(std::chrono::duration_cast<Duration>(BootClock::now() - since_));
+  return workflow::duration_text(std::chrono::duration_cast<Duration>(now_() - since_));
 }
 
 }  // namespace syzygy::cli

@@ -13,7 +13,9 @@ namespace syzygy::cli {
 
 class ProgressReporter final : public workflow::Reporter {
  public:
-  explicit ProgressReporter(bool terminal, int columns);
+  using Clock = BootTime (*)();
+
+  ProgressReporter(bool terminal, int columns, Clock now = BootClock::now);
 
   void info(const std::string& line) override;  // consecutive identical lines are printed once a minute
   void warn(const std::string& line) override;
@@ -26,6 +28,7 @@ class ProgressReporter final : public workflow::Reporter {
   void erase();
   [[nodiscard]] std::string waited() const;
 
+  Clock now_;
   bool terminal_;
   std::size_t columns_;
   bool drawn_ = false;

@@ -5,7 +5,6 @@
 #include <string>
 
 #include "client/cli/context.h"
-#include "workflow/outcome.h"
 
 namespace syzygy::cli {
 
@@ -18,11 +17,5 @@ boost::json::object error_json(int exit_code, const Error& error);
 
 // Prints {"error": ...}. A failed write is ignored, because the exit code reports a failure already.
 void print_error_json(int exit_code, const Error& error);
-
-// Prints the final line, writes --result and the same JSON for --output json, and returns the exit code. Failure to
-// write the file is only a warning.
-int finish(const Context& context, const workflow::Ended& ended);
-// The same for the result of run_direct(). After a local run, it then updates the schema file.
-Exit finish_direct(const Context& context, Result<workflow::Ended> result);
 
 }  // namespace syzygy::cli

@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "rows/row_check.h"
+#include "rows/outcome.h"
 
 namespace syzygy::cli {
 

@@ -8,6 +8,7 @@
 #include "base/name.h"
 #include "base/reasons.h"
 #include "base/shell.h"
+#include "client/cli/daemon.h"
 #include "client/cli/run/sidecar_machine.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/region_terms.h"

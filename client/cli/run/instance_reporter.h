@@ -13,6 +13,7 @@
 #include "base/backoff.h"
 #include "base/process.h"
 #include "client/cli/context.h"
+#include "client/cpp/client.h"
 
 namespace syzygy::cli {
 

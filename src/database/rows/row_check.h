@@ -4,9 +4,6 @@
 // on the calling thread.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -14,21 +11,9 @@
 #include "base/result.h"
 #include "db/options.h"
 #include "migration/plan/plan.h"
+#include "rows/outcome.h"
 
 namespace syzygy::rows {
-
-// Something that a pending statement demands of existing rows.
-struct RowCheck {
-  enum class Outcome : std::uint8_t { kUnknown, kSatisfied, kViolated };
-
-  std::string file;
-  std::size_t line = 0;
-  std::string subject;     // "NOT NULL on users.email"
-  std::string query = {};  // counts the violating rows; empty if there is none
-  Outcome outcome = Outcome::kUnknown;
-  std::optional<std::uint64_t> rows = std::nullopt;  // absent if the query did not finish
-  std::string why = {};                              // it did not
-};
 
 // `pending` is what the authors wrote, and `steps` what will run instead; empty if that is the same.
 //

@@ -1,16 +1,13 @@
 // findings.h - presents a verification as a lint report, so that it has lint's output formats and baselines. Pure.
 #pragma once
 
-#include <span>
 #include <string>
 
 #include "migration/rules/linter.h"
+#include "verify/rules.h"
 #include "verify/verify.h"
 
 namespace syzygy::verify {
-
-// They are not among all_rules(), because they have no check of their own.
-std::span<const migration::Rule* const> verification_rules();
 
 // One finding per regression, in the same order, and then one per skipped pending statement that may change the schema.
 // `workload_path` names the lines of a .sql workload.

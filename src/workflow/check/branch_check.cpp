@@ -18,28 +18,17 @@
 #include "migration/source/text.h"
 #include "migration/sql/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
-#include "workflow/check/inspected_target.h"
 #include "workflow/check/merged_checks.h"
-#include "workflow/check/schema_file.h"
+#include "workflow/database_access.h"
 #include "workflow/lint/lint.h"
-#include "workflow/pending/migrations.h"
 #include "workflow/pending/steps_checks.h"
+#include "workflow/project.h"
 #include "workflow/text/migration_summary.h"
-#include "workflow/text/row_check_text.h"
 
 namespace syzygy::workflow {
 namespace {
 
 namespace fs = std::filesystem;
-
-CheckProblem problem_of(const Error& error) {
-  CheckProblem problem{error.reason,
-                       metadata_of(error, "file").empty() ? metadata_of(error, "path") : metadata_of(error, "file"),
-                       "1", sanitize_text(error.message)};
-  if (!metadata_of(error, "line").empty() && metadata_of(error, "line") != "0")
-    problem.line = metadata_of(error, "line");
-  return problem;
-}
 
 // A file that the base has with the same text, as after a cherry-pick, is no conflict.
 void add_name_conflicts(const migration::Listing& listing, const std::string& base, const BranchFiles& files,
@@ -276,7 +265,8 @@ Result<std::string> find_directory(const Config& config) {
                  "syzygy.toml");
 }
 
-Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args) {
+Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& args) {
+  const Config& config = context.config;
   const migration::AnalysisCache cache;
   auto there = SYZYGY_TRY(from_plan(migration::list_directory(config.dir, source_options(config))));
   CheckReport report;
@@ -291,7 +281,7 @@ Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args
   options.severities = SYZYGY_TRY(or_exit(kExitUsage, chosen_severities(config, {})));
   options.severities.try_emplace(std::string(migration::kNewKeyBlocksDeletes.id), migration::Severity::kNote);
   LiveSchema live;
-  SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(config, args.database, live, options)));
+  SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(context, args.database, live, options)));
 
   report.problems = SYZYGY_TRY(or_exit(kExitUsage, check_merged(config, report.base, files, there)));
   add_name_conflicts(there, report.base, files, report.problems);
@@ -313,34 +303,11 @@ Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args
   return report;
 }
 
-// A migration that fails in the temporary database is the branch's problem; a missing server is not.
-Attempt<void> check_schema(const Context& context, CheckReport& report) {
+Attempt<void> check_schema(const Context& context, const CheckOptions& args, CheckReport& report) {
+  if (context.config.schema_file.empty()) return {};
+  if (!args.schema_flag.empty()) SYZYGY_TRY(or_exit(kExitUsage, context.database.require(args.schema_flag)));
   if (!report.problems.empty()) return {};
-  const auto problem = check_schema_file(context);
-  if (!problem && !problem.error().metadata.contains("line")) return replay_failure(context, problem.error());
-  if (!problem || *problem) report.problems.push_back(problem ? **problem : problem_of(problem.error()));
-  return {};
-}
-
-Attempt<void> check_existing_rows(const Context& context, Duration time_limit, CheckReport& report) {
-  if (dialect_of(context.config) != migration::Dialect::kPostgres) {
-    return exit_with(kExitUsage, "--rows needs PostgreSQL; omit it for SQLite");
-  }
-  auto checks = row_checks_of(context, time_limit);
-  if (!checks) {
-    // The report already says why the directory cannot be planned.
-    const int code = plan_exit_code(checks.error());
-    if (code != kExitPlan || report.problems.empty()) return exit_with(code, checks.error());
-    context.reporter.warn("existing rows were not checked: " + sanitize_line(checks.error().message));
-    return {};
-  }
-  for (const rows::RowCheck& check : *checks) {
-    if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
-    report.problems.push_back(
-        {"ROWS_VIOLATE", sanitize_line(check.file), std::to_string(check.line), row_check_text(check)});
-  }
-  report.rows = std::move(*checks);
-  return {};
+  return context.database.compare_schema_file(context, report);
 }
 
 }  // namespace syzygy::workflow

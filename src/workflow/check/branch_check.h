@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "migration/rules/linter.h"
-#include "rows/row_check.h"
+#include "rows/outcome.h"
 #include "workflow/check/problem.h"
 #include "workflow/failure.h"
 
@@ -20,6 +20,12 @@ struct CheckedFile {
   std::string summary;    // may be empty
   std::string note = {};  // follows its name: " (withdrawn)"
   bool is_step = false;   // of the migration in `path`
+};
+
+// A part of the check that this program cannot run.
+struct SkippedCheck {
+  std::string part;  // the setting that asks for it
+  std::string message;
 };
 
 struct CheckReport {
@@ -34,6 +40,7 @@ struct CheckReport {
   migration::LintReport lint;                       // without ignored findings, and without those that are problems
   std::string advice_format;                        // see adapt_to_format()
   std::optional<std::vector<rows::RowCheck>> rows;  // with --rows; the violations are problems too
+  std::vector<SkippedCheck> skipped;
 };
 
 // Whether the finding is one of those that a report sums up in one line: a new foreign key that old code does not know.
@@ -47,9 +54,8 @@ int exit_code(const CheckReport& report);
 // For a project that does not set `dir`. Looks below the current directory, then in the whole repository.
 Result<std::string> find_directory(const Config& config);
 
-Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args);
-// Replays the migrations in a temporary database, unless the report has a problem already.
-Attempt<void> check_schema(const Context& context, CheckReport& report);
-Attempt<void> check_existing_rows(const Context& context, Duration time_limit, CheckReport& report);
+Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& args);
+// Checks the schema file, if the project has one, unless the report has a problem already.
+Attempt<void> check_schema(const Context& context, const CheckOptions& args, CheckReport& report);
 
 }  // namespace syzygy::workflow

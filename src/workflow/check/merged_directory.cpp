@@ -6,7 +6,7 @@
 #include "migration/plan/stage_decider.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/steps.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {

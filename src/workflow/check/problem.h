@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include "base/result.h"
 
 namespace syzygy::workflow {
 
@@ -12,5 +13,8 @@ struct CheckProblem {
   std::string message;
   std::string rule = {};  // whose ignore comment answers it; empty if none does
 };
+
+// For an error about a migration. It takes the place from the metadata.
+CheckProblem problem_of(const Error& error);
 
 }  // namespace syzygy::workflow

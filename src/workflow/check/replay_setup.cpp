@@ -9,7 +9,7 @@
 #include "history/new_table.h"
 #include "migration/source/formats.h"
 #include "verify/steps.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 
@@ -35,13 +35,7 @@ Result<migration::PlannedStep> read_sql_file(const std::string& flag, const std:
 }
 
 Result<ProjectFiles> read_project(const Context& context) {
-  std::vector<std::string> notes;
-  const migration::SourceOptions source = source_options(context.config, &notes);
-  const auto listing = migration::list_directory(context.config.dir, source);
-  auto directory = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
-  for (const std::string& note : notes) context.reporter.info(note);
-  if (!directory) return std::unexpected(directory.error());
-  ProjectFiles files{std::move(*directory), migration::project_of(*listing, source)};
+  auto files = SYZYGY_TRY(read_project_directory(context));
   if (context.config.setup_file.empty()) return files;
   files.setup = SYZYGY_TRY(read_sql_file("--setup-file", context.config.setup_file));
   return files;

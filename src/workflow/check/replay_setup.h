@@ -4,22 +4,15 @@
 // While a temporary database exists, a signal must not end the process, or the database is not removed.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "base/result.h"
-#include "migration/source/project.h"
 #include "schema/replay.h"
 #include "schema/steps.h"
 #include "workflow/context.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
-
-struct ProjectFiles {
-  schema::Directory directory;
-  migration::Project project;
-  std::optional<migration::PlannedStep> setup = std::nullopt;  // --setup-file
-};
 
 // Errors: SCHEMA_UNREADABLE, which names `flag`; those of split_statements().
 Result<migration::PlannedStep> read_sql_file(const std::string& flag, const std::string& path);

@@ -38,7 +38,9 @@ Result<std::string> schema_text(const Context& context, const schema::SchemaFile
     const bool is_sqlite = file.text.empty() ? dialect_of(config) == migration::Dialect::kSqlite : file.major == 0;
     config.dialect = is_sqlite ? migration::Dialect::kSqlite : migration::Dialect::kPostgres;
   }
-  config.database.clear();  // the text must not depend on one database, as it would through Flyway's placeholders
+  // The text must not depend on one database.
+  config.database.clear();
+  config.url_placeholders.clear();
   const Context neutral = context.with(config);
   const auto files = SYZYGY_TRY(read_project(neutral));
   const SchemaStamp stamp(file.path, files);
@@ -67,7 +69,6 @@ void refresh_schema_file(const Context& context) {
 
 Result<std::optional<CheckProblem>> check_schema_file(const Context& context) {
   const std::string path = sanitize_line(context.config.schema_file);
-  if (path.empty()) return std::nullopt;
   const auto state = SYZYGY_TRY(schema_file_state(context, Replay::kAlways));
   const std::string& text = state.file.text;
   if (text == state.current) return std::nullopt;

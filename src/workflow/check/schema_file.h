@@ -23,12 +23,12 @@ enum class Replay : std::uint8_t { kAlways, kIfChanged };  // see schema_stamp.h
 Result<std::string> schema_text(const Context& context, const schema::SchemaFile& file, FileVersion version,
                                 Replay replay = Replay::kAlways);
 
-// These two do nothing without that setting.
-
-// After a local run, which has succeeded even if this fails. A failure is therefore only a warning.
+// After a local run, which has succeeded even if this fails. A failure is therefore only a warning. Does nothing
+// without that setting.
 void refresh_schema_file(const Context& context);
 
-// The problem, if the file is not what the directory builds. Errors: those of schema_text().
+// The problem, if the file is not what the directory builds. REQUIRES: `schema_file` is set. Errors: those of
+// schema_text().
 Result<std::optional<CheckProblem>> check_schema_file(const Context& context);
 
 }  // namespace syzygy::workflow

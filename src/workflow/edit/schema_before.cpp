@@ -6,9 +6,9 @@
 #include "migration/schema/replay.h"
 #include "migration/source/order.h"
 #include "migration/sql/sqlite_replay.h"
-#include "workflow/check/live_schema.h"
-#include "workflow/edit/split_guards.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/database_access.h"
+#include "workflow/edit/obstacles.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -51,9 +51,7 @@ Result<SchemaBefore> schema_before(const Context& context, const std::vector<mig
   SchemaBefore before;
   std::set<std::string> applied;  // the files
   if (!config.database.empty()) {
-    auto target = SYZYGY_TRY(applier::open_target(config.database, target_options(context)));
-    const auto snapshot = SYZYGY_TRY(target->snapshot());
-    const std::vector<migration::AppliedStep> history = history::applied_steps(snapshot);
+    const auto history = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Unadopted::kAccept));
     std::vector<migration::Migration> matched = migrations;
     migration::match_history(matched, history);
     matched = migration::as_written(std::move(matched));
@@ -62,7 +60,7 @@ Result<SchemaBefore> schema_before(const Context& context, const std::vector<mig
       if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
     }
     if (dialect == migration::Dialect::kPostgres) {
-      auto live = SYZYGY_TRY(read_live_schema(config.database, config.password_command));
+      auto live = SYZYGY_TRY(context.database.catalog(context, config.database));
       before.database = std::move(live.schema);
       for (const std::string& definition : live.definitions)
         before.database->add_definition(migration::analyze_statement(dialect, definition).actions.front());

@@ -17,10 +17,10 @@
 #include "migration/source/text.h"
 #include "migration/sql/analysis_cache.h"
 #include "workflow/check/git.h"
+#include "workflow/database_access.h"
 #include "workflow/edit/schema_before.h"
-#include "workflow/edit/split_guards.h"
-#include "workflow/pending/migrations.h"
 #include "workflow/pending/steps_checks.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -191,7 +191,8 @@ class Splits {
       if (single && keeps_first_step(*single, *migration, options.dialect)) draft = std::move(*single);
     }
     if (!draft.verdict.refusals.empty()) return exit_with(kExitPlan, join_text(draft.verdict.refusals, "\n"));
-    if (schema.database) SYZYGY_TRY(from_plan(run_split_guards(context_, *migration, draft.split, schema.is_settled)));
+    if (schema.database)
+      SYZYGY_TRY(from_plan(context_.database.run_guards(context_, *migration, draft.split, schema.is_settled)));
     report(draft, file, migration->up.path);
     if (!writes_steps_ && !draft.files.empty() && !migration::tool_can_run(*format, draft.split))
       warn_about_tool(*format);

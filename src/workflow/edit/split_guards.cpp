@@ -8,6 +8,7 @@
 #include "db/driver.h"
 #include "migration/sql/split_output.h"
 #include "migration/sql/statements.h"
+#include "workflow/edit/obstacles.h"
 #include "workflow/pending/migrations.h"
 
 namespace syzygy::workflow {
@@ -18,14 +19,6 @@ struct GuardedBlock {
   std::string text;
   bool is_settled = false;
 };
-
-bool leaves_obstacle(const migration::Action& action) {
-  namespace op = migration::op;
-  if (action.is<op::Set>()) return migration::sets_timeout(action);
-  return migration::creates_new(action) || action.object.kind == migration::ObjectKind::kType ||
-         action.is<op::AddColumn, op::AddConstraint, op::ValidateConstraint, op::SetDefault, op::DropDefault,
-                   op::CommentOnColumn, op::Write, op::Begin, op::Commit>();
-}
 
 std::vector<GuardedBlock> guarded_blocks(const migration::SplitResult& split, bool is_settled) {
   constexpr auto kDialect = migration::Dialect::kPostgres;
@@ -62,12 +55,6 @@ db::Sql<std::string> obstacle_of(db::Driver& database, const GuardedBlock& block
 }
 
 }  // namespace
-
-bool leaves_obstacles(std::span<const migration::Analysis> statements) {
-  return std::ranges::all_of(statements, [](const migration::Analysis& analysis) {
-    return std::ranges::all_of(analysis.actions, leaves_obstacle);
-  });
-}
 
 Result<void> run_split_guards(const Context& context, const migration::Migration& original,
                               const migration::SplitResult& split, bool is_settled) {

@@ -13,7 +13,7 @@
 #include "migration/source/detect.h"
 #include "migration/source/drizzle.h"
 #include "workflow/check/merged_directory.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {

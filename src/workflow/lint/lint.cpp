@@ -11,9 +11,8 @@
 #include "migration/source/files.h"
 #include "workflow/check/git.h"
 #include "workflow/lint/exposed_down.h"
-#include "workflow/pending/migrations.h"
 #include "workflow/pending/steps_checks.h"
-#include "workflow/text/suggested_command.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -80,15 +79,6 @@ Result<Scope> scope_of(const Config& config, const LintRequest& args) {
   return scope;
 }
 
-// The migrations that the database's history lists as applied.
-Result<std::vector<migration::AppliedStep>> applied_in_database(const Context& context) {
-  auto target = SYZYGY_TRY(applier::open_target(context.config.database, target_options(context)));
-  const auto snapshot = SYZYGY_TRY(target->snapshot());
-  if (const auto refusal = applier::refuses_unadopted(snapshot, {}, command_flags(context.config)))
-    return std::unexpected(*refusal);
-  return history::applied_steps(snapshot);
-}
-
 Result<migration::LintOptions> lint_options_of(const Config& config, const LintRequest& args) {
   migration::LintOptions options;
   options.dialect = dialect_of(config);
@@ -131,10 +121,10 @@ std::vector<bool> select_pending(const std::vector<migration::Migration>& migrat
 
 }  // namespace
 
-Result<void> consult_catalog(const Config& config, const std::string& database, LiveSchema& live,
+Result<void> consult_catalog(const Context& context, const std::string& database, LiveSchema& live,
                              migration::LintOptions& options) {
   if (database.empty() || options.dialect != migration::Dialect::kPostgres) return {};
-  live = SYZYGY_TRY(read_live_schema(database, config.password_command));
+  live = SYZYGY_TRY(context.database.catalog(context, database));
   options.catalogue = &live.schema;
   options.server = live.server;
   options.server_known = true;
@@ -166,11 +156,11 @@ Result<Linted> lint_directory(const Context& context, const LintRequest& args, b
   if (!args.since.empty()) files.changed = SYZYGY_TRY(changed_since(scope.directory, args.since));
   std::vector<migration::AppliedStep> applied;
   if (!config.database.empty()) {
-    applied = SYZYGY_TRY(applied_in_database(context));
+    applied = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Unadopted::kRefuse));
     migration::match_history(directory.migrations, applied);
   }
   LiveSchema live;
-  SYZYGY_TRY(consult_catalog(config, config.database, live, options));
+  SYZYGY_TRY(consult_catalog(context, config.database, live, options));
   const std::vector<bool> selected = select_pending(directory.migrations, files, applied);
 
   options.unseen = !directory.refused.empty();

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "migration/rules/linter.h"
-#include "workflow/check/live_schema.h"
 #include "workflow/context.h"
+#include "workflow/database_access.h"
 #include "workflow/lint/directory.h"
 
 namespace syzygy::workflow {
@@ -22,7 +22,7 @@ struct Linted {
 Result<Linted> lint_directory(const Context& context, const LintRequest& args, bool fingerprints);
 
 // Lets the rules see the catalog of a PostgreSQL database. It is kept in `live`, which must outlive the options.
-Result<void> consult_catalog(const Config& config, const std::string& database, LiveSchema& live,
+Result<void> consult_catalog(const Context& context, const std::string& database, LiveSchema& live,
                              migration::LintOptions& options);
 
 // Adds the findings that depend on the directory's format, and rewrites advice in the syntax of its tool. Returns the

@@ -1,16 +1,11 @@
 #include "workflow/pending/migrations.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <boost/url/parse.hpp>
-#include <cstring>
-#include <filesystem>
 
 #include "address/address.h"
 #include "address/postgres.h"
 #include "applier/emptied_schema.h"
-#include "base/join.h"
 #include "base/name.h"
 #include "capture/tool_step.h"
 #include "history/captured_table.h"
@@ -18,7 +13,6 @@
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
-#include "migration/source/files.h"
 #include "migration/source/formats.h"
 #include "migration/stage/unmatched.h"
 #include "workflow/pending/accepted.h"
@@ -30,11 +24,6 @@
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
-
-migration::Dialect dialect_of(const std::string& database_url) {
-  return address::kind_of(database_url) == address::Kind::kSqlite ? migration::Dialect::kSqlite
-                                                                  : migration::Dialect::kPostgres;
-}
 
 db::TargetOptions target_options(const Context& context, Reach reach) {
   const Config& config = context.config;
@@ -77,31 +66,6 @@ std::optional<Error> bind(applier::Target& target) {
   return bound.error();
 }
 
-migration::Dialect dialect_of(const Config& config) {
-  return config.dialect ? *config.dialect : dialect_of(config.database);
-}
-
-migration::PlanRequest plan_request(const Config& config) {
-  migration::PlanRequest request;
-  request.target = TargetName{config.target.empty() ? "unnamed" : config.target};
-  request.dialect = dialect_of(config);
-  request.stage = config.pre_deploy    ? PlanStage::kPreDeploy
-                  : config.post_deploy ? PlanStage::kPostDeploy
-                                       : PlanStage::kAll;
-  if (!config.to.empty()) request.to = StepId{config.to};
-  if (!config.revert_to.empty()) request.revert_to = StepId{config.revert_to};
-  request.allow_out_of_order = config.allow_out_of_order;
-  request.stages = config.stages;
-  request.command_flags = command_flags(config);
-  return request;
-}
-
-migration::ToolStepRules tool_step_rules(const Config& config) {
-  // No old release runs against a development database.
-  return {!config.tool.status.empty() && !config.tool.run_to.empty(),
-          config.migrates_at_startup.value_or(true) && !config.local};
-}
-
 namespace {
 
 Result<void> add_captured_tool(const Config& config, const std::vector<migration::Migration>& directory,
@@ -112,24 +76,6 @@ Result<void> add_captured_tool(const Config& config, const std::vector<migration
     return capture::run_tool_step(tool, url, options, run);
   };
   return {};
-}
-
-// Files that match `exclude` are ignored by every command. They are listed, because they will never be applied.
-void leave_out(const Config& config, migration::SourceOptions& options) {
-  namespace fs = std::filesystem;
-  if (config.left_out.empty()) return;
-  std::error_code error;
-  std::string named;
-  for (fs::recursive_directory_iterator at(config.dir, fs::directory_options::skip_permission_denied, error), end;
-       !error && at != end; at.increment(error)) {
-    const std::string path = at->path().string();
-    const auto names_it = [&](const std::string& pattern) { return migration::names_file(pattern, path); };
-    if (std::ranges::none_of(config.left_out, names_it)) continue;
-    if (options.leave_out.insert(path).second) append_item(named, ", ", at->path().filename().string());
-  }
-  if (options.notes != nullptr && !named.empty()) {
-    options.notes->push_back("excluded by syzygy.toml: " + named);
-  }
 }
 
 // The default schema, if the connection settings specify one.
@@ -172,37 +118,17 @@ std::optional<Error> refuses_orphans(const std::vector<migration::OrphanedSteps>
 
 }  // namespace
 
-migration::SourceOptions source_options(const Config& config, std::vector<std::string>* notes) {
-  migration::SourceOptions options;
-  options.dialect = dialect_of(config);
-  options.format = config.format;
-  options.notes = notes;
-  for (char** variable = environ; variable != nullptr && *variable != nullptr; ++variable) {
-    if (const char* equals = std::strchr(*variable, '='))
-      options.environment.emplace(std::string(*variable, static_cast<std::size_t>(equals - *variable)), equals + 1);
-  }
-  leave_out(config, options);
+std::map<std::string, std::string> placeholders_of_url(const Config& config) {
+  std::map<std::string, std::string> placeholders;
   if (const auto url = boost::urls::parse_uri(config.database); url && url->has_authority()) {
     const std::string database = url->segments().empty() ? std::string() : url->segments().front();
-    if (!url->user().empty()) options.placeholders["flyway:user"] = url->user();
-    options.placeholders["flyway:database"] = database.empty() ? url->user() : database;
+    if (!url->user().empty()) placeholders["flyway:user"] = url->user();
+    placeholders["flyway:database"] = database.empty() ? url->user() : database;
   }
   if (const auto schema = schema_in_address(config); schema && !schema->empty()) {
-    options.placeholders["flyway:defaultSchema"] = *schema;
+    placeholders["flyway:defaultSchema"] = *schema;
   }
-  for (const std::string& placeholder : config.placeholders) {
-    const auto equals = placeholder.find('=');
-    options.placeholders[placeholder.substr(0, equals)] =
-        equals == std::string::npos ? std::string() : placeholder.substr(equals + 1);
-  }
-  return options;
-}
-
-Result<std::vector<migration::Migration>> read_migrations(const Context& context) {
-  std::vector<std::string> notes;
-  auto directory = migration::read_directory(context.config.dir, source_options(context.config, &notes));
-  for (const std::string& note : notes) context.reporter.info(note);
-  return directory;
+  return placeholders;
 }
 
 Result<Migrations> Migrations::open(const Context& context, Reach reach) {

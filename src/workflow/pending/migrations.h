@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include <map>
 #include "applier/target.h"
 #include "base/result.h"
 #include "migration/plan/plan.h"
@@ -19,6 +20,7 @@
 #include "workflow/config.h"
 #include "workflow/context.h"
 #include "workflow/pending/default_schema.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 
@@ -81,6 +83,7 @@ class Migrations {
   [[nodiscard]] std::string describe() const { return target_->describe(); }
   [[nodiscard]] std::vector<history::KnownStep> known() const { return history::known_steps(directory_); }
   [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
+  [[nodiscard]] std::vector<migration::Migration> take_directory() && { return std::move(directory_); }
   [[nodiscard]] const DefaultSchemaCheck& default_schema() const { return default_schema_; }
   // Whether deferred steps are listed in the history of the directory's own tool.
   [[nodiscard]] bool records_ahead() const { return options_.captured_table || options_.records_ahead; }
@@ -111,15 +114,8 @@ class Migrations {
   bool tables_unrecorded_ = false;  // as in the last snapshot
 };
 
-migration::Dialect dialect_of(const std::string& database_url);
-// From --dialect, else from --database, else PostgreSQL.
-migration::Dialect dialect_of(const Config& config);
-migration::PlanRequest plan_request(const Config& config);
-migration::ToolStepRules tool_step_rules(const Config& config);
-// Options for reading the directory. `notes` receives a line for each skipped file.
-migration::SourceOptions source_options(const Config& config, std::vector<std::string>* notes = nullptr);
-// read_directory() with those options. It reports the notes.
-Result<std::vector<migration::Migration>> read_migrations(const Context& context);
+// The value for Config::url_placeholders.
+std::map<std::string, std::string> placeholders_of_url(const Config& config);
 db::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);
 // How long to wait for the session of an earlier applier, or for a database that has gone away during a step: the
 // shorter of --timeout and --lock-patience.

@@ -7,8 +7,8 @@
 
 #include "base/reasons.h"
 #include "migration/rules/verdict.h"
-#include "workflow/pending/migrations.h"
 #include "workflow/pending/steps_checks.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/name.h"
 #include "migration/rewrite/missing_steps.h"
 #include "migration/source/steps.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "workflow/daemon/calls.h"
 #include "workflow/failure.h"
 
 namespace syzygy::workflow {

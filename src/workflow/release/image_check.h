@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "migration/plan/plan.h"
+#include "workflow/daemon/calls.h"
 #include "workflow/failure.h"
 
 namespace syzygy::workflow {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/cpp/client.h"
 #include "workflow/failure.h"
 #include "workflow/release/release_reader.h"
 

@@ -16,6 +16,7 @@
 #include "workflow/release/release_reader.h"
 #include "workflow/text/daemon_text.h"
 #include "workflow/text/messages.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {

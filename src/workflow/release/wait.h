@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "workflow/daemon/calls.h"
 #include "workflow/failure.h"
 
 namespace syzygy::workflow {

@@ -10,12 +10,14 @@
 #include "base/shell.h"
 #include "client/cpp/next_move.h"
 #include "client/cpp/probe.h"
+#include "workflow/daemon/calls.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/repair/dropped.h"
 #include "workflow/run/dropped_data.h"
 #include "workflow/run/tool_history.h"
 #include "workflow/text/messages.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {

@@ -1,6 +1,7 @@
 // resolve.h - `syzygy resolve`: ends a round whose outcome is unknown, by the database's record or the operator's word.
 #pragma once
 
+#include "workflow/daemon/calls.h"
 #include "workflow/failure.h"
 
 namespace syzygy::workflow {

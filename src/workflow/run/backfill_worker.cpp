@@ -6,6 +6,7 @@
 
 #include "base/join.h"
 #include "base/name.h"
+#include "client/cpp/client.h"
 #include "db/pacing.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/progress.h"

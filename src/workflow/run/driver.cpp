@@ -14,10 +14,12 @@
 #include "base/reasons.h"
 #include "base/version.h"
 #include "db/pacing.h"
+#include "workflow/daemon/calls.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/run/regional.h"
 #include "workflow/text/daemon_text.h"
 #include "workflow/text/messages.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/region_terms.h"
 #include "workflow/text/suggested_command.h"
 

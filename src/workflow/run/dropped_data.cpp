@@ -10,6 +10,7 @@
 #include "migration/source/markers.h"
 #include "migration/source/order.h"
 #include "migration/source/step_identity.h"
+#include "workflow/daemon/calls.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "applier/target.h"
+#include "client/cpp/client.h"
 #include "workflow/failure.h"
 #include "workflow/outcome.h"
 

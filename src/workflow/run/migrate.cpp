@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "workflow/daemon/calls.h"
 #include "workflow/run/backfill_wait.h"
 #include "workflow/run/driver.h"
 #include "workflow/run/dropped_data.h"
@@ -9,6 +10,7 @@
 #include "workflow/run/region_vote.h"
 #include "workflow/run/regional.h"
 #include "workflow/run/tool_history.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {

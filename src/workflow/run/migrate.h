@@ -2,6 +2,7 @@
 // see direct.h.
 #pragma once
 
+#include "client/cpp/client.h"
 #include "workflow/outcome.h"
 #include "workflow/pending/migrations.h"
 

@@ -10,6 +10,7 @@
 #include "migration/plan/applied_steps.h"
 #include "workflow/daemon/coded_messages.h"
 #include "workflow/daemon/convert.h"
+#include "workflow/daemon/summaries.h"
 #include "workflow/pending/accepted.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/release/manifest.h"
@@ -21,7 +22,7 @@
 #include "workflow/run/step_gate.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/messages.h"
-#include "workflow/text/migration_summary.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/progress.h"
 #include "workflow/text/suggested_command.h"
 

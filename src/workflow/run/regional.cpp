@@ -10,6 +10,7 @@
 #include "workflow/release/release_reader.h"
 #include "workflow/run/driver.h"
 #include "workflow/text/messages.h"
+#include "workflow/text/next_command.h"
 #include "workflow/text/region_terms.h"
 #include "workflow/text/suggested_command.h"
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "client/cpp/client.h"
 #include "workflow/context.h"
 #include "workflow/outcome.h"
 #include "workflow/pending/migrations.h"

@@ -173,16 +173,6 @@ std::optional<std::string> target_event_line(const v1::Event& event) {
 
 std::string joined(const std::vector<std::string>& names) { return join_text(names, ", ", safe); }
 
-std::string duration_text(Duration duration) {
-  const auto ms = duration.count();
-  if (ms < 1'000) return fmt::format("{} ms", ms);
-  if (ms < 10'000) return fmt::format("{:.1f} s", static_cast<double>(ms) / 1'000);
-  const auto seconds = ms / 1'000;
-  if (seconds < 120) return fmt::format("{} s", seconds);
-  if (seconds < 7'200) return fmt::format("{} min {} s", seconds / 60, seconds % 60);
-  return fmt::format("{} h {} min", seconds / 3'600, seconds / 60 % 60);
-}
-
 std::string stopped_text(const v1::StoppedRelease& stopped) {
   return escape_controls((stopped.release().empty() ? "an unknown release" : abbreviated(stopped.release())) +
                          " last ran" + (stopped.party().empty() ? "" : " in " + stopped.party())) +

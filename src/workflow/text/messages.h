@@ -10,6 +10,7 @@
 
 #include "base/time.h"
 #include "syzygy/v1/syzygy.pb.h"
+#include "workflow/text/duration_text.h"
 
 namespace syzygy::workflow {
 
@@ -51,7 +52,6 @@ struct VoteNote {
 // `view` is the daemon's answer.
 VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release);
 
-std::string duration_text(Duration duration);                  // "12 s", "3 min 20 s", "450 ms"
 std::string time_text(const google::protobuf::Timestamp& at);  // "2026-11-21 09:14:03 UTC"
 std::string stopped_text(const v1::StoppedRelease& stopped);   // "v1 last ran in us at 2026-11-21 09:14:03 UTC"
 std::string state_text(v1::RoundState state);                  // "GATHERING"

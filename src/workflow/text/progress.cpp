@@ -42,10 +42,6 @@ v1::StepProgress::Kind kind_of(const applier::Progress& progress) {
 
 }  // namespace
 
-std::string whole_name(const migration::PlannedStep& step) {
-  return step.step.id.value + (step.name.empty() ? "" : "_" + step.name);
-}
-
 v1::StepProgress to_proto(const std::string& step, std::size_t index, const applier::Progress& progress) {
   v1::StepProgress message;
   message.set_step_id(step);
@@ -115,21 +111,6 @@ std::string partly_applied_text(const std::string& step) {
 
 std::string unsettled_text(const std::string& step, const std::string& why) {
   return "the outcome of step " + step + " is unknown (" + why + "); the next syzygy migrate will determine it";
-}
-
-std::string why_all_stages(const Config& config, const migration::MigrationPlan& plan) {
-  if (!config.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
-  if (!plan.held_back.empty()) {
-    return "--pre-deploy applies both stages before " + plan.held_back.front().id.value +
-           ", which old code may lack: " + plan.first_deployment_reason;
-  }
-  return "--pre-deploy applies both stages: " + plan.first_deployment_reason + ", so no old code is running";
-}
-
-std::string deferred_text(const migration::MigrationPlan& plan) {
-  if (plan.held_back.empty()) return "";
-  return fmt::format(", {} deferred to {}", plan.held_back.size(),
-                     plan.plan.stage == PlanStage::kPostDeploy ? "pre-deploy" : "post-deploy");
 }
 
 }  // namespace syzygy::workflow

@@ -9,10 +9,9 @@
 #include "applier/applier.h"
 #include "syzygy/v1/syzygy.pb.h"
 #include "workflow/context.h"
+#include "workflow/text/plan_text.h"
 
 namespace syzygy::workflow {
-
-std::string whole_name(const migration::PlannedStep& step);  // "0042_add_email"
 
 v1::StepProgress to_proto(const std::string& step, std::size_t index, const applier::Progress& progress);
 
@@ -29,10 +28,5 @@ applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan, bo
 std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable);
 std::string partly_applied_text(const std::string& step);
 std::string unsettled_text(const std::string& step, const std::string& why);
-
-// Explains why --pre-deploy also applies post-deploy migrations. Empty if it does not.
-std::string why_all_stages(const Config& config, const migration::MigrationPlan& plan);
-// The end of a run's summary, such as ", 1 deferred to post-deploy". Empty if the plan defers nothing.
-std::string deferred_text(const migration::MigrationPlan& plan);
 
 }  // namespace syzygy::workflow

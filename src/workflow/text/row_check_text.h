@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "rows/row_check.h"
+#include "rows/outcome.h"
 
 namespace syzygy::workflow {
 

@@ -7,8 +7,6 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "base/text.h"
-#include "workflow/text/daemon_text.h"
-#include "workflow/text/region_terms.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -69,18 +67,6 @@ std::string daemon_flags(const Config& config) {
   return text;
 }
 
-std::string error_text(const Config& config, const Error& error) {
-  if (error.reason == "TARGET_UNKNOWN") {
-    return "target " + escape_controls(config.target) + " not found: no " + party_term(config) +
-           " has joined it and it has no settings. List the known targets with: " +
-           migration::suggest(migration::suggested::kTargetList, command_flags(config));
-  }
-  if (error.reason != "UNAUTHENTICATED" || config.token_file.empty())
-    return complete_daemon_text(config, in_region_terms(config, error.message));
-  return "the daemon rejected the token in " + escape_controls(config.token_file) +
-         ": it is invalid or revoked. Pass a valid token with --token-file";
-}
-
 std::string connection_flags(const Config& config) { return database_flags(config) + daemon_flags(config); }
 
 migration::CommandFlags command_flags(const Config& config) {
@@ -90,35 +76,6 @@ migration::CommandFlags command_flags(const Config& config) {
           .directory = directory_flags(config),
           .daemon = daemon_flags(config),
           .reason = " --reason \"...\""};
-}
-
-std::string complete_command(const v1::NextCommand& next, const Config& config) {
-  const auto& words = next.arguments();
-  if (words.empty()) return complete_daemon_command(config, escape_controls(next.command()));
-  std::string text = "syzygy";
-  for (int i = 0; i < words.size(); ++i) {
-    if (words[i] == "--database" && i + 1 < words.size() && words[i + 1] == "URL" && !config.database.empty()) {
-      text += database_flags(config);
-      ++i;
-    } else {
-      text += " " + migration::shell_argument(words[i]);
-    }
-  }
-  return text + daemon_flags(config);
-}
-
-Config config_to_apply(Config config, const v1::Target& target, const std::string& step) {
-  // The name of another party's release would be redefined with this directory's migrations.
-  if (config.release.empty() && !target.running().empty()) config.release = "RELEASE";
-  for (const v1::Round& round : target.rounds()) {
-    const auto& steps = round.plan().steps();
-    if (round.state() != v1::ROUND_STATE_GATHERING || steps.empty() || steps.rbegin()->id() != step) continue;
-    config.expect.assign(round.quorum().roster().begin(), round.quorum().roster().end());
-    config.quorum.reset();
-    if (config.expect.empty()) config.quorum = round.quorum().parties();
-    break;
-  }
-  return config;
 }
 
 std::string rebind_command(const Config& config, const std::string& reason) {

@@ -4,9 +4,7 @@
 
 #include <string>
 
-#include "base/result.h"
 #include "migration/plan/suggestion.h"
-#include "syzygy/v1/syzygy.pb.h"
 #include "workflow/config.h"
 
 namespace syzygy::workflow {
@@ -23,19 +21,5 @@ std::string connection_flags(const Config& config);
 
 // "syzygy target rebind NAME --database ... --reason ..." for the target and the database of these settings.
 std::string rebind_command(const Config& config, const std::string& reason);
-
-// The message of a failed call to the daemon, with its commands completed. For a rejected token, it names the token
-// file.
-std::string error_text(const Config& config, const Error& error);
-
-// Completes a command that the daemon suggests. It is built from the arguments; an older daemon sends only the text.
-std::string complete_command(const v1::NextCommand& next, const Config& config);
-inline auto command_completer(const Config& config) {
-  return [&config](const v1::NextCommand& next) { return complete_command(next, config); };
-}
-
-// The settings with which to complete `syzygy migrate --to STEP`. If a round is already waiting with that plan, the
-// command must pass its quorum, and where instances report, it must name a release.
-Config config_to_apply(Config config, const v1::Target& target, const std::string& step);
 
 }  // namespace syzygy::workflow

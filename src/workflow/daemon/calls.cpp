@@ -1,0 +1,83 @@
+#include "workflow/daemon/calls.h"
+
+#include "base/name.h"
+#include "workflow/text/daemon_text.h"
+#include "workflow/text/region_terms.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+
+Result<v1::GetTargetResponse> get_target(Client& client, const std::string& name, const Bound& bound) {
+  v1::GetTargetRequest request;
+  request.set_target(name);
+  return client.get_target(request, bound);
+}
+
+std::string error_text(const Config& config, const Error& error) {
+  if (error.reason == "TARGET_UNKNOWN") {
+    return "target " + escape_controls(config.target) + " not found: no " + party_term(config) +
+           " has joined it and it has no settings. List the known targets with: " +
+           migration::suggest(migration::suggested::kTargetList, command_flags(config));
+  }
+  if (error.reason != "UNAUTHENTICATED" || config.token_file.empty())
+    return complete_daemon_text(config, in_region_terms(config, error.message));
+  return "the daemon rejected the token in " + escape_controls(config.token_file) +
+         ": it is invalid or revoked. Pass a valid token with --token-file";
+}
+
+std::unexpected<Failure> daemon_failure(const Config& config, Error error) {
+  error.message = error_text(config, error);
+  return exit_with(error);
+}
+
+int exit_code(const happening::Finished& finished) {
+  switch (finished.ending) {
+    case happening::Ending::kApplied:
+    case happening::Ending::kNothingPending:
+    case happening::Ending::kAlreadyApplied:
+    case happening::Ending::kVoted:
+      return kExitOk;
+    case happening::Ending::kFailed:
+      return finished.round && !finished.round->sever_reason().empty() ? kExitSevered : kExitFailed;
+    case happening::Ending::kIndeterminate:
+      return kExitIndeterminate;
+    case happening::Ending::kDissolved:
+      return kExitSevered;
+  }
+  return kExitIndeterminate;
+}
+
+int exit_code(WaitsFor waited_for) {
+  switch (waited_for) {
+    case WaitsFor::kParties:
+    case WaitsFor::kApplier:
+      return kExitNoQuorum;
+    case WaitsFor::kAgreement:
+      return kExitDisagree;
+    case WaitsFor::kTarget:
+    case WaitsFor::kOutcome:
+      return kExitElsewhere;
+    case WaitsFor::kGate:
+      return kExitGate;
+    case WaitsFor::kOperator:
+      return kExitIndeterminate;
+    case WaitsFor::kDaemon:
+      return kExitDaemon;
+  }
+  return kExitDaemon;
+}
+
+int exit_code(const v1::Compatibility& answer) {
+  switch (answer.kind()) {
+    case v1::Compatibility::KIND_COMPATIBLE:
+      return kExitOk;
+    case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
+    case v1::Compatibility::KIND_LACKS_APPLIED:
+    case v1::Compatibility::KIND_NEEDS_PENDING:
+      return kExitPlan;
+    default:
+      return kExitGate;
+  }
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,73 @@
+#include "workflow/native_database.h"
+
+#include <utility>
+
+#include "base/escaping.h"
+#include "workflow/check/inspected_target.h"
+#include "workflow/check/live_schema.h"
+#include "workflow/check/schema_file.h"
+#include "workflow/edit/split_guards.h"
+#include "workflow/pending/migrations.h"
+#include "workflow/text/row_check_text.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+
+Result<void> NativeDatabase::require(const std::string&) const { return {}; }
+
+Result<LiveSchema> NativeDatabase::catalog(const Context& context, const std::string& url) const {
+  return read_live_schema(url, context.config.password_command);
+}
+
+Result<std::vector<migration::AppliedStep>> NativeDatabase::history(const Context& context, Unadopted unadopted) const {
+  auto target = SYZYGY_TRY(applier::open_target(context.config.database, target_options(context)));
+  const auto snapshot = SYZYGY_TRY(target->snapshot());
+  if (unadopted == Unadopted::kRefuse) {
+    if (const auto refusal = applier::refuses_unadopted(snapshot, {}, command_flags(context.config)))
+      return std::unexpected(*refusal);
+  }
+  return history::applied_steps(snapshot);
+}
+
+Result<DatabasePlan> NativeDatabase::plan(const Context& context) const {
+  auto migrations = SYZYGY_TRY(Migrations::open(context));
+  auto current = SYZYGY_TRY(migrations.read_plan());
+  std::string database = migrations.describe();
+  return DatabasePlan{std::move(database), std::move(migrations).take_directory(), std::move(current.plan)};
+}
+
+Result<void> NativeDatabase::run_guards(const Context& context, const migration::Migration& original,
+                                        const migration::SplitResult& split, bool is_settled) const {
+  return run_split_guards(context, original, split, is_settled);
+}
+
+// A migration that fails in the temporary database is the branch's problem; a missing server is not.
+Attempt<void> NativeDatabase::compare_schema_file(const Context& context, CheckReport& report) const {
+  const auto problem = check_schema_file(context);
+  if (!problem && !problem.error().metadata.contains("line")) return replay_failure(context, problem.error());
+  if (!problem || *problem) report.problems.push_back(problem ? **problem : problem_of(problem.error()));
+  return {};
+}
+
+Attempt<void> NativeDatabase::check_rows(const Context& context, Duration time_limit, CheckReport& report) const {
+  if (dialect_of(context.config) != migration::Dialect::kPostgres) {
+    return exit_with(kExitUsage, "--rows needs PostgreSQL; omit it for SQLite");
+  }
+  auto checks = row_checks_of(context, time_limit);
+  if (!checks) {
+    // The report already says why the directory cannot be planned.
+    const int code = plan_exit_code(checks.error());
+    if (code != kExitPlan || report.problems.empty()) return exit_with(code, checks.error());
+    context.reporter.warn("existing rows were not checked: " + sanitize_line(checks.error().message));
+    return {};
+  }
+  for (const rows::RowCheck& check : *checks) {
+    if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
+    report.problems.push_back(
+        {"ROWS_VIOLATE", sanitize_line(check.file), std::to_string(check.line), row_check_text(check)});
+  }
+  report.rows = std::move(*checks);
+  return {};
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,22 @@
+// native_database.h - the DatabaseAccess of the native program, which connects.
+#pragma once
+
+#include "workflow/database_access.h"
+
+namespace syzygy::workflow {
+
+class NativeDatabase final : public DatabaseAccess {
+ public:
+  [[nodiscard]] Result<void> require(const std::string& flag) const override;
+  [[nodiscard]] Result<LiveSchema> catalog(const Context& context, const std::string& url) const override;
+  [[nodiscard]] Result<std::vector<migration::AppliedStep>> history(const Context& context,
+                                                                    Unadopted unadopted) const override;
+  [[nodiscard]] Result<DatabasePlan> plan(const Context& context) const override;
+  [[nodiscard]] Result<void> run_guards(const Context& context, const migration::Migration& original,
+                                        const migration::SplitResult& split, bool is_settled) const override;
+  [[nodiscard]] Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const override;
+  [[nodiscard]] Attempt<void> check_rows(const Context& context, Duration time_limit,
+                                         CheckReport& report) const override;
+};
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,36 @@
+// no_database.h - the DatabaseAccess of the portable program. It skips the schema file, and refuses everything else.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "workflow/database_access.h"
+
+namespace syzygy::workflow {
+
+class NoDatabase : public DatabaseAccess {
+ public:
+  // `advice` follows every refusal, and says where the command can run.
+  explicit NoDatabase(std::string advice) : advice_(std::move(advice)) {}
+
+  [[nodiscard]] Result<void> require(const std::string& flag) const override;
+  [[nodiscard]] Result<LiveSchema> catalog(const Context& context, const std::string& url) const override;
+  [[nodiscard]] Result<std::vector<migration::AppliedStep>> history(const Context& context,
+                                                                    Unadopted unadopted) const override;
+  [[nodiscard]] Result<DatabasePlan> plan(const Context& context) const override;
+  [[nodiscard]] Result<void> run_guards(const Context& context, const migration::Migration& original,
+                                        const migration::SplitResult& split, bool is_settled) const override;
+  [[nodiscard]] Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const override;
+  [[nodiscard]] Attempt<void> check_rows(const Context& context, Duration time_limit,
+                                         CheckReport& report) const override;
+
+  // `asker` is a flag or a command, and `needs` completes "it needs".
+  [[nodiscard]] std::unexpected<Error> refusal(const std::string& asker, const std::string& needs) const;
+
+ private:
+  [[nodiscard]] std::unexpected<Error> refuse_database() const;
+
+  std::string advice_;
+};
+
+}  // namespace syzygy::workflow
