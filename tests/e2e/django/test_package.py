@@ -80,7 +80,14 @@ class PackageTest(unittest.TestCase):
             program.writestr("syzygy_cli-99.dist-info/METADATA", "Metadata-Version: 2.1\nName: syzygy-cli\nVersion: 99\n")
             program.writestr("syzygy_cli-99.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n")
             program.writestr("syzygy_cli-99.dist-info/RECORD", "")
-        self.assertIn("syzygy_cli-99.dist-info", os.listdir(self.install("--no-index", "--find-links", wheels, "syzygy-client")))
+        site = self.install("--no-index", "--find-links", wheels, "syzygy-client")
+        self.assertIn("syzygy_cli-99.dist-info", os.listdir(site))
+        macos = "{'sys_platform': 'darwin', 'extra': extra}"
+        needs = (
+            "from importlib.metadata import requires; from pip._vendor.packaging.requirements import Requirement\n"
+            f"for extra in '', 'cli': print([one.name for one in map(Requirement, requires('syzygy-client')) if one.marker.evaluate({macos})])"
+        )
+        self.assertEqual(self.run_python("-c", needs, path=site).split(), ["[]", "['syzygy-cli']"])
 
     def test_it_is_typed(self) -> None:
         types: List[str] = ["-m", "mypy", "--cache-dir", os.path.join(self.directory, "cache")]

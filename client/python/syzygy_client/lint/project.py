@@ -125,7 +125,7 @@ class Project:
             place = directory or os.path.join(scratch, "migrations")
             os.makedirs(place, exist_ok=True)
             for one in files.values():
-                with open(os.path.join(place, one.name), "w", encoding="utf-8") as file:
+                with open(os.path.join(place, one.name), "w", encoding="utf-8", newline="\n") as file:
                     file.write(one.text)
             self._ask(report, wanted, files, written, stages, place)
             if self.staged:
@@ -144,7 +144,8 @@ class Project:
             return ""
         home = os.environ.get("XDG_CACHE_HOME") or os.path.join(os.path.expanduser("~"), ".cache")
         place = self.options.get("cache_path") or os.path.join(home, "syzygy-client")
-        return os.path.join(place, f"{os.getcwd().strip(os.sep).replace(os.sep, '_')}_{self.connection.alias}.json")
+        project = os.path.splitdrive(os.getcwd())[1].strip(os.sep).replace(os.sep, "_")  # a drive letter would replace `place`
+        return os.path.join(place, f"{project}_{self.connection.alias}.json")
 
     def _files(self, plan: List[Key], written: Dict[Key, Written], stages: Dict[Key, str]) -> Dict[Key, _File]:
         numbers = {key: number for number, key in enumerate(plan, 1)}
@@ -395,10 +396,10 @@ class Project:
         os.mkdir(ours)
         keys = {one.name: key for key, one in files.items()}
         for one in files.values():
-            with open(os.path.join(ours, one.name), "w", encoding="utf-8") as file:
+            with open(os.path.join(ours, one.name), "w", encoding="utf-8", newline="\n") as file:
                 file.write(re.sub(r"^-- syzygy:(stage|depends) .*\n", "", one.text.partition("\n-- syzygy:down\n")[0], flags=re.MULTILINE))
         config = os.path.join(scratch, "ours.toml")
-        with open(config, "w", encoding="utf-8") as file:
+        with open(config, "w", encoding="utf-8", newline="\n") as file:
             file.write('[stages.fallback]\n"*" = "pre_deploy"\n')  # recognised by its source: no opinion
         try:
             told = json.loads(

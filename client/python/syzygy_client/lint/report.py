@@ -98,7 +98,7 @@ def read_baseline(path: str) -> List[str]:
 
 def write_baseline(path: str, report: Report) -> int:
     told = [one for one in report.shown() if one.severity != "note"]
-    with open(path, "w", encoding="utf-8") as file:
+    with open(path, "w", encoding="utf-8", newline="\n") as file:
         file.write("# Findings that syzygylint leaves out (--baseline): fingerprint, rule, place when it was written.\n")
         file.writelines(f"{one.fingerprint} {one.rule} {one.place()}\n" for one in told)
     return len(told)

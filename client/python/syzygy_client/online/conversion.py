@@ -174,7 +174,7 @@ class Conversion:
         finishing = migrations.Migration(f"{number:04}_finish_{name.partition('_')[2] or name}"[:100], app)
         finishing.dependencies = leaves
         writer = MigrationWriter(finishing)
-        with open(writer.path, "x", encoding="utf-8") as file:
+        with open(writer.path, "x", encoding="utf-8", newline="\n") as file:
             file.write(writer.as_string())
         save(writer.path, finishing, None, {"stage": POST_DEPLOY, "finishes": name})
         return str(writer.path)

@@ -83,7 +83,7 @@ class Engine:
 def _directory(schema: str, files: Sequence[str]) -> Iterator[str]:
     with tempfile.TemporaryDirectory() as directory:
         for number, text in enumerate([f"-- syzygy:stage pre_deploy\n{schema}", *files], 1):
-            with open(os.path.join(directory, f"{number:04}_change.sql"), "w", encoding="utf-8") as file:
+            with open(os.path.join(directory, f"{number:04}_change.sql"), "w", encoding="utf-8", newline="\n") as file:
                 file.write(text + "\n")
         yield directory
 

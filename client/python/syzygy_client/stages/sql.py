@@ -47,7 +47,7 @@ def judge_sql(ordered: Iterable[Any], vendor: str, program: str) -> Dict[Key, Ve
     verdicts: Dict[str, Verdict] = {}
     with tempfile.TemporaryDirectory() as directory:
         for name, (migration, text) in zip(files, with_sql):
-            with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
+            with open(os.path.join(directory, name), "w", encoding="utf-8", newline="\n") as file:
                 file.write(("" if is_written_atomic(migration) else "-- syzygy:no-transaction\n") + text)
         while vendor in DIALECTS and len(verdicts) < len(files):
             answer = _plan(program, directory, vendor)
