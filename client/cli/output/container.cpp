@@ -8,6 +8,7 @@
 #include "address/address.h"
 #include "base/name.h"
 #include "base/shell.h"
+#include "workflow/check/git.h"
 
 namespace syzygy::cli {
 namespace {
@@ -15,15 +16,6 @@ namespace {
 namespace fs = std::filesystem;
 
 std::string shell_word(const std::string& word) { return for_shell(escape_controls(word)); }
-
-fs::path path_below_root() {
-  std::error_code error;
-  const fs::path current = fs::current_path(error);
-  for (fs::path root = current; root.has_relative_path(); root = root.parent_path()) {
-    if (fs::exists(root / ".git", error)) return root == current ? fs::path() : current.lexically_relative(root);
-  }
-  return {};
-}
 
 std::string passed_variables(const std::vector<std::string>& names) {
   std::string text = " -e DATABASE_URL";
@@ -52,7 +44,7 @@ std::string shown_arguments(const std::vector<std::string>& arguments) {
 }  // namespace
 
 Call this_call(int argc, const char* const* argv) {
-  Call call{{argv + std::min(argc, 1), argv + argc}, {}, path_below_root()};
+  Call call{{argv + std::min(argc, 1), argv + argc}, {}, workflow::path_below_root()};
   for (char** variable = environ; variable != nullptr && *variable != nullptr; ++variable) {
     const std::string_view text = *variable;
     call.variables.emplace_back(text.substr(0, text.find('=')));

@@ -12,6 +12,8 @@
 namespace syzygy::workflow {
 namespace {
 
+namespace fs = std::filesystem;
+
 struct Output {
   int code = -1;  // 127: it could not be started; -1: it was killed
   std::string text;
@@ -36,13 +38,33 @@ std::set<std::string> names_of(const std::string& listed) {
   return names;
 }
 
+// The nearest directory with a .git entry, at or above the absolute path `start`; empty if there is none.
+fs::path top_above(const fs::path& start) {
+  std::error_code failed;
+  for (fs::path top = start; top.has_relative_path(); top = top.parent_path()) {
+    if (fs::exists(top / ".git", failed)) return top;
+  }
+  return {};
+}
+
+// A hook in a linked work tree inherits GIT_DIR, with which git would take `directory` for the root of the work tree.
+std::vector<std::string> git_in(const std::string& directory) {
+  std::vector<std::string> command = {"git", "-C", directory};
+  if (std::getenv("GIT_DIR") == nullptr || std::getenv("GIT_WORK_TREE") != nullptr) return command;
+  std::error_code failed;
+  const fs::path real = fs::canonical(directory, failed);
+  if (const fs::path top = top_above(real); !top.empty())
+    command.push_back("--work-tree=" + top.lexically_relative(real).string());
+  return command;
+}
+
 // Runs git in one directory. Errors name the flag that needed it.
 class Git {
  public:
   Git(const std::string& directory, std::string flag) : directory_(directory), flag_(std::move(flag)) {}
 
   [[nodiscard]] Output operator()(const std::vector<std::string>& words) const {
-    std::vector<std::string> command = {"git", "-C", directory_};
+    std::vector<std::string> command = git_in(directory_);
     command.insert(command.end(), words.begin(), words.end());
     return run(command);
   }
@@ -186,13 +208,18 @@ std::string work_tree_root() {
   return first_line(up.text).empty() ? "." : first_line(up.text);
 }
 
+fs::path path_below_root() {
+  std::error_code failed;
+  const fs::path current = fs::current_path(failed);
+  const fs::path top = top_above(current);
+  return top.empty() || top == current ? fs::path() : current.lexically_relative(top);
+}
+
 std::string path_in_repository(const std::string& file, const std::string& directory) {
-  namespace fs = std::filesystem;
   std::error_code failed;
   const fs::path real = fs::canonical(directory, failed);
-  fs::path top = real;
-  while (top.has_relative_path() && !fs::exists(top / ".git", failed)) top = top.parent_path();
-  const fs::path below = real.lexically_relative(top.has_relative_path() ? top : fs::current_path(failed));
+  const fs::path top = top_above(real);
+  const fs::path below = real.lexically_relative(top.empty() ? fs::current_path(failed) : top);
   const fs::path inside = fs::path(file).lexically_relative(directory);
   const auto leads_down = [](const fs::path& path) { return !path.empty() && *path.begin() != ".."; };
   return leads_down(below) && leads_down(inside) ? (below / inside).lexically_normal().string() : file;

@@ -1,6 +1,7 @@
 // git.h - which files of a directory a git branch changed.
 #pragma once
 
+#include <filesystem>
 #include <map>
 #include <set>
 #include <string>
@@ -33,6 +34,9 @@ Result<std::string> default_base(const std::string& directory);
 
 // The root of the work tree that contains the current directory, relative to it; empty if there is none.
 std::string work_tree_root();
+
+// The current directory, relative to the root of its work tree; empty at the root, or outside one. Does not run git.
+std::filesystem::path path_below_root();
 
 // A file's path as CI systems expect it: relative to the root of the work tree, or else to the current directory.
 std::string path_in_repository(const std::string& file, const std::string& directory);
