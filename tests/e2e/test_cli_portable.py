@@ -4,9 +4,11 @@ import json
 import os
 import shlex
 import subprocess
+import sys
 import unittest
 from pathlib import Path
 
+from .support.manual import Block, ExampleTest, code_blocks, page, sections
 from .support.processes import BOUND, ScratchDirectory
 
 # Stands in for `docker run`: the native program runs in the mounted directory, with only the variables that are passed.
@@ -89,6 +91,34 @@ class Portable(unittest.TestCase):
             self.assertRegex(self.portable(f"check --output {output}").stdout, r"(?si)not checked.*schema\.sql is up to date.* container")
         self.assertEqual([one["part"] for one in json.loads(self.portable("check --output json").stdout)["skipped"]], ["schema_file"])
         self.assertIn("--scratch needs a database", self.portable("check --scratch postgresql://db/postgres", 2).stderr)
+
+
+class Manual(ExampleTest):
+    PROJECT = """\
+mkdir ../portable && ln -s "$PORTABLE" ../portable/syzygy && PATH=$PWD/../portable:$PATH
+git init -qb main && syzygy init
+echo 'CREATE TABLE users (id int, name text);' > migrations/0001_users.sql && git add . && git commit -qm users
+"""
+
+    def blocks(self, title):
+        return code_blocks(sections(page("docs/laptops.md"))[title])
+
+    def test_what_works(self):
+        self.follow([Block("sh", self.PROJECT), *self.blocks("What works")], PORTABLE=os.environ["SYZYGY_PORTABLE"])
+
+    def test_the_hook_stops_a_commit_that_cannot_ship(self):
+        commits = f"""\
+cat > .pre-commit-config.yaml <<'END'
+{self.blocks("Check before each commit")[0].content}END
+export PRE_COMMIT_HOME=$PWD/../pre-commit
+git add . && git commit -qm hook && {shlex.quote(sys.executable)} -m pre_commit install
+git worktree add -q ../branch && cd ../branch
+echo 'ALTER TABLE users RENAME COLUMN name TO full_name;' > migrations/0002_name.sql && git add .
+git commit -qm rename || echo refused
+syzygy split migrations/0002_name.sql --bridge-renames && git add . && git commit -qm rename && echo committed
+"""
+        output = Block("text", "migrations/0002_name.sql:1:19: renames column name ...\nrefused\ncommitted\n")
+        self.follow([Block("sh", self.PROJECT), Block("sh", commits), output], PORTABLE=os.environ["SYZYGY_PORTABLE"])
 
 
 if __name__ == "__main__":
