@@ -19,7 +19,7 @@ dashboard     | -          | the dashboard in Chromium
 corpus        | -          | the migrations of public projects, with the release build or SYZYGY (SYZYGY_CORPUS, SYZYGY_CORPUS_CLONES)
 corpus-sample | on request | the same for eight projects that the seed chooses
 no-skips      | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
-upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store
+upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store, and their steps files
 claims        | newest     | the predicted locks, scans and rewrites of statements and lint rules, against the server
 verify        | newest     | syzygy verify with real clients
 long          | -          | long random tests, planted bugs and every kill point
@@ -124,6 +124,8 @@ check_upgrade() {
     directories+=("build/released/$commit")
   done
   in_venv -m tests.e2e.upgrade "${directories[@]}"
+  git archive --prefix=python/ 074d409:client/python | tar -x -C build/released/074d409
+  SYZYGY_RELEASED_STEPS=build/released/074d409 in_venv -m unittest -v tests.e2e.upgrade.steps_files
   build_released_client
   in_venv -m unittest -v tests.e2e.test_applier_production.ReleasedClientTest
 }

@@ -97,6 +97,7 @@ struct Config {
   // For the audit log.
   std::string reason;
   std::string actor;
+  int steps_format = 1;  // only in syzygy.toml: the migration::StepsFormat that `split` writes
 };
 
 struct MigrateOptions {

@@ -16,7 +16,7 @@ from .program import REFUSED, Fault, Program
 from .projects import GitError, Project, read_files
 from .releases import Outcome, Release, Shipment
 
-UNRELEASED_SETTINGS = ("steps_files =", "keep_dropped =")  # init writes them, and a released program may refuse them
+UNRELEASED_SETTINGS = ("steps_files =", "steps_format =", "keep_dropped =")  # init writes them, and a released program may refuse them
 SHOWN_STEPS = 10
 SHOWN_FAULTS = 8  # of one release
 

@@ -2,7 +2,7 @@
 
 import unittest
 
-from .support.steps import CONVERT, INDEX, RENAME, SOURCE, STEPS, USERS, StepsTest, commit, git
+from .support.steps import CONVERT, INDEX, RENAME, SECOND_FORMAT, SOURCE, STEPS, USERS, StepsTest, commit, git
 
 LOCAL = ("migrate", "--local")
 LATE = ("--stage", "post_deploy")
@@ -26,6 +26,8 @@ CHANGES = (
 
 
 class Abandon(StepsTest):
+    settings = SECOND_FORMAT
+
     def test_after_any_step_the_schema_and_rows_are_as_before(self):
         project = self.started(base=USERS + ORDERS)
         before, rows = self.schema(project), project.sql("SELECT * FROM users ORDER BY id")

@@ -29,7 +29,7 @@ regions = ["eu", "us"]' >> syzygy.toml
 export SYZYGY_REGION=eu SYZYGY_RELEASE=v2
 syzygyd --store memory: 2> ../daemon.log &
 """
-WITH_STEPS = "echo 'steps_files = true' >> syzygy.toml\n"
+WITH_STEPS = "echo 'steps_files = true\nsteps_format = 2' >> syzygy.toml\n"
 START_DAEMON = "syzygyd --store memory: 2> ../daemon.log &\n"
 STOP_DAEMON = "kill %1\n"
 DROP_EMAIL = "echo 'ALTER TABLE users DROP COLUMN email;' > migrations/0002_email.sql\n"
@@ -103,6 +103,9 @@ class Pages(ExampleTest):
 
     def test_steps_files(self):
         self.locally(examples("docs/steps.md", "", "Abandon a half-finished change"), WITH_STEPS)
+
+    def test_reading_a_steps_file(self):
+        self.locally(examples("docs/steps.md", "Review a steps file"), WITH_STEPS)
 
     def test_withdrawing_the_drop_of_a_required_column(self):
         begun = """\

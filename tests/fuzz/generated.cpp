@@ -1,8 +1,8 @@
 // The readers of SQL that split generates, and the analysis of the expressions in it.
 #include <string_view>
 
-#include "migration/rewrite/backfill.h"
 #include "migration/rewrite/conversion.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"

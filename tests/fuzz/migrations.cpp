@@ -15,6 +15,7 @@
 #include "migration/source/order.h"
 #include "migration/source/source.h"
 #include "migration/source/steps.h"
+#include "migration/source/steps_folding.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/conditions.h"
@@ -249,7 +250,21 @@ SYZYGY_FUZZ_TARGET(steps_file) {
     const auto checksum = migration::read_step_checksum(step.up.content);
     require(checksum && checksum->number == number++ && checksum->count == file.steps.size(),
             "the checksum of a step gives its place", input);
+    const auto lines = static_cast<std::size_t>(std::ranges::count(step.up.text, '\n'));
+    require(!step.up.work || (step.up.lines.size() == lines && std::ranges::is_sorted(step.up.lines)),
+            "each line of a step has its place in the file", input);
   }
+}
+
+SYZYGY_FUZZ_TARGET(steps_text) {
+  namespace grammar = migration::steps_grammar;
+  const std::string text = std::string(input) + "\n;\n";
+  std::vector<grammar::Section> definitions;
+  const grammar::Section step{{"step", {"1"}}, grammar::lines_for(text, {}, definitions)};
+  const auto document = grammar::read_document(text_of(grammar::folded({"", {step, step}})));
+  require(document.has_value(), "what is written can be read", input);
+  const auto expansion = grammar::Expander(*document).expand(document->sections.at(1));
+  require(expansion && expansion->text == text, "a folded section stands for the same text", input);
 }
 
 SYZYGY_FUZZ_TARGET(journal) {

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "migration/rewrite/backfill.h"
 #include "migration/sql/analysis.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"

@@ -9,7 +9,6 @@
 #include <string>
 
 #include "migration/plan/footprint.h"
-#include "migration/rewrite/backfill.h"
 #include "migration/rewrite/chunks.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/split.h"
@@ -17,6 +16,7 @@
 #include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
+#include "migration/sql/generated/backfill.h"
 #include "tests/migration/temporary_directory.h"
 
 namespace syzygy::migration {

@@ -38,7 +38,7 @@ std::string configuration_text(const migration::DetectedProject& project, const 
               : "") +
          "# split leaves each migration as it is, and writes a file of steps beside it. Earlier versions refuse "
          "this.\n" +
-         toml_line("steps_files", true) +
+         toml_line("steps_files", true) + toml_line("steps_format", 2) +
          (dialect_of(settings) == migration::Dialect::kPostgres
               ? "# Keep a copy of what a migration drops, for syzygy dropped restore. Earlier versions refuse this "
                 "too.\n" +

@@ -23,6 +23,35 @@ namespace {
 namespace fs = std::filesystem;
 namespace json = boost::json;
 
+// The Django package makes its own steps of these.
+json::object work_as_json(const migration::PlannedStep& step) {
+  using migration::StepKind;
+  const migration::StepWork work = work_of(step);
+  json::object object{{"kind", to_string(work.kind)}};
+  if (const auto* const backfill = std::get_if<migration::Backfill>(&work.statement)) {
+    object.insert({{"table", backfill->table},
+                   {"set", backfill->set},
+                   {"where", backfill->where},
+                   {"skips_triggers", backfill->triggers != migration::Triggers::kFire},
+                   {"may_fire_triggers", backfill->triggers != migration::Triggers::kSkip}});
+  } else if (const auto* const check = std::get_if<migration::Validation>(&work.statement)) {
+    object.insert({{"table", check->table}, {"name", check->name}, {"check", check->check}, {"hint", check->hint}});
+  }
+  const bool is_index = work.kind == StepKind::kCreateIndex || work.kind == StepKind::kDropIndex;
+  for (std::size_t i = 0; i < step.statements.size() && !step.step.atomic; ++i) {
+    if (is_setting(migration::Dialect::kPostgres, step.statements[i].text, step.analyses[i])) continue;
+    object["statement"] = i;
+    const migration::Action& action = step.analyses[i].actions.front();
+    if (is_index && !action.object.name.empty()) {
+      const bool builds = work.kind == StepKind::kCreateIndex;
+      object["index"] = builds ? migration::sql_name(action.object.name) : sql_name(action.object);
+      if (builds) object["table"] = sql_name(action.on);
+    }
+    break;
+  }
+  return object;
+}
+
 json::object as_json(const migration::PlannedStep& step) {
   return {{"id", step.step.id.value},
           {"name", step.name},
@@ -35,7 +64,8 @@ json::object as_json(const migration::PlannedStep& step) {
           {"backfill", step.backfill.has_value()},
           {"background", step.backfill && step.backfill->background},
           {"statements", step.statements.size()},
-          {"content", step.step.content}};
+          {"content", step.step.content},
+          {"work", work_as_json(step)}};
 }
 
 std::string_view how_it_runs(const migration::PlannedStep& step) {

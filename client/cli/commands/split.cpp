@@ -11,6 +11,8 @@
 #include "client/cli/output/line_diff.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/rewrite/staged_write.h"
+#include "migration/source/steps_folding.h"
+#include "migration/source/text.h"
 #include "workflow/edit/split.h"
 
 namespace syzygy::cli {
@@ -29,6 +31,20 @@ Exit finish_interrupted(const Context& context, const SplitArgs& args) {
   if (moved.empty()) context.reporter.info("no split was interrupted in " + args.finish);
   for (const std::string& name : moved) context.reporter.info("moved " + name + " into place");
   return kExitOk;
+}
+
+Exit print_text(const std::string& text) {
+  if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size()) return kExitOk;
+  return exit_with(kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
+}
+
+Exit print_folded(const std::string& path) {
+  const auto bytes = SYZYGY_TRY(or_exit(kExitUsage, without_reason(migration::read_bytes(path))));
+  auto document = migration::steps_grammar::read_document(bytes);
+  if (!document || document->sections.empty())
+    return exit_with(kExitPlan, sanitize_line(path) + " is not a steps file of format 2; omit --fold to split it");
+  const std::string text = text_of(folded(std::move(*document)));
+  return print_text(::isatty(STDOUT_FILENO) == 1 ? sanitize_text(text) : text);
 }
 
 // The migrations directory that contains the file. Prisma and Diesel have a folder per migration.
@@ -55,9 +71,7 @@ Exit show_diff(const fs::path& directory, const std::vector<migration::LaidFile>
   for (const migration::LaidFile& laid : files) {
     std::string text = unified_diff((directory / laid.name).string(), laid.was, laid.bytes, laid.replaces);
     if (terminal) text = sanitize_text(text);
-    if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
-      return exit_with(kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
-    }
+    SYZYGY_TRY(print_text(text));
   }
   return kExitOk;
 }
@@ -120,6 +134,7 @@ Attempt<void> choose_directory(const SplitArgs& args, Settings& settings) {
 Exit run_command(const Context& context, const SplitArgs& args) {
   Settings settings = context.settings;
   if (!args.finish.empty()) return finish_interrupted(context, args);
+  if (args.fold) return print_folded(args.file);
   if (args.check && args.diff) {
     return exit_with(kExitUsage, "--check and --diff cannot be used together; pass only one");
   }

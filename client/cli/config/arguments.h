@@ -169,6 +169,7 @@ struct PlanArgs {
 struct SplitArgs : workflow::SplitRequest {
   bool diff = false;
   std::string finish;  // the directory of an interrupted split
+  bool fold = false;   // `file` is a steps file that the Django package has put together
 };
 
 struct CheckArgs : workflow::CheckOptions {

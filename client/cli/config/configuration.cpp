@@ -200,14 +200,21 @@ std::string read_tool(const toml::table& file, capture::Tool& tool) {
 }
 
 // Facts about the project. They have no flags, so that no command can see them differently.
-constexpr std::array<std::string_view, 2> kProjectKeys = {"migrates_at_startup", "steps_files"};
+constexpr std::array<std::string_view, 3> kProjectKeys = {"migrates_at_startup", "steps_files", "steps_format"};
 
 std::string read_project_keys(const toml::table& file, Settings& settings) {
-  for (const std::string_view key : kProjectKeys) {
+  for (const std::string_view key : {"migrates_at_startup", "steps_files"}) {
     if (file[key] && !file[key].is_boolean()) return std::string(key) + " in syzygy.toml must be true or false";
   }
   settings.migrates_at_startup = file["migrates_at_startup"].value<bool>();
   settings.steps_files = file["steps_files"].value_or(false);
+  if (!file["steps_format"]) return {};
+  const std::int64_t format = file["steps_format"].value_exact<std::int64_t>().value_or(0);
+  if (format != 1 && format != 2)
+    return "steps_format in syzygy.toml must be 1 or 2; a later format needs a newer syzygy";
+  if (!settings.steps_files)
+    return "steps_format in syzygy.toml has no effect without steps_files = true; add that line";
+  settings.steps_format = static_cast<int>(format);
   return {};
 }
 

@@ -126,6 +126,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   flags->yes("--drop-defaults", args.drop_defaults,
              "Drop the defaults of new columns after the deployment, if the application supplies them");
   flags->text("--finish", args.finish, "Finish an interrupted split of this directory");
+  sub->add_flag("--fold", args.fold, "For the Django package: print a steps file with its guards moved to the end");
   sub->footer(R"(Examples:
   syzygy split migrations/0007_drop_email.sql                   # writes its steps
   syzygy split migrations/0007_drop_email.sql --diff            # previews them

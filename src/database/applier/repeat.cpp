@@ -126,21 +126,18 @@ bool is_setting(const migration::PlannedStep& step, std::size_t index) {
 }
 
 std::optional<std::size_t> resumable_index(const migration::PlannedStep& step) {
-  std::optional<std::size_t> found;
-  for (std::size_t i = 0; i < step.statements.size(); ++i) {
-    if (is_setting(step, i)) continue;
-    if (found) return std::nullopt;
-    found = i;
-  }
-  if (!found || step.analyses[*found].actions.size() != 1) return std::nullopt;
-  const migration::Action& action = step.analyses[*found].actions.front();
-  const bool is_index = action.is<migration::op::CreateIndex, migration::op::Drop>() && action.concurrently;
+  const migration::StepKind kind = migration::work_of(step).kind;
+  if (kind != migration::StepKind::kCreateIndex && kind != migration::StepKind::kDropIndex) return std::nullopt;
+  std::size_t index = 0;
+  while (is_setting(step, index)) ++index;
+  if (!builds_concurrently(step, index) || step.analyses[index].actions.front().object.name.empty())
+    return std::nullopt;
   const auto names_split = [](const migration::Comment& comment) {
     return migration::origin_of(migration::Dialect::kPostgres, comment.text) != migration::FileOrigin::kAuthor;
   };
   const bool is_generated = migration::read_step_checksum(step.step.content) ||
                             std::ranges::any_of(step.statements.front().comments, names_split);
-  return is_index && is_generated && !action.object.name.empty() ? found : std::nullopt;
+  return is_generated ? std::optional(index) : std::nullopt;
 }
 
 std::string index_begun(const migration::PlannedStep& step) {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "db/connection.h"
-#include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/validation.h"
 

@@ -1,8 +1,12 @@
 #include "history/undo_record.h"
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <string_view>
+#include <tuple>
+#include <vector>
 
+#include "migration/source/released_steps.h"
 #include "migration/source/step_identity.h"
 
 namespace syzygy::history {
@@ -22,6 +26,29 @@ std::span<const migration::Undo> undos_up_to(const RunInfo& run, const Step& ste
   return std::span(known->undos).first(std::min(checksum->number, checksum->count));
 }
 
+// What the statements are, for AuditEntry::reason. Released versions leave that empty, and do not read it.
+std::string kinds_of(const migration::Undo& undo) {
+  boost::json::array validations;
+  for (const auto& [offset, one] : undo.validations)
+    validations.push_back(boost::json::array{offset, one.table, one.name, one.check, one.hint});
+  return boost::json::serialize(boost::json::object{{"index", undo.index}, {"validations", validations}});
+}
+
+// Nullopt unless `kinds` is what kinds_of() writes.
+std::optional<migration::Undo> with_kinds(migration::Undo undo, const std::string& kinds) {
+  using Row = std::tuple<std::size_t, std::string, std::string, std::string, std::string>;
+  boost::system::error_code error;
+  const boost::json::value record = boost::json::parse(kinds, error);
+  const boost::json::value* const index = record.find_pointer("/index", error);
+  const boost::json::value* const validations = record.find_pointer("/validations", error);
+  if (index == nullptr || !index->is_string() || validations == nullptr) return std::nullopt;
+  const auto rows = boost::json::try_value_to<std::vector<Row>>(*validations);
+  if (!rows) return std::nullopt;
+  undo.index = index->get_string();
+  for (const auto& [offset, table, name, check, hint] : *rows) undo.validations[offset] = {table, name, check, hint};
+  return undo;
+}
+
 }  // namespace
 
 bool can_undo_up_to(const RunInfo& run, const Step& step) {
@@ -38,7 +65,7 @@ std::optional<AuditEntry> undo_entry(const RunInfo& run, const Step& step) {
                     step.id,
                     possible ? undo.sql : undo.obstacle,
                     run.who,
-                    "",
+                    possible ? kinds_of(undo) : "",
                     Instant{},
                     run.token};
 }
@@ -53,7 +80,9 @@ std::map<StepId, migration::Undo, migration::IdOrder> undos_in(std::span<const A
     if (entry.what == kNoUndoEntry) {
       undos[entry.step] = {.obstacle = entry.detail};
     } else if (is_undo_entry(entry)) {
-      undos[entry.step] = {.sql = entry.detail, .in_use = entry.what == kUndoInUseEntry};
+      const migration::Undo undo{.sql = entry.detail, .in_use = entry.what == kUndoInUseEntry};
+      const auto recorded = with_kinds(undo, entry.reason);
+      undos[entry.step] = recorded ? *recorded : migration::recognized_undo(undo);
     }
   }
   return undos;

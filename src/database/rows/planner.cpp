@@ -9,9 +9,9 @@
 
 #include "base/join.h"
 #include "db/quote.h"
-#include "migration/rewrite/backfill.h"
 #include "migration/sql/clause_text.h"
 #include "migration/sql/clauses.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/split_output.h"

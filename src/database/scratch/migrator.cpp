@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "db/quote.h"
-#include "migration/rewrite/backfill.h"
 #include "migration/sql/edits.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/postgres/tree.h"

@@ -12,7 +12,6 @@
 #include "migration/plan/undo_schemas.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
-#include "migration/sql/generated/validation.h"
 
 namespace syzygy::migration {
 namespace {
@@ -36,16 +35,16 @@ std::string run_if(const std::string& query, const std::string& statement) {
 
 // A failed step leaves at most an invalid index. A valid one of that name may be why it failed, and is not ours.
 std::string undo_of_failure(const Undo& undo) {
-  constexpr std::string_view kDropIndex = "DROP INDEX IF EXISTS ";
-  std::string sql;
-  for (const Statement& statement :
-       split_statements(Dialect::kPostgres, undo.sql, "").value_or(std::vector<Statement>{})) {
-    if (!statement.text.starts_with(kDropIndex)) continue;
-    sql += run_if("SELECT FROM pg_index WHERE NOT indisvalid AND indexrelid = to_regclass(" +
-                      as_sql_text(statement.text.substr(kDropIndex.size())) + ")",
-                  statement.text);
-  }
-  return sql;
+  if (undo.index.empty()) return "";
+  return run_if(
+      "SELECT FROM pg_index WHERE NOT indisvalid AND indexrelid = to_regclass(" + as_sql_text(undo.index) + ")",
+      "DROP INDEX IF EXISTS " + undo.index);
+}
+
+void append_undo(Undo& all, const Undo& undo) {
+  for (const auto& [offset, validation] : undo.validations)
+    all.validations.emplace(all.sql.size() + offset, validation);
+  all.sql += undo.sql;
 }
 
 // Earlier versions of split left out the schema of some objects, and their undo is recorded as they wrote it.
@@ -86,7 +85,7 @@ Result<Undo> undo_of_steps(const Migration& migration, const std::vector<Applied
     if (undo == abandonment.undos.end())
       return cannot_abandon(migration, step.id, "has no record of how to undo it", flags);
     if (!undo->second.obstacle.empty()) return cannot_abandon(migration, step.id, undo->second.obstacle, flags);
-    all.sql += undo->second.sql;
+    append_undo(all, undo->second);
     all.in_use = all.in_use || undo->second.in_use;
   }
   return all;
@@ -127,18 +126,19 @@ Result<void> check_later_migrations(const std::vector<Migration>& migrations, co
 }
 
 // A validation reads a whole table and commits by itself, so it runs before the transaction that takes the locks.
-Result<Script> script_of_undo(Dialect dialect, const std::string& sql, const std::string& path) {
-  const auto statements = SYZYGY_TRY(split_statements(dialect, sql, path));
+Result<Script> script_of_undo(Dialect dialect, const Undo& undo, const std::string& path) {
+  const auto statements = SYZYGY_TRY(split_statements(dialect, undo.sql, path));
   std::string validations;
   std::string changes;
   for (const Statement& statement : statements) {
-    const auto validation = read_validation(statement.text);
-    if (validation) {  // its own failure would count as an unknown outcome
+    const auto found = undo.validations.find(statement.offset);
+    const Validation* const validation = found == undo.validations.end() ? nullptr : &found->second;
+    if (validation != nullptr) {  // its own failure would count as an unknown outcome
       validations +=
           run_if("SELECT FROM " + validation->table + " WHERE NOT " + validation->check,
                  "RAISE EXCEPTION 'the change cannot be abandoned yet' USING HINT = " + as_sql_text(validation->hint));
     }
-    (validation ? validations : changes) += statement.text + ";\n";
+    (validation != nullptr ? validations : changes) += statement.text + ";\n";
   }
   Script script;
   script.path = path;
@@ -185,7 +185,7 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
         {{"id", migration->id.value}});
   }
   const auto script =
-      SYZYGY_TRY(script_of_undo(request.dialect, undo.sql, "the undo of " + original_of(*migration).up.path));
+      SYZYGY_TRY(script_of_undo(request.dialect, undo, "the undo of " + original_of(*migration).up.path));
   auto read = SYZYGY_TRY(planning::read_script(request, script));
   SYZYGY_TRY(check_later_migrations(migrations, applied, *migration, read, request));
   MigrationPlan plan;

@@ -6,6 +6,7 @@
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/forward_plan.h"
 #include "migration/plan/revert_plan.h"
+#include "migration/source/released_steps.h"
 #include "migration/source/steps.h"
 
 namespace syzygy::migration {
@@ -43,6 +44,11 @@ Result<void> plan_revert_as_written(const std::vector<Migration>& migrations, co
 }
 
 }  // namespace
+
+StepWork work_of(const PlannedStep& step) {
+  if (step.step.atomic) return {StepKind::kTransaction};
+  return step.recorded_work ? *step.recorded_work : recognized_work(step.statements, step.analyses);
+}
 
 void match_history(std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied) {
   std::vector<RecordedId> history;

@@ -70,7 +70,11 @@ struct PlannedStep {
   bool overtakes = false;                       // an earlier migration of the directory is deferred
   std::optional<BackfillMarker> backfill = {};  // its statement runs in batches; `background`: this plan only queues it
   std::string tool_id = {};  // of a tool step, whose statements must not be run: its tool runs the migration of that ID
+  std::optional<StepWork> recorded_work = {};  // see work_of()
 };
+
+// As its steps file records it, or else as it is recognised in what `split` has written. PostgreSQL only.
+StepWork work_of(const PlannedStep& step);
 
 // A migration of the requested stage that cannot run before a background backfill is complete.
 struct WaitingStep {

@@ -104,6 +104,7 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   planned.no_transaction = !mode.atomic;
   planned.decision = std::move(decision);
   planned.backfill = script.backfill;
+  planned.recorded_work = script.work;
   if (script.captured.tool_reason) planned.tool_id = script.captured.records.front().id;
   return planned;
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "migration/schema/replay.h"
+#include "migration/source/released_steps.h"
 
 namespace syzygy::migration {
 namespace {
@@ -82,7 +83,7 @@ Undo with_schemas(Undo undo, std::string_view step, const Schema& before) {
     sql += (schema->empty() ? statement.text : with_schema(statement.text, object, *schema)) + ";\n";
   }
   undo.sql = std::move(sql);
-  return undo;
+  return recognized_undo(std::move(undo));
 }
 
 std::optional<std::string> older_object_in(const Undo& undo, const Schema& before) {

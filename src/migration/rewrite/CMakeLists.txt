@@ -1,5 +1,5 @@
 # Splits a change into its pre- and post-deploy parts.
-syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp bridge_pieces.cpp chunks.cpp column_pieces.cpp constraint_pieces.cpp conversion.cpp
+syzygy_library(syzygy_migration_rewrite bridge.cpp bridge_pieces.cpp chunks.cpp column_pieces.cpp constraint_pieces.cpp conversion.cpp
   deparse.cpp fill_pieces.cpp layout.cpp own_transactions.cpp pieces.cpp preconditions.cpp rename_pieces.cpp schedule.cpp split.cpp sqlite_pieces.cpp
   staged_write.cpp type_pieces.cpp derived_pieces.cpp purpose.cpp split_verdict.cpp lineage.cpp
   draft.cpp draft_checks.cpp draft_text.cpp enum_replacement.cpp

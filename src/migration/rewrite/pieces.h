@@ -16,7 +16,6 @@
 
 #include "base/result.h"
 #include "migration/plan/footprint.h"
-#include "migration/rewrite/backfill.h"
 #include "migration/rewrite/bridge.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/preconditions.h"
@@ -26,6 +25,7 @@
 #include "migration/schema/schema.h"
 #include "migration/schema/types.h"
 #include "migration/sql/analysis.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/update_text.h"
 #include "migration/stage/stage.h"
 

@@ -407,6 +407,8 @@ class Splitter {
       file.part.no_transaction = file.outside;
       file.part.purposes = purposes_of(file);
       if (file.outside) file.part.kind = kind_outside(draft_.pieces[file.pieces.front()]);
+      if (auto backfill = read_backfill(draft_.pieces[file.pieces.front()].text)) file.part.statement = *backfill;
+      if (auto check = read_validation(draft_.pieces[file.pieces.front()].text)) file.part.statement = *check;
     }
   }
 

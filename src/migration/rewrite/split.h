@@ -74,6 +74,7 @@ struct SplitPart {
   Undo undo = {.obstacle = "runs statements that have no automatic undo"};
   bool answered = false;  // one of SplitOptions::answers names its stage, which the file records
   StepKind kind = no_transaction ? StepKind::kNoTransaction : StepKind::kTransaction;
+  TypedStatement statement = {};  // see StepWork
 };
 
 // SQL of the result, and the author's statement that it comes from.

@@ -8,6 +8,7 @@
 #include "migration/rewrite/chunks.h"
 #include "migration/rewrite/layout.h"
 #include "migration/source/amendment.h"
+#include "migration/source/released_steps.h"
 #include "migration/source/steps_file.h"
 
 namespace syzygy::migration {
@@ -60,7 +61,7 @@ bool has_placeholders(const Migration& migration) {
 }
 
 Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, const Migration& migration,
-                               const SplitResult& split, std::string_view answers) {
+                               const SplitResult& split, std::string_view answers, StepsFormat steps_format) {
   const auto refuse = [&](const std::string& why) {
     return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED", migration.up.path + ": " + why,
                    {{"file", migration.up.path}});
@@ -77,7 +78,8 @@ Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, con
     const std::string sql = without_amendments(ended(part.up), migration);
     step.up.text = migration_text(kPlain.name, {sql, part.no_transaction, header_of(part, split)}, {});
     step.up.stage = part.stage;
-    step.undo = part.undo;
+    step.up.work = StepWork{part.kind, part.statement};
+    step.undo = recognized_undo(part.undo);
   }
   if (steps.size() > kStepsMax)
     return refuse("it needs more than " + std::to_string(kStepsMax) + " steps; divide it into several migrations");
@@ -89,7 +91,8 @@ Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, con
   if (old != listing.others.end() && !has_steps_header(old->second))
     return refuse((listing.path / name).string() + " exists, and is not a steps file; move it, and rerun the command");
   const bool replaces = old != listing.others.end();
-  return LaidFile{name, steps_file_text(migration, steps, answers), replaces, replaces ? old->second : ""};
+  return LaidFile{name, steps_file_text(migration, steps, answers, steps_format), replaces,
+                  replaces ? old->second : ""};
 }
 
 }  // namespace syzygy::migration

@@ -17,6 +17,7 @@ bool has_placeholders(const Migration& migration);
 // `answers` are as in StepsFile. REQUIRES: `migration` is one of the listing, as written; the split has parts. Error:
 // SPLIT_REFUSED.
 Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, const Migration& migration,
-                               const SplitResult& split, std::string_view answers);
+                               const SplitResult& split, std::string_view answers,
+                               StepsFormat steps_format = StepsFormat::kFirst);
 
 }  // namespace syzygy::migration

@@ -267,6 +267,7 @@ class File {
   // The line with that Place::line. Optimised for ascending calls.
   [[nodiscard]] std::string_view line_numbered(std::size_t number) {
     const std::string_view text = migration_.up.text;
+    number = migration_.up.line_in_text(number);
     if (number < line_number_) std::tie(line_number_, line_offset_) = std::pair(migration_.up.first_line, 0);
     for (; line_number_ < number; ++line_number_) {
       const std::size_t end = text.find('\n', line_offset_);
@@ -313,7 +314,8 @@ class File {
       if (!token->is_comment()) continue;
       const std::string_view before = text.substr(0, end + token->offset);
       const auto lines = static_cast<std::size_t>(std::ranges::count(before, '\n'));
-      const Place place{migration_.up.first_line + lines, before.size() - (before.rfind('\n') + 1) + 1};
+      const Place place{migration_.up.line_in_file(migration_.up.first_line + lines),
+                        before.size() - (before.rfind('\n') + 1) + 1};
       read_ignore_in({std::string(token->text), place}, ignores_.back());
     }
   }
@@ -506,7 +508,9 @@ class File {
     std::size_t offset =
         action.is<op::Unknown>() ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
     // The ignore comment that answers it must go above split's block, whose start may be far away.
-    if (rule.consequence != Consequence::kAdvice && is_split_block(statements_[index].text)) offset = 0;
+    // In a steps file of format 2, the lines within the block are not those of the file.
+    const bool at_start = rule.consequence != Consequence::kAdvice || !migration_.up.lines.empty();
+    if (at_start && is_split_block(statements_[index].text)) offset = 0;
     set_place(finding, index, std::min(offset, statements_[index].text.size()));
     keep(std::move(finding), &ignores_[index]);
   }

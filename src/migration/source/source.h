@@ -23,6 +23,7 @@
 #include "base/step_order.h"
 #include "migration/source/backfill_marker.h"
 #include "migration/source/captured.h"
+#include "migration/source/step_work.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
@@ -47,7 +48,14 @@ struct Script {
   std::size_t stage_line = 0;
   bool no_transaction = false;                            // -- syzygy:no-transaction
   std::optional<BackfillMarker> backfill = std::nullopt;  // -- syzygy:backfill
-  Captured captured = {};  // -- syzygy:captured, record and tool; only in an up migration
+  Captured captured = {};                       // -- syzygy:captured, record and tool; only in an up migration
+  std::optional<StepWork> work = std::nullopt;  // of a step whose steps file records it
+  // The line in the file of each line of the text, ascending. Empty if they simply follow `first_line`.
+  std::vector<std::size_t> lines = {};
+
+  // Convert between the lines of the file, and those of the text counted from `first_line`.
+  [[nodiscard]] std::size_t line_in_file(std::size_t line_in_text) const;
+  [[nodiscard]] std::size_t line_in_text(std::size_t line_in_file) const;
 
   friend bool operator==(const Script&, const Script&) = default;
 };

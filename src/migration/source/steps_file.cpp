@@ -10,7 +10,9 @@
 #include "base/text.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
+#include "migration/source/released_steps.h"
 #include "migration/source/step_identity.h"
+#include "migration/source/steps_sections.h"
 #include "migration/source/text.h"
 #include "migration/sql/lexer.h"
 
@@ -18,7 +20,6 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kStepsHeader = "-- syzygy:steps ";
-constexpr std::string_view kStepsSource = "-- syzygy:steps 1 source ";
 constexpr std::string_view kStepsSum = " sum ";
 constexpr std::string_view kStepsAnswers = "-- Answers:";
 constexpr std::string_view kStepMarker = "-- syzygy:step ";
@@ -44,6 +45,16 @@ std::string_view rest_of_line(std::string_view text, std::string_view prefix) {
   if (at == std::string_view::npos) return {};
   const std::string_view rest = text.substr(at + 1 + prefix.size());
   return rest.substr(0, rest.find_first_of("\r\n"));
+}
+
+// Begins the line that has the checksums.
+std::string source_prefix(StepsFormat format) {
+  return std::string(kStepsHeader) + std::to_string(std::to_underlying(format)) + " source ";
+}
+
+// Also the first for a format that this version does not know, whose source_prefix() is then not found.
+StepsFormat format_of_steps(std::string_view bytes) {
+  return rest_of_line(bytes, kStepsHeader).starts_with("2 ") ? StepsFormat::kSecond : StepsFormat::kFirst;
 }
 
 // A marker of the file's own, and the text up to the next one.
@@ -79,7 +90,7 @@ std::string without_blank_end(std::string_view text) {
 Undo undo_in(const StepsSection& section) {
   if (section.marker.starts_with(kIrreversibleMarker))
     return {.obstacle = std::string(section.marker.substr(kIrreversibleMarker.size()))};
-  return {.sql = without_blank_end(section.text), .in_use = section.marker.ends_with(kUndoInUse)};
+  return recognized_undo({.sql = without_blank_end(section.text), .in_use = section.marker.ends_with(kUndoInUse)});
 }
 
 // An answer that the correction of a later step needs is stamped on every step, and must not change those that have
@@ -93,12 +104,12 @@ std::string without_answer(std::string text) {
 }
 
 // The error is a clause.
-std::expected<std::vector<GeneratedStep>, std::string> steps_in(Dialect dialect, std::string_view text,
-                                                                const std::string& path, const std::string& source) {
+using ReadSteps = std::expected<std::vector<GeneratedStep>, std::string>;
+
+ReadSteps steps_in_first_format(Dialect dialect, std::string_view text, const std::string& path) {
   const std::vector<StepsSection> sections = sections_of_steps(dialect, text);
   const std::size_t count = sections.size() / 2;
   if (count == 0 || count > kStepsMax || sections.size() % 2 != 0) return std::unexpected("a step is incomplete");
-  if (text.contains("\n<<<<<<< ")) return std::unexpected("it has a merge conflict");
   std::vector<GeneratedStep> steps;
   for (std::size_t number = 1; number <= count; ++number) {
     const StepsSection& up = sections[2 * number - 2];
@@ -109,8 +120,18 @@ std::expected<std::vector<GeneratedStep>, std::string> steps_in(Dialect dialect,
     if (!marked) return std::unexpected(marked.error().message);
     if (marked->down || !marked->up.stage)
       return std::unexpected("the markers of step " + std::to_string(number) + " are not those that split writes");
-    marked->up.content = step_checksum(without_answer(marked->up.text), {source, number, count});
     steps.push_back({std::move(marked->up), undo_in(undo)});
+  }
+  return steps;
+}
+
+ReadSteps steps_in(Dialect dialect, std::string_view text, const std::string& path, const std::string& source) {
+  if (text.contains("\n<<<<<<< ")) return std::unexpected("it has a merge conflict");
+  ReadSteps steps = format_of_steps(text) == StepsFormat::kFirst ? steps_in_first_format(dialect, text, path)
+                                                                 : steps_in_sections(dialect, text, path);
+  for (std::size_t i = 0; steps && i < steps->size(); ++i) {
+    Script& up = (*steps)[i].up;
+    up.content = step_checksum(without_answer(up.text), {source, i + 1, steps->size()});
   }
   return steps;
 }
@@ -125,6 +146,15 @@ Error steps_refusal(const StepsFile& file, std::string reason, const std::string
 std::string undo_text(const Undo& undo) {
   if (!undo.obstacle.empty()) return std::string(kIrreversibleMarker) + sanitize_line(undo.obstacle) + "\n";
   return std::string(kUndoMarker) + (undo.in_use ? " " + std::string(kUndoInUse) : "") + "\n" + undo.sql;
+}
+
+std::string body_in_first_format(const std::vector<GeneratedStep>& steps) {
+  std::string body;
+  for (std::size_t number = 1; const GeneratedStep& step : steps) {
+    body += "\n" + std::string(kStepMarker) + std::to_string(number++) + "\n" + without_blank_end(step.up.text) +
+            undo_text(step.undo);
+  }
+  return body;
 }
 
 // Prisma and Diesel give every file the same name.
@@ -156,7 +186,8 @@ bool may_be_steps_file(std::string_view name) {
 bool has_steps_header(std::string_view bytes) { return !rest_of_line(bytes, kStepsHeader).empty(); }
 
 std::string source_of_steps(std::string_view bytes) {
-  const std::string_view source = rest_of_line(bytes, kStepsSource).substr(0, kStepsSourceDigits);
+  const std::string_view source =
+      rest_of_line(bytes, source_prefix(format_of_steps(bytes))).substr(0, kStepsSourceDigits);
   const bool valid = source.size() == kStepsSourceDigits && source.find_first_not_of("0123456789abcdef") == source.npos;
   return valid ? std::string(source) : "";
 }
@@ -167,12 +198,12 @@ StepsFile read_steps_file(Dialect dialect, const std::string& bytes, const std::
   file.answers = rest_of_line(header, kStepsAnswers);
   const std::string source = source_of_steps(bytes);
   const auto text = clean_text(bytes, path);
-  std::expected<std::vector<GeneratedStep>, std::string> steps = std::unexpected("it is not valid text");
+  ReadSteps steps = std::unexpected("it is not valid text");
   if (source.empty()) {
     steps = std::unexpected("it is damaged, or needs a newer version of syzygy");
   } else if (text) {
     steps = steps_in(dialect, *text, path, source);
-    const std::string_view line = trimmed(rest_of_line(*text, kStepsSource));
+    const std::string_view line = trimmed(rest_of_line(*text, kStepsHeader));
     file.edited = !line.ends_with(std::string(kStepsSum) + sum_of_steps_file(*text));
   }
   if (!steps) {
@@ -188,19 +219,20 @@ StepsFile read_steps_file(Dialect dialect, const std::string& bytes, const std::
 }
 
 std::string steps_file_text(const Migration& original, const std::vector<GeneratedStep>& steps,
-                            std::string_view answers) {
+                            std::string_view answers, StepsFormat format) {
+  const bool is_first = format == StepsFormat::kFirst;
+  // The second format leaves out the name, which a renumbering would make wrong.
   std::string list = "-- Code generated by syzygy split. DO NOT EDIT. @generated\n-- Instead of " +
-                     name_for_reader(original.up.path) + ", syzygy migrate runs:\n";
-  std::string body;
+                     (is_first ? name_for_reader(original.up.path) : "the migration of this name") +
+                     ", syzygy migrate runs:\n";
+  const std::string body = is_first ? body_in_first_format(steps) : sections_text(steps);
   for (std::size_t i = 0; i < steps.size(); ++i) {
     const std::string number = std::to_string(i + 1);
     const char* stage = steps[i].up.stage == Stage::kPreDeploy ? "pre-deploy   " : "post-deploy  ";
     list += "-- " + std::string(3 - number.size(), ' ') + number + "  " + stage + words_of(steps[i]) + "\n";
-    body += "\n" + std::string(kStepMarker) + number + "\n" + without_blank_end(steps[i].up.text) +
-            undo_text(steps[i].undo);
   }
   if (!answers.empty()) list += std::string(kStepsAnswers) + sanitize_line(answers) + "\n";
-  return list + std::string(kStepsSource) + original.up.content.substr(0, kStepsSourceDigits) + std::string(kStepsSum) +
+  return list + source_prefix(format) + original.up.content.substr(0, kStepsSourceDigits) + std::string(kStepsSum) +
          sum_of_steps_file(list + body) + "\n" + body;
 }
 

@@ -4,7 +4,7 @@ syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
   conditions.cpp deduplication.cpp sqlite_analysis.cpp sqlite_replay.cpp statements.cpp
   clause_text.cpp column_substitution.cpp copy_rows.cpp keywords.cpp
   batched_statement.cpp references.cpp
-  generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
+  generated/backfill.cpp generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
   postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
   postgres/definition_text.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
   conflict_target.cpp edits.cpp positional_use.cpp row_copies.cpp split_output.cpp own_conditions.cpp update_text.cpp

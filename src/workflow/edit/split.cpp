@@ -275,7 +275,9 @@ class Splits {
                                                                        const migration::Migration& migration,
                                                                        const migration::SplitResult& split,
                                                                        const migration::SplitOptions& options) const {
-    auto file = SYZYGY_TRY(migration::lay_out_steps(listing_, format, migration, split, answers_of(options)));
+    const auto steps_format = static_cast<migration::StepsFormat>(config_.steps_format);
+    auto file =
+        SYZYGY_TRY(migration::lay_out_steps(listing_, format, migration, split, answers_of(options), steps_format));
     if (file.bytes == file.was) return std::vector<migration::LaidFile>{};
     return std::vector{std::move(file)};
   }

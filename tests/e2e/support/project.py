@@ -26,6 +26,9 @@ class Project:
     def run(self, *arguments: str, **env: str) -> Ended:
         return self._run([os.environ["SYZYGY"], *arguments], **env)
 
+    def run_program(self, program: str, *arguments: str) -> Ended:
+        return self._run([program, *arguments])
+
     def shell(self, command: str) -> Ended:
         """Runs a command line that a message suggests, with a reason in place of the placeholder."""
         return self._run(["sh", "-c", '"$SYZYGY"' + command.removeprefix("syzygy").replace('"..."', "test")])

@@ -13,6 +13,8 @@ INSERT INTO users VALUES (1, 'Ada', '36', 'a', 1), (2, 'Grace', '85', 'b', 2);
 RENAME = "ALTER TABLE users RENAME COLUMN name TO full_name;\n"
 INDEX = "CREATE INDEX users_visits ON users (visits);\n"
 CONVERT = "ALTER TABLE users ALTER COLUMN age TYPE int USING age::int * 12;\n"
+FIRST_FORMAT = 'dir = "migrations"\nsteps_files = true\n'
+SECOND_FORMAT = FIRST_FORMAT + "steps_format = 2\n"
 SOURCE, STEPS = "migrations/0002_change.sql", "migrations/0002_change.steps"
 
 
@@ -29,10 +31,12 @@ def commit(project: Project) -> None:
 
 
 class StepsTest(ProjectTest):
+    settings = FIRST_FORMAT
+
     def started(self, *, coordinated: bool = False, base: str = USERS) -> Project:
         """Its first migration is committed to main, and applied."""
         project = self.project(True, m0001_users=base)
-        (project.root / "syzygy.toml").write_text('dir = "migrations"\nsteps_files = true\n')
+        (project.root / "syzygy.toml").write_text(self.settings)
         git(project, "init", "--initial-branch", "main")
         commit(project)
         self.ends(0, self.deploy(project) if coordinated else project.run("migrate", "--local"))

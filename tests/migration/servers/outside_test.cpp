@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "applier/compare.h"
-#include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/backfill.h"
 #include "tests/migration/servers/suite.h"
 #include "tests/support/postgres.h"
 

@@ -17,7 +17,8 @@ from ..first_deployment import application_tables
 from ..kept_removals import due_removals, operations_as_run
 from ..lint.sql import flat
 from ..online.migration import Online
-from ..online.steps_file import Kind, load
+from ..online.step import Kind
+from ..online.steps_file import load
 from ..settings import RoundSettings
 from ..stages.inference import Inference, Origin
 from . import config, problems

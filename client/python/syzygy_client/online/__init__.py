@@ -7,7 +7,8 @@ Writing them needs the ``syzygy`` program:
 
 Applying them does not:
 
-- ``migration`` has the base class. ``steps_file`` is the format, and binds the file to its migration.
+- ``migration`` has the base class. ``steps_file`` binds the file to its migration, and reads each ``step`` with ``first_format``, or with
+  ``second_format`` and its ``grammar``.
 - ``executor`` fits them into ``migrate``, and ``unfinished`` refuses a plan that would repeat or skip a step.
 - ``runner`` applies steps, with ``position`` and ``names``.
 """

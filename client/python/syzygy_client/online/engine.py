@@ -5,7 +5,7 @@ import os
 import re
 import tempfile
 from contextlib import contextmanager
-from typing import Any, Iterator, List, NamedTuple, Optional, Sequence
+from typing import Any, Iterator, List, Mapping, NamedTuple, Optional, Sequence
 
 from ..lint.program import Failed, run, start, without_settings
 from ..rules import EXIT_PLAN
@@ -13,6 +13,7 @@ from ..rules import EXIT_PLAN
 LOCK_GROUPS = ("blocks", "rewrites")  # of lint rules
 _FORMAT = ["--format", "plain", "--dialect", "postgresql"]
 _FIRST = "0002_change.sql"
+_STEPS = "0002_change.steps"
 
 
 class Refused(Exception):
@@ -23,6 +24,7 @@ class SqlFile(NamedTuple):
     text: str
     stage: str
     atomic: bool
+    work: Optional[Mapping[str, Any]] = None  # as ``syzygy plan`` reports it: the kind, and the fields of that kind
 
 
 class Split(NamedTuple):
@@ -72,8 +74,17 @@ class Engine:
             plan = self._json(["plan", "."], directory, (0, EXIT_PLAN))
             if "error" in plan:
                 raise Refused(_without_places(plan["error"]["message"]))
-            files = [SqlFile(_read(directory, step["file"]), step["stage"], step["atomic"]) for step in plan["steps"][1:]]
+            if any("work" not in step for step in plan["steps"]):
+                raise Failed(f"the program {self._program} is older than syzygy-client; install the same version of both")
+            files = [SqlFile(_read(directory, step["file"]), step["stage"], step["atomic"], step["work"]) for step in plan["steps"][1:]]
         return Split(files, [_without_places(note) for note in re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)])
+
+    def fold(self, steps: str) -> str:
+        """The text of a steps file of format 2, with its guards moved to the end."""
+        with _directory("", []) as directory:
+            with open(os.path.join(directory, _STEPS), "w", encoding="utf-8", newline="\n") as file:
+                file.write(steps)
+            return run(self._program, ["split", _STEPS, "--fold"], directory, (0,), without_settings())
 
     def _json(self, words: List[str], directory: str, codes: Sequence[int]) -> Any:
         return json.loads(run(self._program, [*words, *_FORMAT, "--output", "json"], directory, codes, without_settings()))

@@ -9,8 +9,9 @@ from typing import Any, Optional
 from django.db.migrations import RunSQL
 
 from ..statements import statements
+from .grammar import Backfill
 from .migration import is_written_atomic
-from .steps_file import Kind, Step
+from .step import Step, typed_step
 
 FORM = "UPDATE table SET column = value WHERE column IS NULL"
 _NAME = r'(?:"[^"]+"|\w+)'
@@ -34,8 +35,8 @@ def fill_step(migration: Any) -> Optional[Step]:
         return None
     table, column, value = found["table"], found["column"], found["value"]
     # A row whose value is NULL would otherwise be left for the last batch, which has no limit.
-    update = f"UPDATE {table} SET {column} = {value} WHERE ({column} IS NULL AND ({value}) IS DISTINCT FROM NULL);"
-    return Step(Kind.BACKFILL, " ".join(f"Fill {column} of {table}".split()), update)
+    update = Backfill(table, f"{column} = {value}", f"{column} IS NULL AND ({value}) IS DISTINCT FROM NULL")
+    return typed_step(" ".join(f"Fill {column} of {table}".split()), update)
 
 
 def _is_value_of_own_row(value: str, table: str) -> bool:

@@ -14,7 +14,8 @@ from ..stages.operations import model_of
 from .django_sql import PLACEHOLDER, default_literals
 from .position import ALL_DONE, Position, Reached
 from .runner import Runner
-from .steps_file import Step, StepsError, load
+from .step import Step
+from .steps_file import StepsError, load
 
 
 class Online(migrations.Migration):

@@ -19,7 +19,8 @@ from .live import undeclared
 from .migration import is_written_atomic
 from .names import mentions
 from .recipes import steps_of
-from .steps_file import Kind, Step, StepsFile
+from .step import Kind, Step
+from .steps_file import StepsFile
 
 _REMOVALS = (migrations.RemoveConstraint, migrations.RemoveIndex, migrations.AlterUniqueTogether)
 
@@ -33,6 +34,7 @@ class Planned:
     notes: List[str] = field(default_factory=list)
     locks: List[Lock] = field(default_factory=list)  # that remain
     refusals: List[str] = field(default_factory=list)  # why some operations stay as Django writes them
+    fold: Callable[[str], str] = str  # moves the guards of a file of format 2 to its end
 
     @property
     def is_deferred(self) -> bool:
@@ -70,7 +72,7 @@ class Planner:
             raise Refused(f"its SQL cannot be generated ({type(error).__name__}: {error})") from None
         self._inspected = connection if inspects else None
         self._schema = ""
-        self._planned = Planned()
+        self._planned = Planned(fold=engine.fold)
         self._has_one_stage = False  # which answers every question of the program
 
     def may_block(self) -> bool:

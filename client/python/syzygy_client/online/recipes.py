@@ -1,38 +1,24 @@
-"""Turns the files that ``syzygy split`` writes into steps. Whatever it does not recognise is refused, because it might not be resumable."""
+"""Turns the files that ``syzygy split`` writes into steps, by the kind that the program reports for each. What might not be resumable is refused."""
 
 import re
 from dataclasses import replace
-from typing import List, Optional
+from typing import Any, List, Mapping, Optional
 
 from ..statements import statement_texts, statements
 from .django_sql import PLACEHOLDER
 from .engine import Refused, SqlFile
-from .runner import NAME, NEW_INDEX, OLD_INDEX, UPDATED_TABLE
-from .steps_file import MARKER, Kind, Step
+from .first_format import NAME
+from .grammar import SKIP_TRIGGERS, SKIP_TRIGGERS_IF_ALLOWED, Backfill, Verification
+from .step import Kind, Step, typed_step
+from .steps_file import MARKER
 
 _KNOWN_MARKERS = ("stage", "no-transaction", "down", "ignore")
 _UPGRADE = "this version of syzygy-client cannot run; use the same version of the syzygy program and of syzygy-client"
 
-# The blocks that commit. They are run from Python, which can size batches and wait for locks outside the queue.
-_BACKFILL = re.compile(
-    r"DO \$syzygy\$\s+(?:#variable_conflict use_column\s+)?DECLARE\s+\w+ CONSTANT bigint := \d+;  -- pages\s+\w+ bigint := 0;\s+\w+ bigint;\s+"
-    r"BEGIN\s+SELECT coalesce\(max\(pg_relation_size[^;]*;\s+WHILE \w+ <= \w+ LOOP\s+"
-    r"(?P<setting>BEGIN\s+SET LOCAL session_replication_role = replica;[^\n]*\s+EXCEPTION WHEN insufficient_privilege THEN\s+[^\n]*;\s+END;)?\s*"
-    r"(?P<update>UPDATE .*?)\s+"
-    r"WHERE ctid >= format\('\(%s,0\)', \w+\)::tid AND ctid < format\('\(%s,0\)', \w+ \+ \w+\)::tid AND (?P<where>.*?);\s+"
-    r"COMMIT;\s+\w+ := \w+ \+ \w+;\s+END LOOP;\s+(?:--[^\n]*\s+(?P=update) WHERE (?P=where);\s+COMMIT;\s+)?END\s+\$syzygy\$",
-    re.DOTALL,
-)
-_VERIFY = re.compile(
-    r"DO \$syzygy\$\s+DECLARE\s+failure text;\s+BEGIN\s+SET LOCAL client_min_messages = warning;\s+"
-    r"(?P<drop>ALTER TABLE [^\n]* DROP CONSTRAINT IF EXISTS [^\n]*;)\s+(?P<add>ALTER TABLE .*? NOT VALID;)\s+COMMIT;\s+"
-    r"BEGIN\s+(?P<validate>ALTER TABLE [^\n]*;)\s+EXCEPTION WHEN OTHERS OR query_canceled THEN\s+failure := SQLERRM;\s+END;\s+"
-    r"IF failure IS NOT NULL THEN\s+(?:--[^\n]*\s+)?ALTER TABLE [^\n]* DROP CONSTRAINT [^\n]*;\s+COMMIT;\s+"
-    r"RAISE EXCEPTION '%', failure USING HINT = \$syzygy_hint\$(?P<hint>.*?)\s*(?:To abandon .*?)?\$syzygy_hint\$;\s+END IF;\s+END\s+\$syzygy\$",
-    re.DOTALL,
-)
 # Django's fill before SET NOT NULL. The program leaves it in one transaction.
-_FILL = re.compile(rf"(?P<update>UPDATE \S+ SET ({NAME}) = (?:'(?:[^']|'')*'(?:::[\w\[\]]+)?|\s*[\w.-]+)) WHERE (?P<where>\2 IS NULL)")
+_FILL = re.compile(
+    rf"UPDATE (?P<table>\S+) SET (?P<set>({NAME}) = (?:'(?:[^']|'')*'(?:::[\w\[\]]+)?|\s*[\w.-]+)) WHERE (?P<where>\3 IS NULL)"
+)
 
 
 def steps_of(file: SqlFile, title: str) -> List[Step]:
@@ -46,23 +32,27 @@ def steps_of(file: SqlFile, title: str) -> List[Step]:
     texts = statement_texts(_code(up))
     if file.atomic and len(texts) > 1 and _FILL.fullmatch(_code(texts[-1])):  # it must not run under the locks of the others
         others = _code(up).rpartition(texts[-1])[0].strip()
-        return [Step(Kind.TRANSACTION, title, others, undo), _step(title, _code(texts[-1]), None if undo is None else "")]
+        return [Step(Kind.TRANSACTION, title, others, undo), _step(title, _code(texts[-1]), None if undo is None else "", {})]
     if file.atomic and len(texts) != 1:
         return [Step(Kind.TRANSACTION, title, _code(up), undo)] if texts else []
-    steps = [_step(title, _code(sql), None if undo is None else "") for sql in texts]
+    work, nothing = file.work or {}, None if undo is None else ""
+    steps = [_step(title, _code(sql), nothing, work if number == work.get("statement") else {}) for number, sql in enumerate(texts)]
     return [replace(step, down=undo) for step in steps[:1]] + steps[1:]
 
 
-def _step(title: str, sql: str, down: Optional[str]) -> Step:
-    if found := (_BACKFILL.fullmatch(sql) or _FILL.fullmatch(sql)):
-        if UPDATED_TABLE.match(found["update"]):
-            setting = found.groupdict().get("setting")
-            first = f"DO $syzygy$\n    {setting}\n$syzygy$;\n" if setting else ""
-            return Step(Kind.BACKFILL, title, f"{first}{found['update']} WHERE ({found['where']});", down)
-    if found := _VERIFY.fullmatch(sql):
-        return Step(Kind.VERIFY, title, "\n".join(found.group("drop", "add", "validate")), down, hint=found["hint"])
-    if NEW_INDEX.match(sql) or OLD_INDEX.match(sql):
-        return Step(Kind.INDEX, title, f"{sql};", down)
+def _step(title: str, sql: str, down: Optional[str], work: Mapping[str, Any]) -> Step:
+    """The blocks that commit are run from Python, which can size batches and wait for locks outside the queue."""
+    kind = work.get("kind")
+    if kind == Kind.BACKFILL.value:
+        triggers = "" if not work["skips_triggers"] else SKIP_TRIGGERS_IF_ALLOWED if work["may_fire_triggers"] else SKIP_TRIGGERS
+        return typed_step(title, Backfill(work["table"], work["set"], work["where"], triggers), down)
+    if kind == Kind.VERIFY.value:
+        hint = work["hint"].partition("To abandon ")[0].rstrip()  # the runner gives its own command
+        return typed_step(title, Verification(work["table"], work["name"], work["check"], hint), down)
+    if "index" in work:
+        return Step(Kind(kind), title, f"{sql};", down, table=work.get("table", ""), index=work["index"])
+    if fill := _FILL.fullmatch(sql):
+        return typed_step(title, Backfill(fill["table"], fill["set"], fill["where"]), down)
     if re.search(r"(?m)^\s*COMMIT;", sql) or re.search(r"(?i)\bCONCURRENTLY\b|^VACUUM\b", " ".join(statements(sql))):
         raise Refused(f'the step "{title}" commits in a way that {_UPGRADE}')
     return Step(Kind.TRANSACTION, title, f"{sql}\n;" if "--" in sql.rpartition("\n")[2] else f"{sql};", down)

@@ -20,12 +20,8 @@ from ..dropped.step import run_online_step
 from ..statements import statement_texts
 from .names import with_live_names
 from .position import Position, Reached
-from .steps_file import Kind, Step, StepsError, load
-
-NAME = r'(?:"(?:[^"]|"")+"|[^\s".(;]+)'
-NEW_INDEX = re.compile(rf"CREATE (?:UNIQUE )?INDEX CONCURRENTLY (?:IF NOT EXISTS )?(?!ON )({NAME}) ON ((?:{NAME}\.)?{NAME})")
-OLD_INDEX = re.compile(r"DROP INDEX CONCURRENTLY (?:IF EXISTS )?")
-UPDATED_TABLE = re.compile(rf"UPDATE ((?:{NAME}\.)?{NAME}) SET ")
+from .step import Kind, Step
+from .steps_file import StepsError, load
 
 BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writer waits for one of its rows
 BATCH_PAGES = (4, 200)
@@ -74,9 +70,10 @@ class Runner:
 
     def advance(self, end: int, literals: Mapping[str, str]) -> None:
         """Runs the remaining steps before the one with that index. `literals` replace the placeholders of callable defaults."""
-        run: Mapping[Kind, Callable[[str], None]] = {
-            Kind.TRANSACTION: self._transaction,
-            Kind.INDEX: self._index,
+        run: Mapping[Kind, Callable[[Step], None]] = {
+            Kind.TRANSACTION: lambda step: self._transaction(step.sql),
+            Kind.CREATE_INDEX: self._create_index,
+            Kind.DROP_INDEX: self._drop_index,
             Kind.BACKFILL: self._backfill,
             Kind.VERIFY: self._verify,
         }
@@ -87,7 +84,7 @@ class Runner:
                 sql = corrected(self._named(step.sql))
                 for placeholder, literal in literals.items():
                     sql = literal.join(re.split(rf"(?<!')'{re.escape(placeholder)}'(?!')", sql))
-                run[step.kind](sql)
+                run[step.kind](replace(step, sql=sql, index=self._named(step.index)))
 
     def can_undo(self, first: int) -> bool:
         return all(step.down is not None for step in self.file.steps[first : self._touched])
@@ -101,7 +98,7 @@ class Runner:
             self._execute("SET CONSTRAINTS ALL IMMEDIATE")  # a table with pending checks cannot be altered
             for step in reversed(steps):
                 if step.down:
-                    self._execute(re.sub(r"\bINDEX CONCURRENTLY\b", "INDEX", self._named(step.down)))
+                    self._execute(self._named(step.down))
 
     @property
     def _done(self) -> int:
@@ -118,42 +115,43 @@ class Runner:
 
         run_online_step(self._connection, self._migration, lambda: forecast_sql(sql), attempt)
 
-    def _index(self, sql: str) -> None:
+    def _create_index(self, step: Step) -> None:
         """An interrupted build leaves an invalid index, or a valid one that was not recorded."""
-        new = NEW_INDEX.match(sql)
-        if new is None:
-            self._execute(OLD_INDEX.sub("DROP INDEX CONCURRENTLY IF EXISTS ", sql))
-        elif self._find_index(new) and not (self.reached and self.reached.begun):
-            self._execute(sql)  # the name is taken, and not by this step
-        elif not self._drop_if_invalid(new):
-            with self._begun(lambda: self._drop_if_invalid(new)):  # an invalid unique index still rejects writes
-                self._execute(sql)
+        if self._find_index(step) and not (self.reached and self.reached.begun):
+            self._execute(step.sql)  # the name is taken, and not by this step
+        elif not self._drop_if_invalid(step):
+            with self._begun(lambda: self._drop_if_invalid(step)):  # an invalid unique index still rejects writes
+                self._execute(step.sql)
         self._transaction("")
 
-    def _find_index(self, new: "re.Match[str]") -> Any:
+    def _drop_index(self, step: Step) -> None:
+        self._execute(f"DROP INDEX CONCURRENTLY IF EXISTS {step.index}")
+        self._transaction("")
+
+    def _find_index(self, step: Step) -> Any:
         with self._connection.cursor() as cursor:
-            cursor.execute(_INDEX, [new[2], new[1]])
+            cursor.execute(_INDEX, [step.table, step.index])
             return cursor.fetchone()
 
-    def _drop_if_invalid(self, new: "re.Match[str]") -> bool:
+    def _drop_if_invalid(self, step: Step) -> bool:
         """Returns whether a valid index remains."""
-        name, is_valid = self._find_index(new) or ("", False)
+        name, is_valid = self._find_index(step) or ("", False)
         if name and not is_valid:
             self._execute(f"DROP INDEX CONCURRENTLY {name}")
         return bool(is_valid)
 
-    def _verify(self, sql: str) -> None:
-        drop, add, validate = statement_texts(sql)
+    def _verify(self, step: Step) -> None:
+        drop, add, validate = statement_texts(step.sql)
         with self._begun(lambda: self._execute(drop)):  # left in place, it would reject updates of the rows that violate it
             with transaction.atomic(using=self._connection.alias):
                 self._execute(f"{drop};\n{add}")
             self._transaction(validate)
 
-    def _backfill(self, sql: str) -> None:
+    def _backfill(self, step: Step) -> None:
         """A resumed backfill reads the table from its start, and writes only the remaining rows."""
-        update, table = sql.rstrip(";"), UPDATED_TABLE.findall(statement_texts(sql)[-1])[0]
+        update = step.sql.rstrip(";")
         with self._connection.cursor() as cursor:
-            cursor.execute(_PAGES, {"table": table})
+            cursor.execute(_PAGES, {"table": step.table})
             (pages,) = cursor.fetchone()
         page, size = 0, BATCH_PAGES[0]
         while page <= pages:

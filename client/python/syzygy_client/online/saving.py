@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Any, Iterator, Mapping, Optional
 
 from .planning import Planned
-from .steps_file import assigned_name, checksum, fingerprint, steps_path
+from .steps_file import assigned_name, checksum, chosen_format, fingerprint, steps_path
 
 _IMPORT = "from syzygy_client.online import Online\n"
 
@@ -18,7 +18,8 @@ def save(path: str, migration: Any, planned: Optional[Planned], attributes: Mapp
     steps = None
     if planned and planned.file.steps:
         planned.file.source = fingerprint(path, migration)
-        text = planned.file.text(migration.name, planned.notes)
+        text = planned.file.text(migration.name, planned.notes, chosen_format())
+        text = planned.fold(text) if chosen_format() == 2 else text
         with open(steps_path(path), "w", encoding="utf-8", newline="\n") as file:
             file.write(text)
         steps = checksum(text)

@@ -24,6 +24,7 @@ std::unique_ptr<Operation> as_written(StepRunner& runner) {
 // Null unless the step consists of settings and one backfill or validation that `split` wrote.
 std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
   const migration::PlannedStep& step = runner.context().step;
+  migration::TypedStatement statement = migration::work_of(step).statement;
   std::vector<std::size_t> work;  // the statements that are not settings
   bool only_timeouts = true;      // of those that are: a backfill sets its own, and can apply no others
   for (std::size_t i = 0; i < step.statements.size(); ++i) {
@@ -34,13 +35,10 @@ std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
     }
   }
   if (work.size() != 1) return nullptr;
-  const std::size_t index = work.front();
-  const std::string& text = step.statements[index].text;
-  if (auto backfill = only_timeouts ? migration::read_backfill(text) : std::nullopt) {
-    return std::make_unique<PagedBackfillOperation>(runner, index, std::move(*backfill));
-  }
-  if (auto validation = migration::read_validation(text))
-    return std::make_unique<ValidationOperation>(runner, index, std::move(*validation));
+  if (auto* const backfill = std::get_if<migration::Backfill>(&statement); backfill != nullptr && only_timeouts)
+    return std::make_unique<PagedBackfillOperation>(runner, work.front(), std::move(*backfill));
+  if (auto* const validation = std::get_if<migration::Validation>(&statement))
+    return std::make_unique<ValidationOperation>(runner, work.front(), std::move(*validation));
   return nullptr;
 }
 

@@ -6,7 +6,7 @@
 
 #include "applier/steps/backfill_run.h"
 #include "applier/steps/operation.h"
-#include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/backfill.h"
 
 namespace syzygy::applier {
 

@@ -1,12 +1,12 @@
-#include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/backfill.h"
 
 #include <fmt/format.h>
 
 #include <charconv>
 #include <utility>
 
-#include "migration/rewrite/deparse.h"
 #include "migration/sql/generated/pattern.h"
+#include "migration/sql/object_name.h"
 
 namespace syzygy::migration {
 namespace {

@@ -1,0 +1,21 @@
+// released_steps.h - recognises what a step does by its SQL, in files and records that do not say it. Pure.
+//
+// Those are steps files of format 1, the migrations that `split` writes without steps files, and the undo that released
+// versions recorded in a database. A new kind of step needs nothing here.
+#pragma once
+
+#include <span>
+
+#include "migration/source/step_work.h"
+#include "migration/sql/shared_analyses.h"
+#include "migration/sql/statements.h"
+
+namespace syzygy::migration {
+
+// For a script that runs outside a transaction. REQUIRES: an analysis for each statement.
+StepWork recognized_work(std::span<const Statement> statements, const SharedAnalyses& analyses);
+
+// Sets Undo::index and Undo::validations from the SQL.
+Undo recognized_undo(Undo undo);
+
+}  // namespace syzygy::migration
