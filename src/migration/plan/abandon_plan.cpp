@@ -41,12 +41,6 @@ std::string undo_of_failure(const Undo& undo) {
       "DROP INDEX IF EXISTS " + undo.index);
 }
 
-void append_undo(Undo& all, const Undo& undo) {
-  for (const auto& [offset, validation] : undo.validations)
-    all.validations.emplace(all.sql.size() + offset, validation);
-  all.sql += undo.sql;
-}
-
 // Earlier versions of split left out the schema of some objects, and their undo is recorded as they wrote it.
 void add_schemas(const std::vector<Migration>& migrations, const Migration& abandoned,
                  const std::vector<AppliedStep>& steps, std::map<StepId, Undo, IdOrder>& undos) {
@@ -85,8 +79,7 @@ Result<Undo> undo_of_steps(const Migration& migration, const std::vector<Applied
     if (undo == abandonment.undos.end())
       return cannot_abandon(migration, step.id, "has no record of how to undo it", flags);
     if (!undo->second.obstacle.empty()) return cannot_abandon(migration, step.id, undo->second.obstacle, flags);
-    append_undo(all, undo->second);
-    all.in_use = all.in_use || undo->second.in_use;
+    all.append(undo->second);
   }
   return all;
 }

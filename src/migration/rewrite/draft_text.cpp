@@ -20,7 +20,7 @@ std::string_view without_line_end(std::string_view text) { return text.substr(0,
 // index. Lint cannot see that once the index is in its own file.
 bool is_kept_unique(const SplitDraft& draft, const Piece& piece) {
   const Action& index = piece.analysis.actions.front();
-  if (!piece.outside || piece.stage != Stage::kPreDeploy || constraint_kind(index) != ConstraintKind::kUnique)
+  if (!piece.outside() || piece.stage != Stage::kPreDeploy || constraint_kind(index) != ConstraintKind::kUnique)
     return false;
   const Actions& written = draft.effects[piece.statement].actions;
   for (std::size_t i = 0; i < written.size(); ++i) {
@@ -81,7 +81,7 @@ bool is_late_key_of_new_columns(const SplitDraft& draft, const Piece& piece) {
 void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<std::size_t>& to) {
   std::set<std::string> set;
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
-    if (!draft.pieces[i].setting) continue;
+    if (!draft.pieces[i].setting()) continue;
     const Action& action = draft.pieces[i].analysis.actions.back();
     if (file.outside && is_set_local(action)) continue;  // SET LOCAL has no effect outside a transaction
     const std::string name = action.is<op::Set>() ? action.get<op::Set>().name : "";
@@ -93,12 +93,38 @@ void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<st
 // A statement's ignore comments also go with the pieces that lint reports in its place.
 std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
   std::string text;
-  if (!piece.principal && !piece.analysis.actions.front().is<op::CreateIndex>()) return text;
+  if (!piece.principal() && !piece.analysis.actions.front().is<op::CreateIndex>()) return text;
   for (const Comment& comment : draft.up.statements[piece.statement].comments) {
     const auto ignore = read_ignore(comment);
     if (ignore && !piece.text.contains(comment.text)) text += comment.text + "\n";
   }
   return text;
+}
+
+// The findings that lint would report only because the piece is now in a file of its own.
+std::string ignores_of_split(const SplitDraft& draft, const Piece& piece, const DraftFile& file) {
+  std::string text;
+  if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
+  if (is_late_key_of_new_columns(draft, piece)) text += "-- syzygy:ignore late-unique because the column is new\n";
+  for (const Action& action : piece.analysis.actions) {
+    const std::string_view rule = rule_misled_by_split(draft, action, file);
+    if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
+  }
+  return text;
+}
+
+// `leads`: the piece gets the comments of its statement.
+std::string text_of_piece(const SplitDraft& draft, const Piece& piece, bool leads) {
+  const Chunk& chunk = draft.up.chunks.statements[piece.statement];
+  if (piece.text.empty()) return ended(chunk.text());
+  if (!leads) return ignores_to_repeat(draft, piece) + piece.text + ";\n";
+  const Statement& statement = draft.up.statements[piece.statement];
+  std::string text = ended(chunk.before);
+  for (const Comment& comment : statement.comments) {
+    if (comment.place > statement.place && !piece.text.contains(comment.text)) text += comment.text + "\n";
+  }
+  const std::string after(trimmed(without_line_end(chunk.after)));
+  return text + piece.text + ";" + (after.empty() ? "" : "  " + after) + "\n";
 }
 
 void write_up(SplitDraft& draft) {
@@ -116,28 +142,8 @@ void write_up(SplitDraft& draft) {
     std::ranges::sort(in_order);
     for (const std::size_t index : in_order) {
       const Piece& piece = draft.pieces[index];
-      const Chunk& chunk = draft.up.chunks.statements[piece.statement];
       const bool leads = !kept.contains(piece.statement) && led.insert(piece.statement).second;
-      if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
-      if (is_late_key_of_new_columns(draft, piece)) text += "-- syzygy:ignore late-unique because the column is new\n";
-      for (const Action& action : piece.analysis.actions) {
-        const std::string_view rule = rule_misled_by_split(draft, action, file);
-        if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
-      }
-      if (piece.text.empty()) {
-        text += ended(chunk.text());
-        continue;
-      }
-      if (leads) {
-        text += ended(chunk.before);
-        for (const Comment& comment : draft.up.statements[piece.statement].comments) {
-          const bool inside = comment.place > draft.up.statements[piece.statement].place;
-          if (inside && !piece.text.contains(comment.text)) text += comment.text + "\n";
-        }
-      }
-      if (!leads) text += ignores_to_repeat(draft, piece);
-      const std::string after = leads ? std::string(trimmed(without_line_end(chunk.after))) : "";
-      text += piece.text + ";" + (after.empty() ? "" : "  " + after) + "\n";
+      text += ignores_of_split(draft, piece, file) + text_of_piece(draft, piece, leads);
     }
     if (text.starts_with('\n') && &file != &draft.files.front()) text.erase(0, text.find_first_not_of('\n'));
   }
@@ -177,7 +183,7 @@ std::optional<std::size_t> file_undone_by(const SplitDraft& draft, const Analysi
   for (const Match match : {Match::kInverse, Match::kPart, Match::kThing}) {
     for (std::size_t i = draft.pieces.size(); i-- > 0;) {
       const Piece& piece = draft.pieces[i];
-      if (!piece.principal || piece.setting) continue;
+      if (!piece.principal() || piece.setting()) continue;
       for (const Action& up : piece.analysis.actions) {
         for (const Action& undo : down.actions) {
           if (undoes(undo, up, match)) return draft.file_of(i);
@@ -210,9 +216,9 @@ Result<void> write_down(SplitDraft& draft) {
     std::string after;
     for (std::size_t k = draft.files[f].pieces.size(); k-- > 0;) {
       const Piece& piece = draft.pieces[draft.files[f].pieces[k]];
-      if (piece.down.empty()) continue;
-      (piece.down_last ? after : before) += piece.down + ";\n";
-      if (piece.down_outside) draft.files[f].part.down_no_transaction = true;
+      if (piece.down.sql.empty()) continue;
+      (piece.down.order == Piece::Down::Order::kAfterAuthors ? after : before) += piece.down.sql + ";\n";
+      if (piece.kind == StepKind::kCreateIndex) draft.files[f].part.down_no_transaction = true;
     }
     draft.files[f].part.down = before + texts[f] + after;
   }

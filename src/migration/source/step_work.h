@@ -33,6 +33,14 @@ struct Undo {
   std::string index = {};     // as SQL, if `sql` only drops the index that the step builds
   std::map<std::size_t, Validation> validations = {};  // the statements of `sql` that are one, by their offset
 
+  // Adds statements that run afterwards. REQUIRES: neither has an obstacle.
+  void append(const Undo& more) {
+    if (!more.sql.empty()) index = sql.empty() ? more.index : "";
+    for (const auto& [offset, validation] : more.validations) validations.emplace(sql.size() + offset, validation);
+    sql += more.sql;
+    in_use = in_use || more.in_use;
+  }
+
   friend bool operator==(const Undo&, const Undo&) = default;
 };
 
