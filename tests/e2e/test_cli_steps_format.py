@@ -1,13 +1,16 @@
 """With `steps_format = 2`, split writes the same steps in a form that can be reviewed. tests/e2e/upgrade has the released clients."""
 
+import os
 import signal
 import unittest
 
+from .split_oracle.cases import generate_case
 from .support.project import Project
 from .support.steps import CONVERT, FIRST_FORMAT, RENAME, SECOND_FORMAT, SOURCE, STEPS, USERS, StepsTest, commit
 
 LOCAL = ("migrate", "--local")
 BRIDGE = "--bridge-renames"
+SEED, CASES = int(os.environ.get("SYZYGY_SEED", "1")), int(os.environ.get("SYZYGY_FORMAT_CASES", "25"))
 
 
 class SecondFormat(StepsTest):
@@ -15,6 +18,24 @@ class SecondFormat(StepsTest):
 
     def plan_hash(self, project: Project) -> str:
         return project.json("plan", "--target", "shop", "--database", project.env["DATABASE_URL"])["plan_hash"]
+
+    def test_generated_changes_have_the_same_steps_in_both_formats(self):
+        project, compared = self.project(), 0
+        project.env["DATABASE_URL"] = ""
+        for number in range(CASES):
+            case = generate_case(SEED, number)
+            (project.dir / "0001_setup.sql").write_text(case.setup)
+            (project.root / SOURCE).write_text(case.change.sql)
+            plans = []
+            for settings in (FIRST_FORMAT, SECOND_FORMAT):
+                (project.root / "syzygy.toml").write_text(settings)
+                (project.root / STEPS).unlink(missing_ok=True)
+                code = project.run("split", SOURCE, BRIDGE, "--allow-triggers", "--stage", case.stage).code
+                steps = project.json("plan")["steps"] if (project.root / STEPS).exists() else []
+                plans.append((code, [{**step, "why": ""} for step in steps]))  # it names a line
+            self.assertEqual(*plans, f"SYZYGY_SEED={SEED}, case {number}:\n{case.change.sql}")
+            compared += bool(steps)
+        self.assertGreater(compared, CASES // 5)
 
     def test_a_half_finished_migration_can_change_its_format(self):
         project = self.started()

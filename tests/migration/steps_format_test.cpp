@@ -192,6 +192,7 @@ TEST(SecondStepsFormat, HoldsTheSameStepsAsTheFirst) {
            "ALTER TABLE users ADD note text DEFAULT '\n@include x\n-- syzygy:undo 1\n'; ALTER TABLE users DROP name;",
            "ALTER TABLE users ADD CHECK (visits > 0), ADD UNIQUE (name);",
            "ALTER TABLE logs RENAME TO events;",
+           "-- syzygy:no-transaction\nSET lock_timeout = '1s';\nCREATE UNIQUE INDEX CONCURRENTLY once ON users (name);",
        }) {
     SCOPED_TRACE(change);
     const std::string text = written(change, StepsFormat::kSecond);
