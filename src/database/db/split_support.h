@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "db/connection.h"
-#include "migration/rewrite/backfill.h"
 #include "migration/sql/action.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/validation.h"
 

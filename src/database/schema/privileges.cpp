@@ -7,7 +7,7 @@
 #include "db/driver.h"
 #include "db/postgres/connect.h"
 #include "db/quote.h"
-#include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/backfill.h"
 #include "migration/sql/split_output.h"
 
 namespace syzygy::schema {

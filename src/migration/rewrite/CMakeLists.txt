@@ -1,5 +1,5 @@
 # Splits a change into its pre- and post-deploy parts. recipes/ has one recipe per file, and pieces/ their building blocks.
-syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp chunks.cpp conversion.cpp
+syzygy_library(syzygy_migration_rewrite bridge.cpp chunks.cpp conversion.cpp
   deparse.cpp layout.cpp own_transactions.cpp preconditions.cpp schedule.cpp split.cpp
   staged_write.cpp purpose.cpp split_verdict.cpp lineage.cpp
   draft.cpp draft_checks.cpp draft_text.cpp enum_replacement.cpp

@@ -10,17 +10,14 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "base/plan.h"
 #include "migration/plan/footprint.h"
-#include "migration/rewrite/backfill.h"
 #include "migration/rewrite/purpose.h"
-#include "migration/source/step_kind.h"
+#include "migration/source/step_work.h"
 #include "migration/source/steps_file.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/generated/validation.h"
 
 namespace syzygy::migration {
 
@@ -83,8 +80,8 @@ struct Piece {
   Timing timing = Timing::kInOrder;
   Role role = Role::kOrdinary;
   Reads reads = Reads::kFewRows;
-  std::string text;  // the new SQL, without the last semicolon; empty: the old statement, byte for byte
-  std::variant<std::monostate, Backfill, Validation> work;  // what `text` spells, for kBackfill and kVerify
+  std::string text;     // the new SQL, without the last semicolon; empty: the old statement, byte for byte
+  TypedStatement work;  // what `text` spells, for kBackfill and kVerify
   // How `abandon` takes it back. Nullopt if it only restates the author's actions, which are then reversed.
   std::optional<Undo> undo;
   Down down;

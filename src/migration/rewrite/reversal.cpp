@@ -17,9 +17,11 @@ Undo restore_not_null(const Action& action) {
                          .hint = "Column " + column + " of " + table +
                                  " was NOT NULL before the migration. Fill the rows where it is NULL, then rerun this "
                                  "command."};
-  return removal(
+  Undo undo = removal(
       validation_sql(proof) + ";\nALTER TABLE " + table + " ALTER COLUMN " + column + " SET NOT NULL;\n" + proof.drop(),
       Reliance::kNewRelease);
+  undo.validations.emplace(0, proof);
+  return undo;
 }
 
 Undo undo_column_change(const Action& action, const Schema& before) {
@@ -53,8 +55,10 @@ Undo removal(const std::string& statement, Reliance reliance) {
 }
 
 Undo index_removal(const ObjectName& index, ConstraintKind kind) {
-  return removal("DROP INDEX IF EXISTS " + sql_name(index),
-                 kind == ConstraintKind::kUnique ? Reliance::kNewRelease : Reliance::kNone);
+  Undo undo = removal("DROP INDEX IF EXISTS " + sql_name(index),
+                      kind == ConstraintKind::kUnique ? Reliance::kNewRelease : Reliance::kNone);
+  undo.index = sql_name(index);
+  return undo;
 }
 
 Undo constraint_removal(const ObjectName& table, const std::string& name, ConstraintKind kind) {

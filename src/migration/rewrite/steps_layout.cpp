@@ -53,7 +53,7 @@ bool has_placeholders(const Migration& migration) {
 }
 
 Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, const Migration& migration,
-                               const SplitResult& split, std::string_view answers) {
+                               const SplitResult& split, std::string_view answers, StepsFormat steps_format) {
   const auto refuse = [&](const std::string& why) {
     return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED", migration.up.path + ": " + why,
                    {{"file", migration.up.path}});
@@ -70,6 +70,7 @@ Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, con
     const std::string sql = without_amendments(ended(part.up), migration);
     step.up.text = migration_text(kPlain.name, {sql, part.no_transaction, header_of(part, split)}, {});
     step.up.stage = part.stage;
+    step.up.work = StepWork{part.kind, part.work};
     step.undo = part.undo;
   }
   if (steps.size() > kStepsMax)
@@ -82,7 +83,8 @@ Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, con
   if (old != listing.others.end() && !has_steps_header(old->second))
     return refuse((listing.path / name).string() + " exists, and is not a steps file; move it, and rerun the command");
   const bool replaces = old != listing.others.end();
-  return LaidFile{name, steps_file_text(migration, steps, answers), replaces, replaces ? old->second : ""};
+  return LaidFile{name, steps_file_text(migration, steps, answers, steps_format), replaces,
+                  replaces ? old->second : ""};
 }
 
 }  // namespace syzygy::migration

@@ -10,12 +10,12 @@ namespace syzygy::migration {
 namespace {
 
 // `later` is the undo of what runs after `undo`'s statements. The first obstacle is the one to report.
-Undo followed_by(Undo undo, const Undo& later) {
+Undo followed_by(const Undo& undo, const Undo& later) {
   if (!undo.obstacle.empty()) return undo;
   if (!later.obstacle.empty()) return later;
-  if (!undo.sql.contains(later.sql)) undo.sql.insert(0, later.sql);
-  undo.in_use = undo.in_use || later.in_use;
-  return undo;
+  Undo both = undo.sql.contains(later.sql) ? Undo{.in_use = later.in_use} : later;
+  both.append(undo);
+  return both;
 }
 
 // Dropping the constraint would also drop that index.

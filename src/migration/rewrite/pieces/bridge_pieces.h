@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include "migration/rewrite/backfill.h"
 #include "migration/rewrite/bridge.h"
 #include "migration/rewrite/context.h"
 #include "migration/rewrite/preconditions.h"
+#include "migration/sql/generated/backfill.h"
 
 namespace syzygy::migration::recipes {
 
