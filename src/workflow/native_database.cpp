@@ -49,6 +49,16 @@ Attempt<void> NativeDatabase::compare_schema_file(const Context& context, CheckR
   return {};
 }
 
+// Only a warning, because the pipeline may migrate as another role.
+void NativeDatabase::check_privileges(const Context& context) const {
+  const auto report = privilege_report(context);
+  if (!report || !report->owns_tables) return;
+  for (const schema::MissingPrivilege& one : report->missing) {
+    context.reporter.warn(
+        sanitize_line(one.file + " will fail, because " + one.text + ". Let an administrator run: " + one.grant));
+  }
+}
+
 Attempt<void> NativeDatabase::check_rows(const Context& context, Duration time_limit, CheckReport& report) const {
   if (dialect_of(context.config) != migration::Dialect::kPostgres) {
     return exit_with(kExitUsage, "--rows needs PostgreSQL; omit it for SQLite");

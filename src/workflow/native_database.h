@@ -15,6 +15,7 @@ class NativeDatabase final : public DatabaseAccess {
   [[nodiscard]] Result<void> run_guards(const Context& context, const migration::Migration& original,
                                         const migration::SplitResult& split, bool is_settled) const override;
   [[nodiscard]] Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const override;
+  void check_privileges(const Context& context) const override;
   [[nodiscard]] Attempt<void> check_rows(const Context& context, Duration time_limit,
                                          CheckReport& report) const override;
 };

@@ -25,6 +25,7 @@ Exit run_command(const Context& given, const CheckArgs& args) {
     SYZYGY_TRY(require_project(context));
     SYZYGY_TRY(context.database.check_rows(context, args.rows_timeout, *report));
   }
+  if (args.rows || !args.database.empty()) context.database.check_privileges(context);
   const int code = exit_code(*report);
   const std::string text = render_check(std::move(*report), settings.output);
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {

@@ -130,8 +130,8 @@ std::optional<std::size_t> resumable_index(const migration::PlannedStep& step) {
   if (kind != migration::StepKind::kCreateIndex && kind != migration::StepKind::kDropIndex) return std::nullopt;
   std::size_t index = 0;
   while (is_setting(step, index)) ++index;
-  if (!builds_concurrently(step, index) || step.analyses[index].actions.front().object.name.empty())
-    return std::nullopt;
+  const migration::Action& action = step.analyses[index].actions.front();
+  if (!action.is<migration::op::CreateIndex, migration::op::Drop>() || action.object.name.empty()) return std::nullopt;
   const auto names_split = [](const migration::Comment& comment) {
     return migration::origin_of(migration::Dialect::kPostgres, comment.text) != migration::FileOrigin::kAuthor;
   };

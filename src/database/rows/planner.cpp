@@ -137,8 +137,8 @@ class RowPlanner {
     for (const migration::KnownConstraint* check : migration::checks_in_the_way(*known, columns_of(update))) {
       const auto constraint = constraint_of(*check);
       if (!constraint) continue;
-      std::string subject = fmt::format("NOT VALID constraint {} on {}, which a backfill must satisfy", check->name,
-                                        update.object.name);
+      std::string subject =
+          fmt::format("NOT VALID constraint {} on {}, which a backfill must satisfy", check->name, update.object.name);
       if (std::ranges::count(checks_, subject, &RowCheck::subject) > 0) continue;
       const std::size_t before = checks_.size();
       require(table, std::move(subject), expressions_of(*constraint),

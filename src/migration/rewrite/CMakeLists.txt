@@ -6,7 +6,7 @@ syzygy_library(syzygy_migration_rewrite bridge.cpp chunks.cpp conversion.cpp
   missing_steps.cpp steps_layout.cpp undo.cpp
   refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
   bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
-  answers.cpp origins.cpp
+  answers.cpp origins.cpp disabled_triggers.cpp replaced_indexes.cpp
   opened_rows.cpp renames_in_routines.cpp
   context.cpp piece.cpp reversal.cpp rewriter.cpp
   pieces/bridge_pieces.cpp pieces/column_fills.cpp pieces/column_pieces.cpp pieces/constraint_pieces.cpp

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/piece.h"
+#include "migration/rewrite/removed_statements.h"
 #include "migration/rewrite/split.h"
 #include "migration/schema/schema.h"
 #include "migration/sql/analysis.h"
@@ -41,6 +42,7 @@ struct Added {
 struct Memory {
   std::string own_schema;  // Migration::schema; empty once the migration has set another search_path
   bool utc = false;        // it has set TimeZone to UTC
+  bool replica = false;    // it has set session_replication_role to replica
   std::vector<Added> added;
   // Columns and indexes that are added to tables in use in separate files. To a later file they are no longer new.
   std::set<std::string> apart;
@@ -61,6 +63,8 @@ struct Context {
   std::span<const Statement> statements;
   std::span<const Analysis> migration;  // of the statements
   bool staged;                          // the result has several parts, between which the application writes
+  bool no_transaction;                  // the author's file runs outside a transaction
+  const RemovedStatements& removed;
   Memory& memory;
   std::vector<std::string>& notes;
 
@@ -89,6 +93,8 @@ struct Context {
 
   // --- The statement
   [[nodiscard]] std::size_t line() const { return statements[index].place.line; }
+  // Whether the author has turned the triggers off for it.
+  [[nodiscard]] bool skips_triggers() const { return memory.replica || removed.without_triggers.contains(index); }
   [[nodiscard]] bool begins_with(std::string_view keyword) const;
   [[nodiscard]] Analysis analysis_of(const Action& action) const;  // of one of its actions
   // One subcommand as a piece, with its original text if it is the only one. Nullopt if it cannot be extracted.

@@ -11,6 +11,7 @@
 
 #include "migration/rewrite/chunks.h"
 #include "migration/rewrite/piece.h"
+#include "migration/rewrite/removed_statements.h"
 #include "migration/rewrite/split.h"
 
 namespace syzygy::migration {
@@ -23,6 +24,7 @@ struct Half {
   std::size_t first = 0;  // excluding an enclosing BEGIN and COMMIT
   std::size_t last = 0;
   std::map<std::size_t, Piece> prepared;  // by statement: those that restate() wrote, and that need no recipe
+  RemovedStatements removed = {};
 };
 
 Result<Half> read_half(Dialect dialect, const Script& script);
@@ -46,7 +48,8 @@ struct SplitDraft {
   std::vector<Piece> pieces = {};
   std::vector<DraftFile> files = {};
   bool rewritten = false;
-  bool omits_no_ops = false;  // restate() is to remove the statements that change nothing; afterwards, it has
+  bool was_refused = false;   // as it is written, so restate() is to remove the statements that may be in the way
+  bool omits_no_ops = false;  // it has removed some that change nothing
 
   [[nodiscard]] bool has_post_stage() const;
   [[nodiscard]] std::optional<Stage> answer_for(std::size_t statement) const;  // see SplitOptions::stage_for()

@@ -53,8 +53,8 @@ std::optional<LayoutChange> layout_change(const Preconditions& preconditions);
 // The known triggers of the table and its partitions that every UPDATE fires, sorted.
 std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table);
 
-// The NOT VALID checks that a backfill of these columns cannot repair. PostgreSQL enforces them on every updated row, so
-// an old row that violates one stops the backfill.
+// The NOT VALID checks that a backfill of these columns cannot repair. PostgreSQL enforces them on every updated row,
+// so an old row that violates one stops the backfill.
 std::vector<const KnownConstraint*> checks_in_the_way(const KnownTable& table, std::span<const std::string> filled);
 
 // PL/pgSQL statements that raise an error unless the live table meets the preconditions. For guarded_block().

@@ -5,9 +5,11 @@
 #include <set>
 #include <utility>
 
+#include "migration/rewrite/disabled_triggers.h"
 #include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/no_ops.h"
 #include "migration/rewrite/postponed_renames.h"
+#include "migration/rewrite/replaced_indexes.h"
 #include "migration/schema/search_path.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
@@ -145,6 +147,7 @@ void replace_statements(Half& half, Restatement statements) {
   half.last = statements.size();
   for (Restated& one : statements) {
     if (one.piece) half.prepared.emplace(half.statements.size(), std::move(*one.piece));
+    if (one.without_triggers) half.removed.without_triggers.insert(half.statements.size());
     half.statements.push_back(std::move(one.statement));
     half.analyses.push_back(std::move(one.analysis));
     half.chunks.statements.push_back(std::move(one.chunk));
@@ -196,7 +199,7 @@ Result<void> restate(SplitDraft& draft) {
 
   // The statements of a down migration could not be matched with what is left.
   const bool may_remove = !has_down_statements(draft.migration);
-  draft.omits_no_ops = draft.omits_no_ops && may_remove && remove_no_ops(draft, statements);
+  draft.omits_no_ops = draft.was_refused && may_remove && remove_no_ops(draft, statements);
   bool changed = unwrap_constraints(draft, statements) || draft.omits_no_ops;
   changed = require_new_columns(draft, statements) || changed;
   if (draft.options.bridge_renames) changed = postpone_renames(draft, statements) || changed;
@@ -205,7 +208,11 @@ Result<void> restate(SplitDraft& draft) {
     const auto replaced = SYZYGY_TRY(restate_enum_replacements(draft, statements));
     changed = changed || replaced;
   }
-  if (!changed) return {};
+  if (may_remove && draft.was_refused) {
+    changed = take_trigger_toggles(draft, statements) || changed;
+    draft.up.removed.indexes = take_replaced_indexes(draft, statements);
+  }
+  if (!changed && draft.up.removed.indexes.empty()) return {};
   replace_statements(draft.up, std::move(statements));
   draft.rewritten = true;
   return {};

@@ -19,6 +19,7 @@ struct Restated {
   Analysis analysis;
   Chunk chunk;
   std::optional<Piece> piece;  // set if it needs no recipe
+  bool without_triggers = false;
 };
 
 // A statement in the place of `original`, without its comments.

@@ -65,6 +65,7 @@ void remember(const Context& context, const Action& action, const ClassifiedActi
         classified.classification.verdict == Verdict::kPostDeploy;
   }
   if (sets(action, "timezone")) context.memory.utc = is_utc(action.get<op::Set>().value);
+  if (sets(action, "session_replication_role")) context.memory.replica = action.get<op::Set>().value == "replica";
   if (sets(action, "search_path")) context.memory.own_schema.clear();
   const bool makes = action.is<op::AddColumn>() || creates_new(action);
   if (makes && is_replaced) context.memory.apart.insert(apart_key(action.object, action.part));
@@ -162,6 +163,8 @@ Context Rewriter::context_of(std::size_t statement) {
                   .statements = original_.statements,
                   .migration = original_.analyses,
                   .staged = original_.staged,
+                  .no_transaction = original_.no_transaction,
+                  .removed = original_.removed,
                   .memory = memory_,
                   .notes = notes_,
                   .index = statement,

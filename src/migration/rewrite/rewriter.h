@@ -22,6 +22,8 @@ struct Original {
   std::string schema;                  // Migration::schema
   bool staged = false;                 // the result has several parts, between which the application writes
   bool answered = false;               // SplitOptions::unclear is the author's choice, not that of an earlier split
+  bool no_transaction = false;
+  RemovedStatements removed = {};
 };
 
 class Rewriter {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "migration/rewrite/disabled_triggers.h"
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/draft_checks.h"
 #include "migration/rewrite/draft_text.h"
@@ -55,8 +56,8 @@ class Splitter {
     if (!draft_.options.unclear) draft_.options.unclear = migration.up.stage;
   }
 
-  Result<SplitResult> split_without_no_ops() {
-    draft_.omits_no_ops = true;
+  Result<SplitResult> split_after_refusal() {
+    draft_.was_refused = true;
     auto result = split();
     if (result && draft_.omits_no_ops) {
       result->notes.push_back(draft_.migration.up.path +
@@ -78,7 +79,7 @@ class Splitter {
     for (const std::size_t statement : unasked_cleanups()) {
       SplitOptions options = given;
       options.answers[draft_.up.statements[statement].place.line].stage = Stage::kPostDeploy;
-      const auto late = Splitter(draft_.migration, draft_.directory, options).split_without_no_ops();
+      const auto late = Splitter(draft_.migration, draft_.directory, options).split_after_refusal();
       if (late || late.error().message != refusal.message) return ask_about_early_cleanup(statement);
     }
     return std::unexpected(std::move(refusal));
@@ -169,6 +170,7 @@ class Splitter {
     // Once the file is rewritten, the application writes between its parts, and some statements need protection from
     // that.
     if (!draft_.has_post_stage() && draft_.rewritten) SYZYGY_TRY(cut_into_pieces(true));
+    SYZYGY_TRY(check_triggers_are_skipped(draft_));
     return check_columns(draft_);
   }
 
@@ -198,8 +200,14 @@ class Splitter {
   }
 
   [[nodiscard]] Original original(bool staged) const {
-    return {draft_.migration.up.path, draft_.up.statements, draft_.effects, draft_.migration.schema, staged,
-            answer_.has_value()};
+    return {draft_.migration.up.path,
+            draft_.up.statements,
+            draft_.effects,
+            draft_.migration.schema,
+            staged,
+            answer_.has_value(),
+            draft_.migration.up.no_transaction,
+            draft_.up.removed};
   }
 
   void use_context() {
@@ -467,11 +475,11 @@ Result<SplitResult> split_transactions(const Migration& migration, const Schema&
 
 Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
   if (has_own_transactions(options.dialect, migration.up)) return split_transactions(migration, before, options);
-  // Statements that change nothing keep their place in the file, unless they may be what causes a refusal.
+  // Each statement keeps its place in the file, unless it may be what causes a refusal.
   auto split = Splitter(migration, before, options).split();
   if (split) return split;
   Splitter splitter(migration, before, options);
-  split = splitter.split_without_no_ops();
+  split = splitter.split_after_refusal();
   if (split) return split;
   return splitter.blame_early_cleanup(std::move(split.error()), options);
 }

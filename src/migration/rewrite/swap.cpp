@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/join.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/sql/split_output.h"
 
@@ -48,7 +49,8 @@ std::string plan_attributes(const Swap& swap, const Preconditions& preconditions
 // A WITH clause that defines dependent (name, definition, settings): the column's indexes and constraints. A definition
 // omits casts, which change with the column's type. The settings are statements that restore the rest.
 std::string with_dependents_sql(const Swap& swap, const Preconditions& preconditions) {
-  return fmt::format(R"({},
+  return fmt::format(
+      R"({},
     dependent AS (
       SELECT DISTINCT pg_describe_object(classid, objid, 0) AS name,
           regexp_replace(concat(pg_get_constraintdef(con.oid), pg_get_indexdef(indexrelid), indisvalid, reltablespace),
@@ -62,8 +64,10 @@ std::string with_dependents_sql(const Swap& swap, const Preconditions& precondit
           LEFT JOIN pg_constraint AS con ON classid = 'pg_constraint'::regclass AND con.oid = objid
           LEFT JOIN pg_index ON indexrelid = CASE WHEN classid = 'pg_class'::regclass THEN objid WHEN contype IN ('p', 'u') THEN conindid END
           LEFT JOIN pg_class ON pg_class.oid = indexrelid
-        WHERE indexrelid IS NOT NULL OR (contype <> 'n' AND conname <> {})))",
-                     with_column_sql(preconditions.table_sql, preconditions.column), as_sql_text(swap.verified_by));
+        WHERE indexrelid IS NOT NULL{} OR (contype <> 'n' AND conname <> {})))",
+      with_column_sql(preconditions.table_sql, preconditions.column),
+      swap.replaced.empty() ? "" : " AND relname NOT IN (" + join_text(swap.replaced, ", ", as_sql_text) + ")",
+      as_sql_text(swap.verified_by));
 }
 
 std::string plan_dependents(const Swap& swap, const Preconditions& preconditions) {

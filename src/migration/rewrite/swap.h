@@ -23,6 +23,7 @@ struct Swap {
   bool not_null = false;               // that constraint also proves that the copy has no NULL
   std::vector<std::string> releases;   // drop the column's constraints
   std::vector<std::string> restores;   // give the copy those constraints, and its indexes their names
+  std::vector<std::string> replaced;   // the indexes that get another definition, and so are not compared
   std::set<std::string> other_tables;  // of those constraints, as SQL
 };
 

@@ -100,10 +100,9 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
     if (!report.empty()) return;
   }
   if (index && action.concurrently) {
-    report.add(
-        "builds an index CONCURRENTLY on " + of,
-        "-- syzygy:no-transaction\nCREATE INDEX " + sql_name(action.object.name) + " ON " + sql_name(action.on) +
-            " ...;  -- syzygy migrate first builds it CONCURRENTLY on each partition");
+    report.add("builds an index CONCURRENTLY on " + of,
+               "-- syzygy:no-transaction\nCREATE INDEX " + sql_name(action.object.name) + " ON " + sql_name(action.on) +
+                   " ...;  -- syzygy migrate first builds it CONCURRENTLY on each partition");
   }
   if (drops(action, ObjectKind::kIndex) && action.concurrently) {
     report.add("drops an index CONCURRENTLY of " + of, "DROP INDEX " + sql_name(action.object) + ";");

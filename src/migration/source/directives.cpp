@@ -101,8 +101,9 @@ std::string words_of_comment(std::string_view comment) {
     return true;
   };
   while (!comment.empty() && words.size() < kWordsBytesMax) {
-    if (take(kWithoutWidth)) continue;
-    if (take(kBlanks)) {
+    const bool is_visible_ascii = comment.front() > ' ' && comment.front() <= '~';  // spares the searches
+    if (!is_visible_ascii && take(kWithoutWidth)) continue;
+    if (!is_visible_ascii && take(kBlanks)) {
       if (!words.empty() && !words.ends_with(' ')) words.push_back(' ');
       continue;
     }

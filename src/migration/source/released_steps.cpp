@@ -16,9 +16,9 @@ bool is_maintenance(const Analysis& analysis) {
 StepKind kind_by_analysis(const Analysis& analysis) {
   if (is_maintenance(analysis)) return StepKind::kMaintenance;
   const Action& action = analysis.actions.front();
-  if (analysis.actions.size() != 1 || !action.concurrently) return StepKind::kNoTransaction;
+  if (analysis.actions.size() != 1 || analysis.is_block) return StepKind::kNoTransaction;
   if (action.is<op::CreateIndex>()) return StepKind::kCreateIndex;
-  return action.is<op::Drop>() ? StepKind::kDropIndex : StepKind::kNoTransaction;
+  return action.is<op::Drop>() && action.concurrently ? StepKind::kDropIndex : StepKind::kNoTransaction;
 }
 
 }  // namespace

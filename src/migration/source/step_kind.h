@@ -15,7 +15,7 @@ namespace syzygy::migration {
 // Settings may surround the statements of any kind. Only kTransaction runs in a transaction.
 enum class StepKind : std::uint8_t {
   kTransaction,
-  kCreateIndex,    // one CREATE INDEX CONCURRENTLY; a failure leaves an invalid index
+  kCreateIndex,    // one CREATE INDEX, CONCURRENTLY or on a partitioned table; a failure leaves an invalid index
   kDropIndex,      // one DROP INDEX CONCURRENTLY
   kBackfill,       // one backfill_sql(), which commits batch by batch
   kVerify,         // one validation_sql(), which drops its CHECK again if a row violates it

@@ -135,7 +135,6 @@ std::optional<Backfill> backfill_of(const Directive& directive, const Clauses& c
   if (directive.has(kLastPass)) backfill.filled = Filled::kByNobody;
   if (directive.has(kSkip)) backfill.triggers = Triggers::kSkip;
   if (directive.has(kSkipIfAllowed)) backfill.triggers = Triggers::kSkipIfAllowed;
-  if (backfill.filled == Filled::kByNobody && backfill.triggers != Triggers::kFire) return std::nullopt;
   const std::string pages = directive.option("pages");
   const auto [end, error] = std::from_chars(pages.data(), pages.data() + pages.size(), backfill.pages);
   const bool is_valid = pages.empty() || (error == std::errc() && *end == '\0' && backfill.pages > 0);

@@ -64,8 +64,8 @@ Sql<std::vector<PartitionIndex>> read_partition_indexes(Connection& db, const mi
       fmt::arg("create_index", quoted_literal(statement("", probe))), fmt::arg("indexes", kUnattachedIndexes),
       fmt::arg("probe", quoted_literal(probe)));
   SYZYGY_TRY(db.prepare_outside(Duration{0}));
-  const auto all = SYZYGY_TRY(
-      db.query_all({{as_do_block(spell)}, {fmt::format(kPartitions, fmt::arg("indexes", kUnattachedIndexes)), {table}}}));
+  const auto all = SYZYGY_TRY(db.query_all(
+      {{as_do_block(spell)}, {fmt::format(kPartitions, fmt::arg("indexes", kUnattachedIndexes)), {table}}}));
   std::vector<PartitionIndex> parts;
   for (const Row& row : all.back()) {
     parts.push_back({.partition = row[0],

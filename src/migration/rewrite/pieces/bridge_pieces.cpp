@@ -48,19 +48,20 @@ std::string positional_routine(const LayoutChange& change, const Schema& schema,
 }
 
 // A rename or a type change fires no trigger, so its copy should fire none. The other backfills write a column of the
-// application.
+// application, and do as the author's statement does.
 Triggers backfill_triggers(const Context& context, const Preconditions& preconditions) {
   using Recipe = Preconditions::Recipe;
   const bool only_copies = preconditions.recipe == Recipe::kRename || preconditions.recipe == Recipe::kConvert;
-  if (!only_copies || update_triggers(context.schema, preconditions.table).empty()) return Triggers::kFire;
+  const bool knows_any = !update_triggers(context.schema, preconditions.table).empty();
+  if (!context.skips_triggers() && (!only_copies || !knows_any)) return Triggers::kFire;
   return context.options.allow_triggers ? Triggers::kSkipIfAllowed : Triggers::kSkip;
 }
 
 Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions& preconditions,
                                     const std::string& what) {
   const std::vector<std::string> triggers = update_triggers(context.schema, preconditions.table);
-  if (triggers.empty()) return Tolerated{};
   const bool skips = backfill_triggers(context, preconditions) != Triggers::kFire;
+  if (triggers.empty() && !skips) return Tolerated{};
   std::vector<std::string> fired;
   std::vector<std::string> skipped;
   for (const std::string& name : triggers) {
@@ -69,9 +70,14 @@ Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions&
   }
   const std::string fires = "updates every row and fires " + trigger_list(fired);
   if (!fired.empty() && !context.options.allow_triggers) {
+    const std::string alter = "ALTER TABLE " + preconditions.table_sql;
+    const std::string to_skip = ". To skip the table's triggers instead, write " + alter +
+                                " DISABLE TRIGGER USER; above this statement, and " + alter +
+                                " ENABLE TRIGGER USER; below it";
     return context.refuse("SPLIT_REFUSED",
                           what + ". The backfill " + fires +
-                              ", which may overwrite timestamps or emit events. Pass --allow-triggers to accept that",
+                              ", which may overwrite timestamps or emit events. Pass --allow-triggers to accept that" +
+                              (skips ? "" : to_skip),
                           {{"flag", "--allow-triggers"}});
   }
   if (!fired.empty()) context.note("the backfill " + fires);
@@ -101,6 +107,17 @@ Result<void> check_publications(const Context& context, const Preconditions& pre
           ", and a subscriber that lacks the column stops. If you will add it on each subscriber first, pass "
           "--allow-published",
       {{"flag", "--allow-published"}});
+}
+
+void note_unvalidated_checks(const Context& context, const ObjectName& table, const std::string& column,
+                             bool changes_column) {
+  const KnownTable* known = context.initial.find_table(table);
+  if (known == nullptr) return;
+  for (const KnownConstraint* check : checks_in_the_way(*known, std::span(&column, changes_column ? 1 : 0))) {
+    context.note("the backfill updates the rows of " + describe(table) + ", and stops at any that violates NOT VALID " +
+                 "constraint " + check->name + ". syzygy check --rows counts such rows; correct them, or drop the " +
+                 "constraint, in an earlier migration");
+  }
 }
 
 }  // namespace
@@ -175,8 +192,11 @@ Bridge bridge_for(const Context& context, const Action& action, const std::strin
   return bridge;
 }
 
-Piece backfill_piece(const Context& context, const Action& action, const std::string& column, const Backfill& backfill,
+Piece backfill_piece(const Context& context, const Action& action, const std::string& column, Backfill backfill,
                      Undo undo) {
+  if (backfill.triggers == Triggers::kFire)
+    backfill.triggers = backfill_triggers(context, {.table = action.object, .table_sql = {}, .column = column});
+  note_unvalidated_checks(context, action.object, column, action.is<op::Update>());
   const bool clash = std::ranges::any_of(kBackfillVariables, [&](std::string_view name) {
     return action.part == name || new_name_of(action) == name ||
            context.schema.column(action.object, name) != nullptr ||
@@ -185,7 +205,7 @@ Piece backfill_piece(const Context& context, const Action& action, const std::st
   Piece made =
       scaffolding_piece(StepKind::kBackfill, Stage::kPreDeploy, 1, backfill_sql(backfill, clash), std::move(undo));
   made.purpose = column_purpose("backfill", "backfill {}", action.object, column);
-  made.work = backfill;
+  made.work = std::move(backfill);
   return made;
 }
 

@@ -30,7 +30,7 @@ Bridge bridge_for(const Context& context, const Action& action, const std::strin
                   std::string type);
 
 // A pre-deploy piece. The caller says what it acts as.
-Piece backfill_piece(const Context& context, const Action& action, const std::string& column, const Backfill& backfill,
+Piece backfill_piece(const Context& context, const Action& action, const std::string& column, Backfill backfill,
                      Undo undo);
 
 // Four pieces: install, backfill, verify, and `finish`, which is the principal one. The last two run in `end`.

@@ -51,6 +51,13 @@ Action replacement_of(const Dependent& one) {
   return Action(op::RenameObject{{one.name}}, {ObjectKind::kIndex, one.table.schema, one.name});
 }
 
+// Whether the author has written the index for the new type.
+bool is_replacement(const Context& context, const Dependent& one) {
+  return std::ranges::any_of(context.removed.indexes, [&](const ReplacedIndex& index) {
+    return !one.is_constraint && one.is_called(index.replacement.table, index.replacement.name);
+  });
+}
+
 // Empty if it can.
 std::string why_cannot_follow(const Context& context, const Dependent& one, const Action& action,
                               const std::string& copy) {
@@ -60,7 +67,7 @@ std::string why_cannot_follow(const Context& context, const Dependent& one, cons
   if (is_validated(context.initial, one) != is_validated(context.schema, one)) return "this migration validates it";
   const bool joins_enums = one.kind == ConstraintKind::kForeignKey && replaces_enum(action.get<op::AlterColumnType>());
   if (joins_enums) return "both of its columns would have to change at once";
-  if (is_lossless(context, action)) return {};
+  if (is_lossless(context, action) || is_replacement(context, one)) return {};
   if (one.kind == ConstraintKind::kForeignKey) return "the conversion may change the values that it compares";
   if (needs_cast_to_text(context.schema, action) && computes_with(one, action.part))
     return "it treats the column as text";
@@ -112,6 +119,22 @@ Result<Followers> dependents_at_swap(const Context& context, const Action& actio
   return followers;
 }
 
+// The index that the migration creates after the type change takes the place of the one that it drops before.
+Result<void> use_replacements(const Context& context, const Action& action, bool late, Followers& followers) {
+  for (const ReplacedIndex& index : context.removed.indexes) {
+    const auto old = std::ranges::find_if(followers.all, [&](const Dependent& one) {
+      return !one.is_constraint && one.is_called(index.replacement.table, index.name);
+    });
+    if (old == followers.all.end()) continue;
+    if (!late && old->is_unique() && old->body != index.replacement.body)
+      return refuse_follower(context, action, *old, "its replacement may reject what old code writes");
+    *old = index.replacement;
+    if (index.name != old->name) followers.names.push_back(index.name);
+    followers.replaced.push_back(index.name);
+  }
+  return {};
+}
+
 void note_follower(const Context& context, const Action& action, const Dependent& one) {
   if (one.is_unique()) {
     context.note("until the swap, " + one.description() + " has a second index, and " + kUpsertRace);
@@ -146,6 +169,7 @@ bool is_lossless(const Context& context, const Action& action) {
 
 Result<Followers> followers_of(const Context& context, const Action& action, const std::string& copy, bool late) {
   Followers followers = SYZYGY_TRY(dependents_at_swap(context, action, late));
+  SYZYGY_TRY(use_replacements(context, action, late, followers));
   for (const Dependent& one : followers.all) {
     if (const std::string why = why_cannot_follow(context, one, action, copy); !why.empty())
       return refuse_follower(context, action, one, why);
@@ -171,6 +195,7 @@ Result<Followers> followers_of(const Context& context, const Action& action, con
 
 Swap swap_with(const Context& context, const Followers& followers, const Action& action) {
   Swap swap;
+  swap.replaced = followers.replaced;
   // A foreign key needs the key that it refers to, so it is dropped first and added last.
   std::vector<Dependent> ordered;
   std::ranges::copy_if(followers.all, std::back_inserter(ordered), &Dependent::is_index);

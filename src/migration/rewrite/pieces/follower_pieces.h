@@ -21,6 +21,7 @@ inline constexpr const char* kUpsertRace =
 struct Followers {
   std::vector<Dependent> all;
   std::vector<std::string> names;       // of those, and of the ones that the migration drops before the swap
+  std::vector<std::string> replaced;    // the indexes among them to which the migration gives a new definition
   std::vector<std::string> conditions;  // that the copy must satisfy for their CHECKs to hold
   std::string contested_key;            // describes a unique key whose values the sessions choose
   bool has_sequence = false;

@@ -1,4 +1,4 @@
-// CREATE INDEX: built CONCURRENTLY.
+// CREATE INDEX: built CONCURRENTLY, or partition by partition.
 #include <utility>
 
 #include "migration/rewrite/pieces/constraint_pieces.h"
@@ -7,17 +7,24 @@
 namespace syzygy::migration::recipes {
 namespace {
 
+// PostgreSQL has no CONCURRENTLY here. Outside a transaction, the applier builds the index on each partition first.
+Replacement create_partitioned_index(const Context& context, const Action& action, Stage stage) {
+  if (action.only) return std::nullopt;
+  if (!context.begins_with("CREATE")) return context.not_taken_apart();
+  Piece index = principal_piece(stage, 0, context.no_transaction ? "" : context.statement);
+  index.kind = StepKind::kCreateIndex;
+  context.note(
+      "syzygy migrate builds the index CONCURRENTLY on each partition before it runs this statement; another tool, or "
+      "an earlier version, blocks writes during the build");
+  return Pieces{std::move(index)};
+}
+
 Replacement create_index(const Context& context, const Action& action, const ClassifiedAction& classified) {
   if (action.concurrently) return std::nullopt;
   if (classified.recreated) return refuse_recreated(context, action);
-  if (context.is_partitioned(action.on)) {
-    context.note(
-        "an index on a partitioned table cannot be built CONCURRENTLY, so the statement is unchanged "
-        "and blocks writes during the build; to avoid that, first build the same index CONCURRENTLY on each partition");
-    return std::nullopt;
-  }
   const Stage stage =
       constraint_kind(action) == ConstraintKind::kUnique ? stage_of_unique(context, classified) : Stage::kPreDeploy;
+  if (context.is_partitioned(action.on)) return create_partitioned_index(context, action, stage);
   const auto apart = concurrently(context.statement, 0, [&](const std::string& name) {
     return context.schema.exists({ObjectKind::kIndex, action.on.schema, name});
   });

@@ -46,8 +46,9 @@ BEGIN
   UPDATE {table} SET {set} WHERE {where};
   COMMIT;
 )";
-  return fmt::format("{}{}{}{}{}END\n", prefer_columns ? "\n#variable_conflict use_column" : "", kLoop,
-                     skip_triggers_body(triggers), kBatch, filled == Filled::kByNobody ? kMovedRows : "");
+  const std::string skip = skip_triggers_body(triggers);
+  return fmt::format("{}{}{}{}{}END\n", prefer_columns ? "\n#variable_conflict use_column" : "", kLoop, skip, kBatch,
+                     filled == Filled::kByNobody ? skip + std::string(kMovedRows) : "");
 }
 
 }  // namespace
@@ -82,10 +83,12 @@ $syzygy$)",
 }
 
 std::optional<Backfill> read_backfill(std::string_view statement) {
-  static constexpr std::array<std::pair<Filled, Triggers>, 4> kForms{{{Filled::kByTrigger, Triggers::kFire},
+  static constexpr std::array<std::pair<Filled, Triggers>, 6> kForms{{{Filled::kByTrigger, Triggers::kFire},
                                                                       {Filled::kByNobody, Triggers::kFire},
                                                                       {Filled::kByTrigger, Triggers::kSkip},
-                                                                      {Filled::kByTrigger, Triggers::kSkipIfAllowed}}};
+                                                                      {Filled::kByTrigger, Triggers::kSkipIfAllowed},
+                                                                      {Filled::kByNobody, Triggers::kSkip},
+                                                                      {Filled::kByNobody, Triggers::kSkipIfAllowed}}};
   for (const auto& [filled, triggers] : kForms) {
     auto found = match_do_block(statement, backfill_body(filled, triggers, false));
     if (!found) found = match_do_block(statement, backfill_body(filled, triggers, true));

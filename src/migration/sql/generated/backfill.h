@@ -25,8 +25,8 @@ struct Backfill {
   std::string set;    // "total = price * amount"
   std::string where;  // holds for the rows that are still to be filled
   Filled filled = Filled::kByTrigger;
-  std::uint64_t pages = 200;            // per transaction
-  Triggers triggers = Triggers::kFire;  // REQUIRES: kFire, unless Filled::kByTrigger
+  std::uint64_t pages = 200;  // per transaction
+  Triggers triggers = Triggers::kFire;
 
   friend bool operator==(const Backfill&, const Backfill&) = default;
 };

@@ -1,0 +1,113 @@
+#include "migration/rewrite/replaced_indexes.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <ranges>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "migration/schema/types.h"
+
+namespace syzygy::migration {
+namespace {
+
+class IndexPairs {
+ public:
+  IndexPairs(const SplitDraft& draft, std::span<const Restated> statements)
+      : before_(draft.schema), after_(draft.schema), statements_(statements) {
+    for (const Restated& one : statements) after_.apply(one.analysis);
+  }
+
+  // Adds the statement's indexes to `replaced`, if each has a replacement.
+  void pair_drops(std::size_t position, std::vector<ReplacedIndex>& replaced) {
+    const Analysis& drops = statements_[position].analysis;
+    std::set<std::size_t> taken = taken_;
+    std::vector<ReplacedIndex> found;
+    for (const Action& drop : drops.actions) {
+      const KnownIndex* known = drop.is<op::Drop>() && !drop.cascade ? before_.index(drop.object) : nullptr;
+      const auto old = known != nullptr ? before_.dependent(known->table, known->name.name) : std::nullopt;
+      auto replacement = old && !drops.is_block ? replacement_of(*old, position, taken) : std::nullopt;
+      if (!replacement) return;
+      found.push_back({drop.object.name, std::move(*replacement)});
+    }
+    taken_ = std::move(taken);
+    taken_.insert(position);
+    std::ranges::move(found, std::back_inserter(replaced));
+  }
+
+  [[nodiscard]] const std::set<std::size_t>& taken() const { return taken_; }
+
+ private:
+  std::optional<Dependent> replacement_of(const Dependent& old, std::size_t drop, std::set<std::size_t>& taken) const {
+    const KnownTable* table = before_.table(old.table);
+    if (table == nullptr || table->partitioned) return std::nullopt;
+    for (std::size_t i = drop + 1; i < statements_.size() && !may_need_absence(statements_[i].analysis); ++i) {
+      const Action& create = statements_[i].analysis.actions.front();
+      if (!create.is<op::CreateIndex>() || statements_[i].analysis.is_block || taken.contains(i)) continue;
+      auto made = same_object(create.on, old.table) ? after_.dependent(old.table, create.object.name) : std::nullopt;
+      if (!made || !stands_for(*made, old) || !share_one_conversion(old, *made, drop, i)) continue;
+      taken.insert(i);
+      return made;
+    }
+    return std::nullopt;
+  }
+
+  static bool may_need_absence(const Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions,
+                               &Action::is<op::Write, op::Truncate, op::Opaque, op::Unknown, op::DropColumn>);
+  }
+
+  [[nodiscard]] bool stands_for(const Dependent& made, const Dependent& old) const {
+    const bool is_name_free = !before_.exists({ObjectKind::kIndex, old.table.schema, made.name});
+    return made.kind == old.kind && (made.name == old.name || (is_name_free && made.key == old.key)) &&
+           std::ranges::all_of(made.columns,
+                               [&](const std::string& name) { return before_.column(old.table, name) != nullptr; });
+  }
+
+  // Whether only one of their columns changes its type, by way of a copy, and that between the two statements.
+  [[nodiscard]] bool share_one_conversion(const Dependent& old, const Dependent& made, std::size_t drop,
+                                          std::size_t create) const {
+    std::size_t shared = 0;
+    for (std::size_t i = 0; i < statements_.size(); ++i) {
+      for (const Action& change : statements_[i].analysis.actions) {
+        const bool of_old = old.uses(change.object, change.part);
+        const bool of_made = made.uses(change.object, change.part);
+        if (!change.is<op::AlterColumnType>() || (!of_old && !of_made)) continue;
+        if (!of_old || !of_made || i < drop || i > create || type_work(before_, change, false) != TypeWork::kRewrite)
+          return false;
+        ++shared;
+      }
+    }
+    return shared == 1;
+  }
+
+  const Schema& before_;
+  Schema after_;
+  std::span<const Restated> statements_;
+  std::set<std::size_t> taken_;
+};
+
+template <class Kind>
+bool any_statement_does(std::span<const Restated> statements) {
+  return std::ranges::any_of(
+      statements, [](const Restated& one) { return std::ranges::any_of(one.analysis.actions, &Action::is<Kind>); });
+}
+
+}  // namespace
+
+std::vector<ReplacedIndex> take_replaced_indexes(const SplitDraft& draft, std::vector<Restated>& statements) {
+  if (!any_statement_does<op::AlterColumnType>(statements) || !any_statement_does<op::CreateIndex>(statements) ||
+      any_statement_does<op::Rename>(statements)) {
+    return {};
+  }
+  std::vector<ReplacedIndex> replaced;
+  IndexPairs pairs(draft, statements);
+  for (std::size_t i = 0; i < statements.size(); ++i) pairs.pair_drops(i, replaced);
+  for (const std::size_t i : pairs.taken() | std::views::reverse)
+    statements.erase(statements.begin() + static_cast<std::ptrdiff_t>(i));
+  return replaced;
+}
+
+}  // namespace syzygy::migration
