@@ -35,7 +35,7 @@ Commits commits_itself(const migration::PlannedStep& step, std::size_t index);
 // True if a failure leaves an INVALID index with a generated name, so that each attempt would leave another.
 bool leaves_unnamed_index(const migration::PlannedStep& step, std::size_t index);
 
-// The position of the statement, if `split` wrote the step, and its work is the concurrent build or drop of one
+// The position of the statement, if `split` wrote the step, and its work is the build or the drop of one
 // named index. The catalog shows how far that has come, and what follows can be rerun, so its outcome is never unknown.
 std::optional<std::size_t> resumable_index(const migration::PlannedStep& step);
 // The BegunStep::reached of such a step once its statement is about to do the work: an index that is valid or gone from
