@@ -4,7 +4,7 @@ set(planning analysis_cache_test.cpp backfill_dependents_test.cpp conditions_tes
   non_atomic_test.cpp plan_test.cpp source_test.cpp split_test.cpp sqlite_replay_test.cpp stage_test.cpp steps_file_test.cpp
   tool_formats_test.cpp tool_order_test.cpp verdict_test.cpp)
 set(rewriting agreement_test.cpp context_test.cpp fingerprint_test.cpp generated_sql_test.cpp recipes_test.cpp rewrite_test.cpp rules_test.cpp
-  schema_definitions_test.cpp)
+  schema_definitions_test.cpp typed_steps_test.cpp)
 set_source_files_properties(${planning} PROPERTIES UNITY_GROUP planning)
 set_source_files_properties(${rewriting} PROPERTIES UNITY_GROUP rewriting)
 syzygy_test(migration_test LINK syzygy_migration_plan syzygy_migration_rules syzygy_migration_rewrite pg_query SQLite::SQLite3
