@@ -8,6 +8,11 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 enable_language(C)
+if(EMSCRIPTEN)
+  include(cmake/wasm.cmake)
+  return()
+endif()
+
 include(CTest)
 include(cmake/compiler.cmake)
 include(cmake/libraries.cmake)

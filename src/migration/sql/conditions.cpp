@@ -1,7 +1,8 @@
 #include "migration/sql/conditions.h"
 
 #include <algorithm>
-#include <charconv>
+#include <cmath>
+#include <cstdlib>
 #include <deque>
 #include <optional>
 #include <set>
@@ -142,9 +143,9 @@ std::optional<double> number_of(const JsonValue& expression) {
     return static_cast<double>(number(child(constant, "ival"), "ival"));
   }
   const std::string written = text(child(constant, "fval"), "fval");
-  double value = 0;
-  const auto [end, error] = std::from_chars(written.data(), written.data() + written.size(), value);
-  return !written.empty() && error == std::errc() ? std::optional(value) : std::nullopt;
+  char* end = nullptr;
+  const double value = std::strtod(written.c_str(), &end);  // libc++ 19 has no from_chars() for a double
+  return !written.empty() && *end == '\0' && std::isfinite(value) ? std::optional(value) : std::nullopt;
 }
 
 std::optional<Bound> bound_of(const JsonValue& condition) {

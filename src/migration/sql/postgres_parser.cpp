@@ -128,7 +128,11 @@ Parsed parse_with(Parser parser, std::string_view text) {
 
   // libpg_query writes its tree recursively, about 150 bytes of stack for every "+1" of a chain: the largest statement
   // that passed above needs 80 MB. So anything large goes to a thread with room for it, which is reserved, not used.
+#ifdef __EMSCRIPTEN__
+  static constexpr std::size_t kHereMax = kParseBytesMax;  // the only thread has that room (client/wasm/CMakeLists.txt)
+#else
   static constexpr std::size_t kHereMax = 16 << 10;
+#endif
   static constexpr std::size_t kStackBytes = 256 << 20;
   const std::string copy(text);
   if (copy.size() <= kHereMax) return parser(copy);

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdlib>
 
+#include "base/hex.h"
 #include "base/sha384.h"
 
 namespace syzygy {
@@ -19,17 +20,6 @@ void must(int done) {
 const EVP_MD* sha256() {
   static const EVP_MD* const kFound = EVP_MD_fetch(nullptr, "SHA256", nullptr);
   return kFound != nullptr ? kFound : EVP_sha256();
-}
-
-std::string in_hex(std::string_view digest) {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  hex.reserve(2 * digest.size());
-  for (const unsigned char byte : digest) {
-    hex.push_back(kDigits[byte >> 4]);
-    hex.push_back(kDigits[byte & 15]);
-  }
-  return hex;
 }
 
 std::string hex_digest(std::string_view bytes, const EVP_MD* algorithm) {
