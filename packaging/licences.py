@@ -74,9 +74,8 @@ def _compiled_in(build: str, program: str) -> set[str]:
     return {file for file in files if not any(map(Path(file).is_relative_to, ours))}
 
 
-def write_licences(build: str, programs: Iterable[str], shipped: Iterable[str], directory: str) -> None:
-    """`shipped`: the shared libraries that are packed with the programs."""
-    packages = sorted(owners({*shipped, *(file for program in programs for file in _compiled_in(build, program))}))
+def copy_notices(build: str, packages: Iterable[str], directory: str) -> None:
+    """Those of these Debian packages, and of the libraries that the build compiles itself."""
     common = Path(directory, "common")
     common.mkdir(parents=True, exist_ok=True)
     for package in packages:
@@ -89,6 +88,12 @@ def write_licences(build: str, programs: Iterable[str], shipped: Iterable[str], 
                 shutil.copyfile(_COMMON_LICENCES / name, common / name)
     for notice in Path(build).glob("*/*.notice"):
         shutil.copyfile(notice, Path(directory, notice.stem))
+
+
+def write_licences(build: str, programs: Iterable[str], shipped: Iterable[str], directory: str) -> None:
+    """`shipped`: the shared libraries that are packed with the programs."""
+    packages = sorted(owners({*shipped, *(file for program in programs for file in _compiled_in(build, program))}))
+    copy_notices(build, packages, directory)
     versions = _output("dpkg-query", "--show", "--showformat=${Package} ${Version} ${source:Package}=${source:Version}\n", *packages)
     Path(directory, "README").write_text(_INTRODUCTION.format(contact=maintainer()) + versions)
 

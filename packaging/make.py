@@ -24,7 +24,7 @@ import tarfile
 import tempfile
 import time
 import zipfile
-from typing import Dict, List
+from typing import Dict, List, Tuple
 
 from licences import maintainer, shared_libraries, write_licences
 
@@ -101,19 +101,24 @@ def bundle(build: str, programs: List[str], root: str, folder: str = "syzygy") -
     copy(os.path.join(ROOT, "LICENSE"), root, "share", "doc", folder, "LICENSE")
 
 
+def write_tarball(root: str, name: str, archive: str) -> None:
+    """Packs the files below `root` as the folder `name`."""
+    with open(archive, "wb") as out, gzip.GzipFile("", "wb", 6, out, mtime=MADE) as packed:
+        with tarfile.open(fileobj=packed, mode="w", format=tarfile.GNU_FORMAT) as tar:
+            for path in files_below(root):
+                entry = tar.gettarinfo(os.path.join(root, path), f"{name}/{path}")
+                entry.uid = entry.gid = 0
+                entry.uname = entry.gname = "root"
+                entry.mtime = MADE
+                with open(os.path.join(root, path), "rb") as file:
+                    tar.addfile(entry, file)
+
+
 def tarball(build: str, dist: str) -> None:
     name = f"syzygy-{VERSION}-linux-{MACHINE}"
     with tempfile.TemporaryDirectory() as root:
         bundle(build, list(PROGRAMS), root)
-        with open(os.path.join(dist, name + ".tar.gz"), "wb") as out, gzip.GzipFile("", "wb", 6, out, mtime=MADE) as packed:
-            with tarfile.open(fileobj=packed, mode="w", format=tarfile.GNU_FORMAT) as tar:
-                for path in files_below(root):
-                    entry = tar.gettarinfo(os.path.join(root, path), f"{name}/{path}")
-                    entry.uid = entry.gid = 0
-                    entry.uname = entry.gname = "root"
-                    entry.mtime = MADE
-                    with open(os.path.join(root, path), "rb") as file:
-                        tar.addfile(entry, file)
+        write_tarball(root, name, os.path.join(dist, name + ".tar.gz"))
 
 
 def image(build: str, dist: str) -> None:
@@ -225,41 +230,56 @@ def pack(path: str) -> None:
 
 # Python.
 
+WHEEL_BASE = f"syzygy_cli-{VERSION}"
+
 
 def wheel(build: str, dist: str) -> None:
     """The client as `pip install` puts it: bin/syzygy of the environment, and libexec/syzygy beside that."""
-    base = f"syzygy_cli-{VERSION}"
     tag = f"py3-none-manylinux_2_17_{MACHINE}.manylinux2014_{MACHINE}.musllinux_1_1_{MACHINE}"
-    tags = "".join(f"Tag: py3-none-{each}\n" for each in tag.split("-")[2].split("."))
     with tempfile.TemporaryDirectory() as root:
         bundle(build, ["syzygy"], root)
         content = {}
         for path in files_below(root):
             with open(os.path.join(root, path), "rb") as file:
-                place = f"{base}.data/scripts/syzygy" if path == "bin/syzygy" else f"{base}.data/data/{path}"
+                place = f"{WHEEL_BASE}.data/scripts/syzygy" if path == "bin/syzygy" else f"{WHEEL_BASE}.data/data/{path}"
                 content[place] = (file.read(), os.stat(file.name).st_mode)
+    write_wheel(dist, tag, content, "Requires-Python: >=3.8", read("packaging", "wheel.md"))
+
+
+def write_wheel(dist: str, tag: str, content: Dict[str, Tuple[bytes, int]], requirements: str, description: str) -> None:
+    """`content`: the bytes and the mode of each file. `requirements`: lines of the metadata."""
+    tags = "".join(f"Tag: py3-none-{each}\n" for each in tag.split("-")[2].split("."))
+    pure = "true" if tag.endswith("-any") else "false"
     about = f"""\
 Metadata-Version: 2.1
 Name: syzygy-cli
 Version: {VERSION}
 Summary: Command-line client for {SUMMARY}
 License: Apache-2.0
-Requires-Python: >=3.8
+{requirements}
 Description-Content-Type: text/markdown
 
-{read("packaging", "wheel.md")}"""
-    for name, text in (("METADATA", about), ("WHEEL", f"Wheel-Version: 1.0\nGenerator: syzygy\nRoot-Is-Purelib: false\n{tags}"),
+{description}"""
+    for name, text in (("METADATA", about), ("WHEEL", f"Wheel-Version: 1.0\nGenerator: syzygy\nRoot-Is-Purelib: {pure}\n{tags}"),
                        ("LICENSE", read("LICENSE"))):  # fmt: skip
-        content[f"{base}.dist-info/{name}"] = (text.encode(), 0o100644)
+        content[f"{WHEEL_BASE}.dist-info/{name}"] = (text.encode(), 0o100644)
     record = "".join(f"{path},sha256={base64.urlsafe_b64encode(hashlib.sha256(data).digest()).rstrip(b'=').decode()},{len(data)}\n"
                      for path, (data, _) in content.items())  # fmt: skip
-    content[f"{base}.dist-info/RECORD"] = ((record + f"{base}.dist-info/RECORD,,\n").encode(), 0o100644)
-    with zipfile.ZipFile(os.path.join(dist, f"{base}-{tag}.whl"), "w", zipfile.ZIP_DEFLATED, compresslevel=6) as out:
+    content[f"{WHEEL_BASE}.dist-info/RECORD"] = ((record + f"{WHEEL_BASE}.dist-info/RECORD,,\n").encode(), 0o100644)
+    with zipfile.ZipFile(os.path.join(dist, f"{WHEEL_BASE}-{tag}.whl"), "w", zipfile.ZIP_DEFLATED, compresslevel=6) as out:
         for path, (data, mode) in content.items():
             entry = zipfile.ZipInfo(path, time.gmtime(MADE)[:6])
             entry.external_attr = mode << 16
             entry.compress_type = zipfile.ZIP_DEFLATED
             out.writestr(entry, data)
+
+
+def write_checksums(dist: str) -> None:
+    """Also prints the size of each package."""
+    made = [(name, open(os.path.join(dist, name), "rb").read()) for name in sorted(os.listdir(dist)) if name not in ("image", "SHA256SUMS")]
+    write("".join(f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in made), dist, "SHA256SUMS")
+    for name, data in made:
+        print(f"{len(data) / 1e6:6.1f} MB  {os.path.join(os.path.relpath(dist), name)}")
 
 
 def main() -> int:
@@ -272,14 +292,11 @@ def main() -> int:
     os.makedirs(dist, exist_ok=True)
     shutil.rmtree(os.path.join(dist, "image"), ignore_errors=True)
     for name in os.listdir(dist):  # of another version, or of a run before
-        if re.fullmatch(r"syzygy.*\.(tar\.gz|deb|whl)|SHA256SUMS", name):
+        if re.fullmatch(r"syzygy.*\.(tar\.gz|deb|whl|tgz)|SHA256SUMS", name):
             os.remove(os.path.join(dist, name))
     for kind in sys.argv[3:] or ["tarball", "deb", "wheel"]:
         kinds[kind](build, dist)
-    made = [(name, open(os.path.join(dist, name), "rb").read()) for name in sorted(os.listdir(dist)) if name != "image"]
-    write("".join(f"{hashlib.sha256(data).hexdigest()}  {name}\n" for name, data in made), dist, "SHA256SUMS")
-    for name, data in made:
-        print(f"{len(data) / 1e6:6.1f} MB  {os.path.join(os.path.relpath(dist), name)}")
+    write_checksums(dist)
     return 0
 
 

@@ -47,6 +47,7 @@ tsan          | -          | the tests under ThreadSanitizer
 gcc           | -          | the build with g++, and the tests that need no server
 quick         | -          | the build and the tests of a first ./dev demo and ./dev test
 kubernetes    | -          | the Helm charts on a real API server
+wasm          | -          | the npm package and the pure wheel against the native program (SYZYGY_WASM_CASES, 300; SYZYGY_CORPUS_CLONES)
 package       | -          | each package and image in an empty system; needs root
 '
 
@@ -175,20 +176,12 @@ check_split() {
   in_venv -m tests.e2e.split_oracle --cases "${SYZYGY_SPLIT_CASES:-5000}" --seed "$SYZYGY_SEED" --jobs "$jobs"
 }
 
-# build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once. apt verifies it with Debian's keys.
+# build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once.
 build_pgbouncer() {
   [ ! -x "$1/pgbouncer" ] || return 0
   install_packages pgbouncer
   say "building PgBouncer from Debian 13's source package"
-  rm -rf "$1"
-  mkdir -p "$1/lists/partial" "$1/source"
-  (source packaging/debian.sh && debian_sources trixie) |
-    sed -n 's|^deb \(.* trixie main\)$|deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] \1|p' >"$1/sources.list"
-  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$1/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$1/lists"
-    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
-  "${apt[@]}" update
-  (cd "$1" && "${apt[@]}" source --download-only pgbouncer)
-  tar -xf "$1"/pgbouncer_*.orig.tar.* -C "$1/source" --strip-components=1
+  unpack_debian_source trixie pgbouncer "$1"
   (cd "$1/source" && ./configure --quiet --without-cares --without-openssl CFLAGS=-O0 && make --silent -j "$jobs" pgbouncer)
   cp "$1/source/pgbouncer" "$1"
 }
@@ -320,6 +313,15 @@ check_kubernetes() {
   fi
   in_venv -m tests.e2e.support.tools helm
   in_venv -m unittest -v tests.e2e.kubernetes.test_cluster
+}
+
+# SYZYGY_WASM_OPTIONS holds further arguments of tests/wasm.
+check_wasm() {
+  install_wasm_toolchain
+  make_wasm_packages
+  prepare_programs long
+  # shellcheck disable=SC2086
+  in_venv -m tests.wasm --cases "${SYZYGY_WASM_CASES:-300}" --jobs "$jobs" --record build/wasm/native-results.json ${SYZYGY_WASM_OPTIONS:-}
 }
 
 check_package() {

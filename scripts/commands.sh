@@ -66,12 +66,20 @@ command_compare() {
   in_venv -m tests.compare.run
 }
 
-command_package() { make_packages "$@"; }
+command_package() {
+  local kind native=()
+  [ $# -gt 0 ] || set -- tarball deb wheel wasm
+  for kind in "$@"; do [ "$kind" = wasm ] || native+=("$kind"); done
+  [ ${#native[@]} -eq $# ] || install_wasm_toolchain  # first, so that a missing micromamba does not cost a build
+  [ ${#native[@]} -eq 0 ] || make_packages "${native[@]}"
+  [ ${#native[@]} -eq $# ] || make_wasm_packages
+}
 
 command_build() {
   case ${1:-dev} in
     quick) install_packages build ;;
     package) install_packages build package ;;
+    wasm) install_wasm_toolchain ;;
     asan | tsan | gcc) install_packages build unit check ;;
     *) install_packages build unit ;;
   esac

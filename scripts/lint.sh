@@ -22,6 +22,7 @@ check_scripts() {
   install_packages format
   in_venv -m ruff check
   in_venv -m mypy --strict --cache-dir build/mypy packaging cmake
+  in_venv -m mypy --strict --cache-dir build/mypy --ignore-missing-imports client/wasm/python/syzygy_cli  # without wasmtime
   # The files in scripts/ share variables, so they are read as the one script that runs.
   cat dev scripts/*.sh | sed '/^# shellcheck shell=/d' >build/dev.sh
   build/venv/bin/shellcheck --severity warning build/dev.sh .ci/run demo/run demo/guide.bashrc packaging/*.sh packaging/deb/{post,pre}* deploy/helm/syzygy/files/*
@@ -29,6 +30,7 @@ check_scripts() {
   local dashboard=src/coordinator/transport/http/dashboard job
   for job in $(sed -n 's/^foreach(job \(.*\))/\1/p' src/coordinator/transport/http/CMakeLists.txt); do cat "$dashboard/$job.js"; done >build/dashboard.js
   PATH=$PWD/build/venv/bin:$PATH npx --yes --silent oxlint@1.99.0 --config $dashboard/.oxlintrc.json --deny-warnings --no-ignore build/dashboard.js
+  PATH=$PWD/build/venv/bin:$PATH npx --yes --silent oxlint@1.99.0 --config client/wasm/node/.oxlintrc.json --deny-warnings client/wasm/node
 }
 
 # run_tidy SCRIPT: runs a script of cmake/ on the tree `tidy`, of which only the generated headers are built.

@@ -86,6 +86,19 @@ install_packages() {
   "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
+# unpack_debian_source CODENAME PACKAGE DIRECTORY: unpacks a source package, with Debian's patches, as DIRECTORY/source. apt verifies it with
+# Debian's keys.
+unpack_debian_source() {
+  rm -rf "$3"
+  mkdir -p "$3/lists/partial"
+  (source packaging/debian.sh && debian_sources "$1") |
+    sed -n "s|^deb \(.* $1 main\)\$|deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] \1|p" >"$3/sources.list"
+  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$3/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$3/lists"
+    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
+  "${apt[@]}" update
+  (cd "$3" && "${apt[@]}" source --download-only "$2" && dpkg-source --no-check --extract ./*.dsc source >/dev/null)
+}
+
 # conda_install DIRECTORY PACKAGE...: installs, once, programs that Debian lacks.
 conda_install() {
   [ ! -e "$1/.complete" ] || return 0

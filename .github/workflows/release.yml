@@ -3,12 +3,14 @@
 # with `oci://ghcr.io/OWNER/NAME:1.2.3` for FILE that an image is.
 #
 # The programs are compiled once for each architecture, on Debian 13. The tarball, the wheel, the Debian packages and the images all hold that build.
+# The npm package and the pure wheel hold one WebAssembly build, which is compared with the native program on Linux, macOS and Windows.
 #
 # Nothing is published before everything is built, and the release is a draft until all the rest is out. When a job fails, "Re-run failed jobs"
 # goes on from there.
 #
 # Before the first tag, make this workflow the trusted publisher of two projects on Python's index: syzygy-cli in the environment
 # `syzygy-cli`, and syzygy-client in `syzygy-client`. The index allows only one pending publisher for each workflow and environment.
+# Also make it the trusted publisher of syzygy-cli on npm, in the environment `npm`.
 name: release
 
 on:
@@ -65,6 +67,64 @@ jobs:
           if-no-files-found: error
           overwrite: true
 
+  wasm:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:13
+      options: --privileged --init --tmpfs /dev/shm:exec,size=8g
+    timeout-minutes: 180
+    steps:
+      - name: Install what checkout and micromamba need
+        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends bzip2 ca-certificates git
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - name: Build the npm package and the pure wheel, and compare them with the native program
+        run: |
+          git config --global --add safe.directory "$PWD"
+          ./dev check wasm
+      - uses: actions/upload-artifact@v4
+        with:
+          name: wasm
+          path: dist/
+          if-no-files-found: error
+          overwrite: true
+      - uses: actions/upload-artifact@v4
+        with:
+          name: native-results
+          path: build/wasm/native-results.json
+          if-no-files-found: error
+          overwrite: true
+
+  laptops:
+    needs: wasm
+    strategy:
+      fail-fast: false
+      matrix:
+        machine: [macos-15, windows-2025]
+        versions: [{node: 20, python: "3.11"}, {node: 24, python: "3.13"}]
+    runs-on: ${{ matrix.machine }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.versions.node }}
+      - uses: actions/setup-python@v5
+        with:
+          python-version: ${{ matrix.versions.python }}
+      - uses: actions/download-artifact@v4
+        with:
+          name: wasm
+          path: dist
+      - uses: actions/download-artifact@v4
+        with:
+          name: native-results
+      - name: Both packages print and write what the native program did on Linux
+        run: python -m tests.wasm.laptop native-results.json
+
   checks:
     uses: ./.github/workflows/checks.yml
 
@@ -103,7 +163,7 @@ jobs:
           overwrite: true
 
   publish:
-    needs: [packages, checks, images]
+    needs: [packages, laptops, checks, images]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: release
@@ -118,6 +178,10 @@ jobs:
         with:
           pattern: ubuntu-*
           path: built
+      - uses: actions/download-artifact@v4
+        with:
+          name: wasm
+          path: built/wasm
       - uses: actions/download-artifact@v4
         with:
           pattern: images-*
@@ -206,8 +270,27 @@ jobs:
           packages-dir: wheels/${{ matrix.project }}/
           skip-existing: true
 
+  npm:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: npm
+    permissions:
+      id-token: write # publishes without a stored secret
+    steps:
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24 # its npm is the first with trusted publishing
+      - uses: actions/download-artifact@v4
+        with:
+          name: wasm
+      - name: Publish the package, unless an earlier attempt has
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          [ -n "$(npm view "syzygy-cli@$version" version 2>/dev/null)" ] || npm publish "./syzygy-cli-$version.tgz"
+
   announce:
-    needs: python
+    needs: [python, npm]
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:

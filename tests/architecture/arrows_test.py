@@ -61,6 +61,7 @@ MAY_INCLUDE = {
     "client/cpp": {"client/cpp", "base", "syzygy"},
     "src/workflow": {"workflow", "client/cpp", "round", "syzygy", *DATABASE},
     "client/cli": {"client/cli", "workflow", "client/cpp", "access", "syzygy", *DATABASE},
+    "client/wasm": {"client/wasm", "base"},
 }
 
 RUN_COMMANDS = ("client/cli/commands/", "client/cli/main.cpp", "client/cli/portable_main.cpp")

@@ -22,7 +22,7 @@ class FromPackagesTest(ReadmeTest):
         """Into /opt/venv, with this machine's Python: the system has none, and the installed program needs none."""
         venv.create(system.root + "/opt/venv", with_pip=True)
         pip = [system.root + "/opt/venv/bin/pip", "--disable-pip-version-check", "--quiet"]
-        subprocess.run([*pip, "install", "--no-index", built("syzygy_cli-*.whl")], check=True)
+        subprocess.run([*pip, "install", "--no-index", built("syzygy_cli-*linux*.whl")], check=True)
 
     def test_the_tarball(self) -> None:
         system = self.system("bullseye")

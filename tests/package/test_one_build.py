@@ -35,7 +35,7 @@ class OneBuildTest(unittest.TestCase):
         output("tar", "-xzf", built("syzygy-*.tar.gz"), "-C", cls.tarball, "--strip-components=1")
         for package in ("syzygy", "syzygyd"):
             output("dpkg-deb", "--extract", built(f"{package}_*.deb"), cls.debs.parent)
-        with zipfile.ZipFile(built("syzygy_cli-*.whl")) as wheel:
+        with zipfile.ZipFile(built("syzygy_cli-*linux*.whl")) as wheel:
             wheel.extractall(work / "wheel")
         (cls.wheel,) = work.glob("wheel/*.data/data")
 

@@ -15,6 +15,7 @@
 #include "base/join.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "base/typed_path.h"
 #include "base/version.h"
 #include "client/cli/config/configuration.h"
 #include "client/cli/config/deployment.h"
@@ -38,6 +39,15 @@ std::string version_text(const std::string& libpq_version) {
 void group_new_commands(CLI::App& app, const std::string& heading) {
   const auto ungrouped = [](const CLI::App* command) { return command->get_group() == "Subcommands"; };
   for (CLI::App* command : app.get_subcommands(std::function<bool(CLI::App*)>(ungrouped))) command->group(heading);
+}
+
+// Lets the paths of the portable commands be typed in the system's own way, on the command line or as settings.
+void accept_typed_paths(CLI::App& app) {
+  for (const char* name : {"directory", "file", "path", "--baseline", "--config", "--dir", "--exclude", "--finish",
+                           "--include", "--write-baseline"}) {
+    if (CLI::Option* option = app.get_option_no_throw(name)) option->transform(from_typed_path);
+  }
+  for (CLI::App* command : app.get_subcommands([](const CLI::App*) { return true; })) accept_typed_paths(*command);
 }
 
 // Replaces an alias in the first word that is not a flag. Returns an error if that word is not a command, because
@@ -198,6 +208,8 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     // So does `keep_dropped`, which decides whether a message mentions the copies.
     if (!flags.has("--keep-dropped")) flags.duration("--keep-dropped", s.keep_dropped, "")->group("");
   }
+
+  accept_typed_paths(app);
 
   if (auto ends = read_arguments(app, argc, argv)) return std::move(*ends);
   const CLI::App* picked = app.get_subcommands().front();
