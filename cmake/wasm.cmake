@@ -11,6 +11,7 @@ add_compile_options(-fwasm-exceptions -sSUPPORT_LONGJMP=wasm -ffile-prefix-map=$
 add_link_options(-fwasm-exceptions -sSUPPORT_LONGJMP=wasm)
 # libc++'s counterpart of _GLIBCXX_ASSERTIONS, and its std::stop_token.
 add_compile_definitions(_LIBCPP_HARDENING_MODE=_LIBCPP_HARDENING_MODE_FAST _LIBCPP_ENABLE_EXPERIMENTAL)
+add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-include${CMAKE_SOURCE_DIR}/client/wasm/platform/pointer_iterators.h>)
 
 # The libraries are those of the native build, in the same versions, because their messages are part of the output. Only their own folders of
 # /usr/include are visible, since the rest belongs to glibc.

@@ -45,6 +45,16 @@ std::string statement_lines(const std::vector<std::string>& statements) {
 
 enum class IfExists : std::uint8_t { kFail, kReplace };
 
+// Returns 0, or the errno. `partial` may remain.
+int give_name(const std::filesystem::path& partial, const std::filesystem::path& path, IfExists if_exists) {
+  if (if_exists == IfExists::kReplace) return std::rename(partial.c_str(), path.c_str()) == 0 ? 0 : errno;
+#ifdef RENAME_NOREPLACE
+  if (::renameat2(AT_FDCWD, partial.c_str(), AT_FDCWD, path.c_str(), RENAME_NOREPLACE) == 0) return 0;
+  if (errno != EINVAL) return errno;  // otherwise the file system lacks that flag
+#endif
+  return ::link(partial.c_str(), path.c_str()) == 0 ? 0 : errno;
+}
+
 // Returns 0, or the errno. A file that was cut short would be a valid migration, so it gets its name last.
 int create_whole_file(const std::filesystem::path& path, const std::string& text, IfExists if_exists) {
   const std::filesystem::path partial = path.parent_path() / ("." + path.stem().string() + ".partial");
@@ -52,11 +62,7 @@ int create_whole_file(const std::filesystem::path& path, const std::string& text
   if (file == nullptr) return errno;
   int error = std::fwrite(text.data(), 1, text.size(), file) == text.size() ? 0 : errno;
   if (std::fclose(file) != 0 && error == 0) error = errno;
-  const unsigned flags = if_exists == IfExists::kFail ? RENAME_NOREPLACE : 0;
-  if (error == 0 && ::renameat2(AT_FDCWD, partial.c_str(), AT_FDCWD, path.c_str(), flags) != 0) {
-    error =
-        errno == EINVAL && ::link(partial.c_str(), path.c_str()) == 0 ? 0 : errno;  // a file system without that flag
-  }
+  if (error == 0) error = give_name(partial, path, if_exists);
   std::remove(partial.c_str());
   return error;
 }

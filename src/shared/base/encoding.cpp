@@ -51,8 +51,8 @@ std::string Reader::string() {
     ok_ = false;
     return {};
   }
-  std::string value(rest_.substr(0, size));
-  rest_.remove_prefix(size);
+  std::string value(rest_.substr(0, static_cast<std::size_t>(size)));
+  rest_.remove_prefix(value.size());
   return value;
 }
 

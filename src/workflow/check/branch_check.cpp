@@ -15,6 +15,7 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/amendment.h"
 #include "migration/source/detect.h"
+#include "migration/source/steps.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis_cache.h"
 #include "workflow/check/captured_checks.h"

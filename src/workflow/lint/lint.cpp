@@ -9,6 +9,7 @@
 #include "migration/rules/tool_syntax.h"
 #include "migration/rules/waivers.h"
 #include "migration/source/files.h"
+#include "migration/source/steps.h"
 #include "workflow/check/git.h"
 #include "workflow/lint/exposed_down.h"
 #include "workflow/pending/steps_checks.h"
