@@ -11,7 +11,8 @@ set_target_properties(syzygy-portable PROPERTIES OUTPUT_NAME syzygy SUFFIX .wasm
 target_link_options(syzygy-portable PRIVATE
   -O1  # a higher level optimises the linked code a second time
   -sSTANDALONE_WASM -sAUTO_JS_LIBRARIES=0 -sAUTO_NATIVE_LIBRARIES=0 -sALLOW_MEMORY_GROWTH -sMAXIMUM_MEMORY=4GB
-  -sSTACK_SIZE=128MB -sSTACK_FIRST  # for the parser; an overflow leaves the memory, and traps
+  -sINITIAL_MEMORY=192MB -sSTACK_SIZE=128MB  # for the parser; only the pages that are used take memory
+  -Wl,--stack-first  # so that an overflow traps instead of overwriting data
   -Wl,--strip-all,--wrap=emscripten_resize_heap,--wrap=realpath,--wrap=strerror)
 
 # Node 20 has only the first instructions for exceptions, and wasmtime only their successors.
