@@ -4,6 +4,7 @@ import json
 import os
 import re
 import tempfile
+from functools import cached_property
 from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from django.apps import apps
@@ -13,6 +14,7 @@ from django.db.migrations.exceptions import NodeNotFoundError
 
 from ..backfills import backfill_advice, is_batched, marked_operations
 from ..forecast import uses_transaction
+from ..online.binding import StaleSteps, stale_steps
 from ..online.engine import LOCK_GROUPS
 from ..online.migration import is_written_atomic
 from ..online.planning import obstacle, supports_steps
@@ -285,8 +287,15 @@ class Project:
             if one.get("ignoredBecause") is not None:
                 report.findings[-1].ignored = one["ignoredBecause"]
 
+    @cached_property
+    def _stale(self) -> Dict[Key, StaleSteps]:
+        found = stale_steps(Inference(self.loader, self.connection), self.loader.graph.nodes)
+        return {(one.migration.app_label, one.migration.name): one for one in found}
+
     def _steps(self, report: Report, key: Key) -> Optional[StepsFile]:
         migration = self.loader.graph.nodes[key]
+        if getattr(migration, "steps", "") and key in self._stale:
+            self._add(report, key, "stale-steps", self._stale[key].message())
         try:
             return load_steps(migration) if getattr(migration, "steps", "") and self.dialect == "postgresql" else None
         except StepsError as error:
@@ -302,7 +311,7 @@ class Project:
     def _advice(self, key: Key, rule: str, known: Rule) -> str:
         migration, by_hand = self.loader.graph.nodes[key], INSTEAD.get(rule, known.safe)
         if rule == "stale-steps":
-            return f"Run manage.py syzygysplit {migration}."
+            return f"{self._stale[key].hint()}." if key in self._stale else f"Run manage.py syzygysplit {migration}."
         if rule == "backfill-marker":
             return f"{backfill_advice(migration, self.connection)} For a small table, remove the comment."
         can_convert = supports_steps(self.connection) and not (

@@ -7,8 +7,8 @@ Writing them needs the ``syzygy`` program:
 
 Applying them does not:
 
-- ``migration`` has the base class. ``steps_file`` is the format, and binds the file to its migration.
-- ``executor`` fits them into ``migrate``, and ``unfinished`` refuses a plan that would repeat or skip a step.
+- ``migration`` has the base class. ``steps_file`` is the format, and binds the file to its migration; ``binding`` binds it to the tables.
+- ``executor`` fits them into ``migrate``, and ``unfinished`` refuses a plan that would repeat or skip a step. ``in_tests`` is for test databases.
 - ``runner`` applies steps, with ``position`` and ``names``.
 """
 

@@ -20,7 +20,7 @@ from ..errors import SyzygyError
 from ..fence import words_of
 from ..lint.source import shown_path
 from ..plan import POST_DEPLOY, PRE_DEPLOY
-from ..stages.checks import objections
+from ..stages.checks import applied_in, objections
 from ..stages.config import ENABLED, Key, enabled
 from ..stages.footprints import footprint
 from ..stages.halves import can_bridge
@@ -29,11 +29,12 @@ from ..stages.operations import advance
 from ..stages.reviewer import Reviewer
 from ..stages.verdict import Kind, Verdict
 from ..stages.waiting import unfinished_footprints
+from .binding import last_part, order_advice, parallel_changes
 from .engine import Engine, Refused
 from .marked_fill import fill_step
 from .planning import Planned, Planner
 from .runner import Runner
-from .saving import save, warnings
+from .saving import add_dependencies, save, warnings
 from .steps_file import StepsError, StepsFile, source_path, steps_path
 
 ABANDON_LOCK_TIMEOUT = "2s"
@@ -66,8 +67,12 @@ class Conversion:
             attributes = {"stage": planned.stage, QUESTION: None}
             if getattr(self._migration, GENERATED, planned.stage) != planned.stage:
                 attributes[GENERATED] = None
-        if planned.is_deferred and not self._finished_by:
+        needs_finishing = planned.is_deferred and not self._finished_by
+        if needs_finishing:
             self._refuse_dependents(state)
+        if planned.binding and planned.file.steps:
+            yield from self._follow_parallel_changes()
+        if needs_finishing:
             finishing = self._write_finishing()
             attributes["finished_by"] = os.path.basename(finishing)[: -len(".py")]
             yield f"wrote {shown_path(finishing)}, which runs the post-deploy steps"
@@ -85,6 +90,21 @@ class Conversion:
             raise Refused(f"it needs its steps to keep both releases working. Delete it and {self._finished_by}, and repeat the change")
         save(self._path, self._migration, None, {})
         yield f"{self._migration} now runs as written"
+
+    def _follow_parallel_changes(self) -> Iterator[str]:
+        """The steps assume the migrations of a merged branch, so no database may run them first."""
+        parallel = parallel_changes(self._inference, self._key)
+        applied = applied_in(self._connection) if parallel else set()
+        parts = [(app, last_part(self._inference.graph.nodes[app, name])) for app, name in parallel]
+        parts = [key if part in self._later else part for key, part in zip(parallel, parts)]
+        if self._key in applied and not applied.issuperset(parts):
+            raise Refused(
+                f"this database has applied it before {'.'.join(parallel[0])}, which changes its fields. "
+                f"{order_advice(self._migration, parallel)} On a development database, run migrate, and then this command"
+            )
+        if parts:
+            add_dependencies(self._path, parts)
+        yield from (f"{self._migration} now depends on {'.'.join(part)}" for part in parts)
 
     def _objections(self) -> Iterator[str]:
         """Why the migration cannot ship in its new form."""

@@ -8,6 +8,7 @@ from django.db.migrations.state import ProjectState
 
 from ..executor import DjangoPlan
 from ..patching import replaced
+from .in_tests import tests_steps
 from .migration import Online, verify
 from .position import ALL_DONE
 from .unfinished import Unfinished, key_of, replaced_by
@@ -34,7 +35,7 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool) -> Type[Mig
 
         def _prepare(self, migration: Online, backward: bool, apps_in_use: Set[str]) -> None:
             app = migration.app_label
-            migration.is_first_deployment = not apps_in_use
+            migration.is_first_deployment = not apps_in_use and not tests_steps(migration, self.connection)
             migration.finishes_itself = app not in apps_in_use and (app, migration.finished_by) not in self.loader.graph.nodes
             migration.resumable = self.connection.vendor == "postgresql" and not backward
             migration.atomic = not migration.resumable

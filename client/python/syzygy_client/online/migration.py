@@ -18,7 +18,7 @@ from .steps_file import Step, StepsError, load
 
 
 class Online(migrations.Migration):
-    """A migration that PostgreSQL runs as the steps in ``NAME.steps.sql``. Everything else, and a new database, runs its operations.
+    """A migration that PostgreSQL runs as the steps in ``NAME.steps.sql``. Everything else runs its operations.
 
     ``makemigrations`` and ``syzygysplit`` write the attributes.
     """

@@ -3,7 +3,7 @@
 import itertools
 import re
 from dataclasses import dataclass, field, replace
-from typing import Any, Callable, List, Optional, Sequence
+from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from django.db import migrations
 from django.db.migrations.state import ProjectState
@@ -11,8 +11,10 @@ from django.db.migrations.state import ProjectState
 from ..forecast import is_plain_sql, uses_transaction
 from ..lint.sql import flat
 from ..plan import POST_DEPLOY, PRE_DEPLOY
+from ..stages.operations import model_of
 from ..statements import statements
 from ..table_locks import may_scan, table_locks
+from .binding import Binding, digest
 from .django_sql import PLACEHOLDER, DjangoSql, OperationSql, as_written, down_of, replaced_indexes, simplified
 from .engine import Engine, Lock, Refused, Split, SqlFile
 from .live import undeclared
@@ -33,6 +35,7 @@ class Planned:
     notes: List[str] = field(default_factory=list)
     locks: List[Lock] = field(default_factory=list)  # that remain
     refusals: List[str] = field(default_factory=list)  # why some operations stay as Django writes them
+    binding: Optional[Binding] = None
 
     @property
     def is_deferred(self) -> bool:
@@ -66,11 +69,11 @@ class Planner:
         self._state, self._engine, self._sql = state, engine, DjangoSql(connection)
         try:
             self._parts = self._sql.of(migration.app_label, migration.operations, state)
+            self._planned = Planned(binding=Binding(digest(migration, state), inspects))
         except Exception as error:  # of any field or operation
             raise Refused(f"its SQL cannot be generated ({type(error).__name__}: {error})") from None
         self._inspected = connection if inspects else None
         self._schema = ""
-        self._planned = Planned()
         self._has_one_stage = False  # which answers every question of the program
 
     def may_block(self) -> bool:
@@ -84,7 +87,7 @@ class Planner:
         """All steps run in the migration's own stage, except those that end the column renames in `bridged`."""
         self._has_one_stage = True
         self._begin()
-        renaming = [group for group in _independent(self._parts) if any(part.operation in bridged for part in group)]
+        renaming = _by_model([group for group in _independent(self._parts) if any(part.operation in bridged for part in group)])
         others = [part for part in self._parts if not any(part is one for group in renaming for one in group)]
         needless = any(part.needless for part in others)
         locks = self._engine.locks(self._schema, ["\n".join(simplified(others))]) if others else []
@@ -210,6 +213,14 @@ def _independent(parts: Sequence[OperationSql]) -> List[List[OperationSql]]:
         groups = [group for group in groups if group not in joined] + [sorted([number, *(one for group in joined for one in group)])]
     groups.sort(key=lambda group: (any(isinstance(parts[one].operation, _REMOVALS) for one in group), group))
     return [[parts[one] for one in group] for group in groups]
+
+
+def _by_model(groups: Sequence[List[OperationSql]]) -> List[List[OperationSql]]:
+    """Joins the renames of one table, because an index on several of its renamed columns needs one copy with all the new names."""
+    joined: Dict[Optional[str], List[OperationSql]] = {}
+    for group in groups:
+        joined.setdefault(model_of(group[0].operation), []).extend(group)
+    return list(joined.values())
 
 
 def _depend(one: OperationSql, other: OperationSql) -> bool:

@@ -5,8 +5,10 @@ import json
 import os
 import re
 from contextlib import suppress
-from typing import Any, Iterator, Mapping, Optional
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, Tuple
 
+from .binding import with_binding
+from .engine import Refused
 from .planning import Planned
 from .steps_file import assigned_name, checksum, fingerprint, steps_path
 
@@ -19,14 +21,24 @@ def save(path: str, migration: Any, planned: Optional[Planned], attributes: Mapp
     if planned and planned.file.steps:
         planned.file.source = fingerprint(path, migration)
         text = planned.file.text(migration.name, planned.notes)
+        text = with_binding(text, planned.binding) if planned.binding else text
         with open(steps_path(path), "w", encoding="utf-8", newline="\n") as file:
             file.write(text)
         steps = checksum(text)
     else:
         remove_steps(path)
+    _edit(path, lambda source: _with_base(_with_attributes(source, {**attributes, "steps": steps})))
+
+
+def add_dependencies(path: str, keys: Sequence[Tuple[str, str]]) -> None:
+    """Raises :class:`Refused` unless the migration's dependencies are a list display."""
+    _edit(path, lambda source: _with_dependencies(source, keys))
+
+
+def _edit(path: str, change: Callable[[str], str]) -> None:
     with open(path, encoding="utf-8") as file:
         source, ending = file.read(), file.newlines
-    edited = _with_base(_with_attributes(source, {**attributes, "steps": steps}))
+    edited = change(source)
     if edited != source:
         with open(path, "w", encoding="utf-8", newline="\r\n" if ending == "\r\n" else "\n") as file:
             file.write(edited)
@@ -63,6 +75,20 @@ def _with_attributes(source: str, attributes: Mapping[str, Optional[str]]) -> st
             start, end = own.lineno - 1, own.end_lineno or 0
         source = "\n".join([*lines[:start], *written, *lines[end:]])
     return source
+
+
+def _with_dependencies(source: str, keys: Sequence[Tuple[str, str]]) -> str:
+    """They go first, so that a comma or a comment after the last one does not matter."""
+    entries = [f"({json.dumps(app)}, {json.dumps(name, ensure_ascii=False)})," for app, name in keys]
+    value = next((getattr(one, "value", None) for one in _class_of(source).body if assigned_name(one) == "dependencies"), None)
+    if not (isinstance(value, ast.List) and value.elts):
+        raise Refused(f"its steps need another order. Add to its dependencies: {' '.join(entries)} and rerun this command")
+    lines, first = source.split("\n"), value.elts[0]
+    line = lines[first.lineno - 1].encode()  # offsets count bytes
+    before, after = line[: first.col_offset].decode(), line[first.col_offset :].decode()
+    separator = " " if before.strip() else f"\n{before}"
+    lines[first.lineno - 1] = before + separator.join([*entries, after])
+    return "\n".join(lines)
 
 
 def _with_base(source: str) -> str:

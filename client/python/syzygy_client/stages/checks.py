@@ -1,7 +1,7 @@
 """The system check that reports migrations that cannot ship. ``manage.py check --tag migrations`` runs it alone. It needs SYZYGY_STAGES.
 
 Migrations from before ``makemigrations`` wrote stages are only required to have one: they are probably applied. The database is queried only
-if a recent pre-deploy migration depends on a post-deploy one, or if a recent migration may lose data.
+if a recent pre-deploy migration depends on a post-deploy one, may lose data, or has stale steps.
 """
 
 from contextlib import contextmanager
@@ -15,6 +15,8 @@ from django.db.migrations.exceptions import BadMigrationError, CircularDependenc
 from django.db.migrations.loader import MigrationLoader
 
 from ..errors import ConfigurationError
+from ..online.binding import RECENT_MIGRATIONS, stale_steps
+from ..online.in_tests import is_test_database
 from ..online.migration import verify
 from ..online.steps_file import StepsError
 from .config import ACCEPTED, AFTER, Key, enabled, is_third_party
@@ -23,8 +25,6 @@ from .inference import GENERATED, QUESTION, Inference, remedy
 from .losses import losses, possible_losses
 from .verdict import Kind
 from .waiting import deferred
-
-RECENT_MIGRATIONS = 10  # a migration that this many follow in its app is taken to be deployed
 
 _only_settings: ContextVar[bool] = ContextVar("only_settings", default=False)
 
@@ -123,6 +123,11 @@ def _with_stale_steps(inference: Inference, keys: Set[Key]) -> Iterator[checks.C
         except StepsError as error:
             message, _, hint = str(error).partition("\nhint: ")
             yield checks.Error(f"Its steps cannot be used: {message}.", hint, ".".join(key), "syzygy_client.E105")
+    stale = stale_steps(inference, keys)
+    applied = applied_in(inference.connection) if stale and not is_test_database(inference.connection) else set()
+    for one in stale:
+        if (one.migration.app_label, one.migration.name) not in applied:
+            yield checks.Error(f"Its steps cannot be used: {one.message()}.", one.hint(), str(one.migration), "syzygy_client.E105")
 
 
 def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
@@ -135,7 +140,7 @@ def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks
         if inference.verdict(key).kind is Kind.PRE_DEPLOY
         and sum(later[0] == key[0] for later in graph.backwards_plan(key)) <= RECENT_MIGRATIONS
     }
-    applied = _applied(inference.connection) if pairs else set()
+    applied = applied_in(inference.connection) if pairs else set()
     for key, blocker in sorted(pair for pair in pairs if pair[1] not in applied):
         message = f"This pre-deploy migration must run after {'.'.join(blocker)}, which is post-deploy"
         if any(app == blocker[0] for app, _ in applied):
@@ -155,7 +160,7 @@ def _losing_data(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckM
     for migration in inference.ordered:
         by_app.setdefault(migration.app_label, []).append((migration.app_label, migration.name))
     possible = possible_losses(inference, own.intersection(key for keys in by_app.values() for key in keys[-RECENT_MIGRATIONS:]))
-    applied = _applied(inference.connection) if possible else set()
+    applied = applied_in(inference.connection) if possible else set()
     in_use = {app for app, _ in applied}
     for loss in losses(inference, set(inference.graph.nodes) - applied) if applied else ():
         if loss.key in own:
@@ -169,7 +174,7 @@ def _losing_data(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckM
             )
 
 
-def _applied(connection: Any) -> Set[Key]:
+def applied_in(connection: Any) -> Set[Key]:
     """Empty if the database cannot be read."""
     try:
         return set(MigrationLoader(connection, ignore_no_migrations=True).applied_migrations)

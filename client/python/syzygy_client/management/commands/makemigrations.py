@@ -10,6 +10,8 @@ from typing import Any, Dict, List, Set
 
 from django.conf import settings
 from django.core.management.base import CommandError, CommandParser
+from django.db import DEFAULT_DB_ALIAS, connections
+from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
 from django.db.migrations.writer import MigrationWriter
 
@@ -19,9 +21,11 @@ from syzygy_client.lint.project import Project
 from syzygy_client.lint.report import render
 from syzygy_client.lint.source import shown_path
 from syzygy_client.lint.sql import Key
+from syzygy_client.online.binding import stale_steps
 from syzygy_client.online.saving import remove_steps
 from syzygy_client.stages.checks import without_verdicts
 from syzygy_client.stages.config import enabled, uses_django_syzygy
+from syzygy_client.stages.inference import Inference
 from syzygy_client.stages.writing import SplitsMigrations
 
 if uses_django_syzygy():
@@ -55,6 +59,12 @@ class Command(base.Command, SplitsMigrations):
         self.lint = options if options["lint"] or getattr(settings, "MIGRATION_LINTER_OVERRIDE_MAKEMIGRATIONS", False) else None
         self.splits = enabled() and not options["empty"] and not options["disable_syzygy"]
         super().handle(*args, **options)
+
+    def handle_merge(self, loader: MigrationLoader, conflicts: Dict[str, List[str]]) -> None:
+        super().handle_merge(loader, conflicts)
+        keys = [key for key, migration in loader.graph.nodes.items() if key[0] in conflicts and getattr(migration, "steps", "")]
+        for stale in stale_steps(Inference(loader, connections[DEFAULT_DB_ALIAS]), keys) if keys else ():
+            self.stderr.write(f"warning: {stale.message()}.\nhint: {stale.hint()}")
 
     def write_migration_files(self, changes: Dict[str, List[Any]], *more: Any, **named: Any) -> None:
         changes = self.staged(changes) if self.splits else changes
