@@ -1,11 +1,14 @@
 """With one schema per tenant, a new tenant catches up with the others, and a restored one is noticed."""
 
+import os
 import subprocess
 import unittest
+from contextlib import closing
 
 from .support.postgres import Postgres
 from .support.processes import BOUND
 from .support.project import Project
+from .support.replication import Image, Server, Standby
 from .support.site import Ended
 from .support.steps import CONVERT, RENAME, USERS, StepsTest
 
@@ -87,6 +90,65 @@ class RestoredTenants(TenantsTest):
         self.ends(80, self.migrate(project))
         (project.dir / "0003_fails.sql").unlink()
         self.ends(0, self.migrate(project), "nothing to do")
+
+
+class Upgraded(Postgres):
+    """What pg_upgrade makes of a server that was shut down: a server with a new system identifier, whose tables have kept their OIDs."""
+
+    def __init__(self, old: Postgres) -> None:
+        self._old = old
+        super().__init__()
+
+    def _create_data(self, initdb: list[str]) -> None:
+        subprocess.run(self._how + initdb, check=True, stdout=subprocess.DEVNULL, cwd="/")
+        work, programs = os.path.dirname(self.data), os.path.dirname(initdb[0])
+        places = [
+            "-b",
+            programs,
+            "-B",
+            programs,
+            "-d",
+            self._old.data,
+            "-D",
+            self.data,
+            "-p",
+            str(self._old.port),
+            "-P",
+            str(self._old.port),
+        ]
+        command = [*self._how, self.program("pg_upgrade"), *places, "-U", "postgres", "--no-sync"]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL, cwd=work, timeout=BOUND)
+
+
+class OtherServers(TenantsTest):
+    def test_neither_a_failover_nor_pg_upgrade_is_taken_for_a_restore(self):
+        project = self.project(True, m0001_users=USERS)
+
+        def migrate_on(server: Postgres, said: str) -> None:
+            project.site.database = server.url
+            self.ends(0, self.migrate(project), said)
+
+        image = self.enterContext(closing(Image()))
+        primary = self.enterContext(closing(Server(image.data)))
+        standby = self.enterContext(closing(Standby(primary)))
+        with primary.connect("postgres") as connection:
+            connection.execute("CREATE SCHEMA acme")
+        migrate_on(primary, "1 applied")
+        dump = self.dump(project, "--schema=acme")
+        standby.catch_up()
+        primary.crash()
+        standby.promote()
+        migrate_on(standby, "nothing to do")
+
+        identifier = "SELECT system_identifier FROM pg_control_system()"
+        before = standby.value(identifier)
+        standby.shut_down()
+        upgraded = self.enterContext(closing(Upgraded(standby)))
+        with upgraded.connect("postgres") as connection:
+            self.assertNotEqual(connection.execute(identifier).fetchone(), (before,))
+        migrate_on(upgraded, "nothing to do")
+        self.restore(project, dump)
+        self.ends(65, self.migrate(project), "were replaced")
 
 
 if __name__ == "__main__":

@@ -34,6 +34,9 @@ class Server(Postgres):
         with self.connect("postgres") as connection:
             return connection.execute(query).fetchall()[0][0]
 
+    def shut_down(self) -> None:
+        self._process.stop(signal.SIGINT)
+
     def crash(self) -> None:
         """Loses the WAL that is still in memory. start() recovers."""
         self._process.stop(signal.SIGQUIT)
