@@ -2,9 +2,9 @@
 syzygy_library(syzygy_workflow
   context.cpp exit_codes.cpp failure.cpp
   check/branch_check.cpp check/captured_checks.cpp check/git.cpp check/inspected_target.cpp check/live_schema.cpp check/merged_checks.cpp
-  check/merged_directory.cpp check/replay_setup.cpp check/schema_file.cpp check/schema_stamp.cpp check/verification.cpp
+  check/merged_directory.cpp check/replay_setup.cpp check/schema_file.cpp check/schema_stamp.cpp check/stale_steps.cpp check/verification.cpp
   daemon/activity_outbox.cpp daemon/activity_reporter.cpp daemon/coded_messages.cpp daemon/convert.cpp
-  edit/capture.cpp edit/schema_before.cpp edit/split.cpp edit/split_guards.cpp edit/withdraw.cpp
+  edit/capture.cpp edit/recorded_answers.cpp edit/schema_before.cpp edit/split.cpp edit/split_guards.cpp edit/withdraw.cpp
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
   pending/accepted.cpp pending/amended_steps.cpp pending/default_schema.cpp pending/listing.cpp pending/local_database.cpp pending/migrations.cpp
   pending/half_finished.cpp pending/release_verdict.cpp pending/steps_checks.cpp

@@ -142,6 +142,21 @@ Result<void> AppliedHistory::check_visible_to_gate(const Migration& migration, c
                 {{"id", id.value}, {"file", migration.up.path}, {"applied", first.value}});
 }
 
+// A migration that was abandoned and then corrected is pending behind those that overtook its earlier text. It cannot
+// take a higher number, and needs none if the order does not matter.
+bool AppliedHistory::is_independent_correction(const Migration& migration, const AppliedStep& later) const {
+  const Migration* other = order_.find(later.id);
+  if (other == nullptr || !is_amended(original_of(migration).up)) return false;
+  const auto footprint = [&](const Migration& one) -> std::optional<Footprint> {
+    const auto read = read_script(request_, original_of(one).up);
+    if (!read) return std::nullopt;
+    return file_footprint_of(request_.dialect, read->statements, read->analyses, {});
+  };
+  const auto corrected = footprint(migration);
+  const auto applied = footprint(*other);
+  return corrected && applied && why_in_order(*corrected, *applied).empty();
+}
+
 Result<void> AppliedHistory::check_order(const Migration& migration, const StageDecision& decision) const {
   if (request_.allow_out_of_order || decision.source == StageSource::kNoStatements) return {};
   // A branch cannot know which of the later merged migrations are applied.
@@ -154,7 +169,7 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
   for (const AppliedStep* later : applied_after(id)) {
     // Earlier versions applied every directory by number, and such a database must be able to continue.
     if (!has_number(later->id) || IdOrder{}(later->id, id)) continue;
-    if (may_have_been_overtaken(id, *later)) continue;
+    if (may_have_been_overtaken(id, *later) || is_independent_correction(migration, *later)) continue;
     highest_step = later;
     all_pre_deploy = all_pre_deploy && later->stage == Stage::kPreDeploy;
   }

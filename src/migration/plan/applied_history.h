@@ -48,6 +48,7 @@ class AppliedHistory {
  private:
   void note_backfills();
   [[nodiscard]] bool may_have_been_overtaken(const StepId& id, const AppliedStep& later) const;
+  [[nodiscard]] bool is_independent_correction(const Migration& migration, const AppliedStep& later) const;
   [[nodiscard]] bool has_newer_text(const StepId& id) const;
   [[nodiscard]] const Migration* moved_from(const Migration& changed) const;
   [[nodiscard]] Result<void> check_visible_to_gate(const Migration& migration, const StageDecision& decision) const;

@@ -11,7 +11,7 @@
 #include "migration/plan/stage_decider.h"
 #include "migration/plan/stage_question.h"
 #include "migration/source/amendment.h"
-#include "migration/source/step_identity.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::migration::planning {
 namespace {
@@ -114,7 +114,7 @@ class ForwardPlanner {
         if (!refused) refused = std::move(placed.error());
       }
       // stages_after would resolve this migration and all earlier ones. Continue as if it had.
-      if (!migration.repeatable) question.settled_after = migration.id;
+      if (!migration.repeatable) question.settled_after = migration_id(migration.id);
       blocked = {};
       closed_.clear();
     }
@@ -243,6 +243,28 @@ class ForwardPlanner {
                    {"depends_on_file", by.migration->up.path}});
   }
 
+  // Markers belong in the author's file, never in its steps.
+  [[nodiscard]] Result<void> depends_on_deferred(const Pending& pending, const Obstacle& obstacle) const {
+    const Migration& migration = *pending.migration;
+    const Migration& other = *obstacle.pending->migration;
+    const StepId id = migration_id(migration.id);
+    const std::string remedy =
+        belongs_to(other.id, id)
+            ? "If " + id.value + " was abandoned, correct it or withdraw it"
+            : "If there is no such dependency, declare the real ones with -- syzygy:depends ID ...|none in " +
+                  original_of(migration).up.path + (migration.step > 0 ? " and split it again" : "") +
+                  "; if either stage is wrong, correct it with -- syzygy:stage";
+    return refuse("PLAN_AMBIGUOUS",
+                  "migration " + named(migration.id, pending.decision) + " depends on " +
+                      named(other.id, obstacle.pending->decision) + " (" + obstacle.why + "), which " +
+                      flag_of(request_.stage) + " does not apply. " + remedy + "; otherwise " +
+                      first_the_other(*obstacle.pending),
+                  {{"id", migration.id.value},
+                   {"file", migration.up.path},
+                   {"depends_on", other.id.value},
+                   {"depends_on_file", other.up.path}});
+  }
+
   struct AccessChange {
     const Pending* by = nullptr;
     std::string what;      // "table users"
@@ -350,8 +372,18 @@ class ForwardPlanner {
     const std::string command = suggest(suggested::kMigrate, request_.command_flags,
                                         {pre_deploy ? "--pre-deploy" : "--post-deploy", "--to", id});
     if (pre_deploy) return "apply " + id + " first: " + command;
-    return "release them separately: ship " + id +
-           " first, and once no code from the previous release is running, run " + command + "; then ship this one";
+    return "release them separately: ship " + migration_id(by.migration->id).value + " first" +
+           after_own_steps(*by.migration) + ", and once no code from the previous release is running, run " + command +
+           "; then ship this one";
+  }
+
+  // The command for the pre-deploy steps that this plan would have applied before that post-deploy step, if any.
+  [[nodiscard]] std::string after_own_steps(const Migration& step) const {
+    const auto is_own = [&](const PlannedStep& one) { return belongs_to(one.step.id, migration_id(step.id)); };
+    const auto last = std::find_if(result_.steps.rbegin(), result_.steps.rend(), is_own);
+    if (last == result_.steps.rend()) return "";
+    return " (" + suggest(suggested::kMigrate, request_.command_flags, {"--pre-deploy", "--to", last->step.id.value}) +
+           ")";
   }
 
   // Leaves the migration out if it depends on a background backfill, or on a migration that waits for one.
@@ -427,19 +459,7 @@ class ForwardPlanner {
       hold_back(pending, std::string(to_string(pending.decision.stage)) + ", " + pending.decision.why);
       return {};
     } else if (obstacle) {
-      const Pending& by = *obstacle->pending;
-      return refuse("PLAN_AMBIGUOUS",
-                    "migration " + named(migration.id, pending.decision) + " depends on " +
-                        named(by.migration->id, by.decision) + " (" + obstacle->why + "), which " +
-                        flag_of(request_.stage) +
-                        " does not apply. If there is no such dependency, declare the real ones with -- syzygy:depends "
-                        "ID ...|none in " +
-                        migration.up.path + "; if either stage is wrong, correct it with -- syzygy:stage; otherwise " +
-                        first_the_other(by),
-                    {{"id", migration.id.value},
-                     {"file", migration.up.path},
-                     {"depends_on", by.migration->id.value},
-                     {"depends_on_file", by.migration->up.path}});
+      return depends_on_deferred(pending, *obstacle);
     }
     if (waits_for_backfill(pending, wide_footprint)) return {};
     SYZYGY_TRY(check_access(pending, false));

@@ -3,7 +3,7 @@ syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp bridge_pieces.cp
   deparse.cpp fill_pieces.cpp layout.cpp own_transactions.cpp pieces.cpp preconditions.cpp rename_pieces.cpp schedule.cpp split.cpp sqlite_pieces.cpp
   staged_write.cpp type_pieces.cpp derived_pieces.cpp purpose.cpp split_verdict.cpp lineage.cpp
   draft.cpp draft_checks.cpp draft_text.cpp enum_replacement.cpp
-  missing_steps.cpp steps_layout.cpp undo.cpp
+  missing_steps.cpp steps_binding.cpp steps_layout.cpp undo.cpp
   follower_pieces.cpp refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
   bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
   answers.cpp origins.cpp

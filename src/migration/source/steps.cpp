@@ -59,6 +59,10 @@ std::vector<Migration> with_steps(std::vector<Migration> written, const std::vec
   for (const RecordedId& row : history) {
     if (!row.content.empty() && !read_step_checksum(row.content)) ran_as_written.emplace(std::string(row.id));
   }
+  // `history accept` of a client that knows no steps gives the first step the checksum of the original.
+  for (const RecordedId& row : history) {
+    if (const StepId id{std::string(row.id)}; is_later_step(id)) ran_as_written.erase(migration_id(id));
+  }
   std::vector<Migration> directory;
   std::map<StepId, std::size_t, IdOrder> step_counts;
   for (Migration& migration : written) {

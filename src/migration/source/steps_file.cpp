@@ -21,6 +21,9 @@ constexpr std::string_view kStepsHeader = "-- syzygy:steps ";
 constexpr std::string_view kStepsSource = "-- syzygy:steps 1 source ";
 constexpr std::string_view kStepsSum = " sum ";
 constexpr std::string_view kStepsAnswers = "-- Answers:";
+constexpr std::string_view kStepsTables = "-- Tables: ";
+constexpr std::string_view kTablesAfter = " after ";
+constexpr std::string_view kTablesOfDatabase = " and a database";
 constexpr std::string_view kStepMarker = "-- syzygy:step ";
 constexpr std::string_view kUndoMarker = "-- syzygy:undo";
 constexpr std::string_view kUndoInUse = "in-use";
@@ -44,6 +47,14 @@ std::string_view rest_of_line(std::string_view text, std::string_view prefix) {
   if (at == std::string_view::npos) return {};
   const std::string_view rest = text.substr(at + 1 + prefix.size());
   return rest.substr(0, rest.find_first_of("\r\n"));
+}
+
+std::optional<StepsBinding> binding_in(std::string_view header) {
+  const std::string_view line = trimmed(rest_of_line(header, kStepsTables));
+  if (line.find(kTablesAfter) != StepsBinding::kDigits) return std::nullopt;
+  return StepsBinding{std::string(line.substr(0, StepsBinding::kDigits)),
+                      std::string(line.substr(StepsBinding::kDigits + kTablesAfter.size(), StepsBinding::kDigits)),
+                      line.ends_with(kTablesOfDatabase)};
 }
 
 // A marker of the file's own, and the text up to the next one.
@@ -165,6 +176,7 @@ StepsFile read_steps_file(Dialect dialect, const std::string& bytes, const std::
   StepsFile file{path, std::move(original)};
   const std::string_view header = std::string_view(bytes).substr(0, bytes.find(kStepsHeader));
   file.answers = rest_of_line(header, kStepsAnswers);
+  file.binding = binding_in(header);
   const std::string source = source_of_steps(bytes);
   const auto text = clean_text(bytes, path);
   std::expected<std::vector<GeneratedStep>, std::string> steps = std::unexpected("it is not valid text");
@@ -214,6 +226,15 @@ std::string words_of(const GeneratedStep& step) {
   std::string words(trim(text.substr(0, text.find('\n')), "-. "));
   if (!words.empty()) words.front() = to_lower(words.front());
   return words;
+}
+
+std::string with_binding(std::string text, const StepsBinding& binding) {
+  const std::size_t header = text.find("\n" + std::string(kStepsHeader)) + 1;
+  const std::string line = std::string(kStepsTables) + binding.tables + std::string(kTablesAfter) + binding.earlier +
+                           std::string(binding.used_database ? kTablesOfDatabase : "") + "\n";
+  text.insert(header, line);
+  const std::string sum = sum_of_steps_file(text);
+  return text.replace(text.find(kStepsSum, header + line.size()) + kStepsSum.size(), kStepsSumDigits, sum);
 }
 
 }  // namespace syzygy::migration

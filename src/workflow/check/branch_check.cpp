@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -21,6 +22,7 @@
 #include "workflow/check/inspected_target.h"
 #include "workflow/check/merged_checks.h"
 #include "workflow/check/schema_file.h"
+#include "workflow/check/stale_steps.h"
 #include "workflow/lint/lint.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/pending/steps_checks.h"
@@ -304,6 +306,10 @@ Attempt<CheckReport> check_branch(const Config& config, const CheckOptions& args
   }
   for (const Error& fault : faults_of_steps_files(config, files, listing, *migrations))
     report.problems.push_back(problem_of(fault));
+  const auto stale =
+      SYZYGY_TRY(or_exit(kExitUsage, check_stale_steps(config, report.base, files, listing, *migrations)));
+  std::ranges::copy(stale, std::back_inserter(report.problems));
+  if (!stale.empty()) return report;  // objections to such steps would only mislead
   if (make_plans(config, *migrations, files, report)) {
     const auto format = migration::choose_format(listing, config.format);
     judge_branch(config, *migrations, files, format ? std::string((*format)->name) : "", options, report);

@@ -8,10 +8,12 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "migration/rewrite/steps_binding.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/steps.h"
 #include "workflow/check/merged_directory.h"
+#include "workflow/pending/migrations.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
@@ -115,12 +117,18 @@ class MergedChecker {
     return stages;
   }
 
+  // Other tables may need other answers.
+  [[nodiscard]] bool finds_other_tables(const std::vector<Migration>& merged, const Migration& before) const {
+    const auto is_it = [&](const Migration& one) { return one.up.path == before.up.path; };
+    return !migration::with_other_tables(dialect_of(config_), merged, *current_, is_it).empty();
+  }
+
   void compare_texts(const std::vector<Migration>& merged, const Migration& before, const Migration& now) {
     const bool edited = files_.changed.contains(name_of(before.up));
     if (now.up.cannot_run) {
       if (edited) add("MERGED_CHANGED", before.up.path, "changes it so that " + now.up.cannot_run->message);
     } else if (now.up.content == before.up.content) {
-      if (!has_other_answers(before, now)) return;
+      if (!has_other_answers(before, now) || finds_other_tables(merged, before)) return;
       add("MERGED_CHANGED", before.up.path,
           "splits it with other answers.\nA database that has begun its steps would refuse the new ones. Restore them "
           "(" +

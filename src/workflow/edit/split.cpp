@@ -13,10 +13,14 @@
 #include "migration/rewrite/answers.h"
 #include "migration/rewrite/refusals.h"
 #include "migration/rewrite/split_verdict.h"
+#include "migration/rewrite/steps_binding.h"
 #include "migration/rewrite/steps_layout.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis_cache.h"
+#include "migration/sql/keywords.h"
 #include "workflow/check/git.h"
+#include "workflow/check/stale_steps.h"
+#include "workflow/edit/recorded_answers.h"
 #include "workflow/edit/schema_before.h"
 #include "workflow/edit/split_guards.h"
 #include "workflow/pending/migrations.h"
@@ -118,8 +122,10 @@ void add_to_listing(const migration::LaidFile& laid, migration::Listing& listing
   place->bytes = place->text == laid.bytes ? "" : laid.bytes;
 }
 
-bool has_current_steps(const migration::Migration& migration) {
-  return migration.steps_file && !migration.steps_file->refusal && !migration.steps_file->edited;
+// Whether --bridge-renames belongs among its answers. One that is recorded stays, so that the file does too.
+bool records_bridge(const migration::Migration& migration, migration::Dialect dialect) {
+  if (migration.steps_file && migration.steps_file->answers.contains("--bridge-renames")) return true;
+  return migration::find_keyword(dialect, migration.up.text, "RENAME") != std::string::npos;
 }
 
 // A split that is not written yet.
@@ -169,10 +175,12 @@ class Splits {
                                       config_.dir + " (read in format " + std::string(format->name) +
                                       "); check --dir and --format");
     }
-    if (keeps_steps(*migration)) return {};
+    is_stale_ = has_stale_steps(migrations, *migration);
+    if (!is_stale_ && keeps_steps(*migration)) return {};
     if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
     auto schema = SYZYGY_TRY(from_plan(schema_before(context_, migrations, *migration)));
-    migration::SplitOptions options = options_;
+    auto options = SYZYGY_TRY(from_plan(options_for(migrations, *migration)));
+    binding_.reset();
     options.writes_steps = writes_steps_;
     options.effects = std::move(schema.effects);
     if (const auto losses = migration::losses_of(*migration, migrations, options); !losses.empty())
@@ -198,6 +206,34 @@ class Splits {
     if (draft.split.parts.empty() && migration->steps_file) result_.obsolete.push_back(migration->steps_file->path);
     for (migration::LaidFile& one : draft.files) keep_file(std::move(one));
     return {};
+  }
+
+  // For a file without a binding, only Git can show that the tables have changed.
+  [[nodiscard]] bool has_stale_steps(const std::vector<migration::Migration>& migrations,
+                                     const migration::Migration& migration) const {
+    if (!has_current_steps(migration)) return false;
+    const auto is_it = [&](const migration::Migration& one) { return &one == &migration; };
+    if (!migration::with_stale_steps(options_.dialect, migrations, is_it).empty()) return true;
+    if (migration.steps_file->binding) return false;
+    const auto base = args_.since.empty() ? default_base(config_.dir) : args_.since;
+    const auto branch = base ? branch_files(config_.dir, *base) : std::unexpected(base.error());
+    if (!branch) return false;
+    const auto stale = stale_on_branch(config_, *base, *branch, listing_, migrations);
+    return stale && stale->contains(migration.up.path);
+  }
+
+  // The text of a migration with stale steps is unchanged, so its author's answers still hold.
+  [[nodiscard]] Result<migration::SplitOptions> options_for(const std::vector<migration::Migration>& migrations,
+                                                            const migration::Migration& migration) const {
+    if (!is_stale_) return options_;
+    const migration::StepsFile& file = *migration.steps_file;
+    context_.reporter.info(migration.up.path + ": " + file.path + " was written for other tables");
+    if (file.binding && file.binding->used_database && config_.database.empty()) {
+      context_.reporter.warn(file.path +
+                             " was written with --database. If that database has objects that no migration creates, "
+                             "pass it again");
+    }
+    return split_options_of(config_, with_recorded_answers(args_, options_.dialect, migrations, migration));
   }
 
   // Current steps are written again only for new answers, or to check them against a database. Reports if they stay.
@@ -257,7 +293,7 @@ class Splits {
       return Draft{
           std::move(split), {}, migration::judge_split(migration, migrations, paths, sources, options, severities_)};
     auto laid = SYZYGY_TRY(
-        writes_steps_ ? steps_file_of(format, migration, split, options)
+        writes_steps_ ? steps_file_of(format, migrations, migration, split, options)
                       : migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split));
     if (laid.empty() && writes_steps_) return Draft{std::move(split), {}, {}};
     migration::Listing listing = listing_;
@@ -270,13 +306,19 @@ class Splits {
                  migration::judge_split(migration, after, paths, sources, options, severities_)};
   }
 
-  // None if the file is there already.
-  [[nodiscard]] Result<std::vector<migration::LaidFile>> steps_file_of(const migration::Format& format,
-                                                                       const migration::Migration& migration,
-                                                                       const migration::SplitResult& split,
-                                                                       const migration::SplitOptions& options) const {
+  // None if the file is there already. A new binding alone is no reason to write it, unless the old one is stale.
+  [[nodiscard]] Result<std::vector<migration::LaidFile>> steps_file_of(
+      const migration::Format& format, const std::vector<migration::Migration>& migrations,
+      const migration::Migration& migration, const migration::SplitResult& split,
+      migration::SplitOptions options) const {
+    options.bridge_renames = options.bridge_renames && records_bridge(migration, options.dialect);
     auto file = SYZYGY_TRY(migration::lay_out_steps(listing_, format, migration, split, answers_of(options)));
-    if (file.bytes == file.was) return std::vector<migration::LaidFile>{};
+    const auto old = migration.steps_file ? migration.steps_file->binding : std::nullopt;
+    if (!is_stale_ && (old ? with_binding(file.bytes, *old) : file.bytes) == file.was)
+      return std::vector<migration::LaidFile>{};
+    if (!binding_) binding_ = migration::binding_of(options.dialect, migrations, migration);
+    binding_->used_database = options.catalogue != nullptr;
+    file.bytes = with_binding(std::move(file.bytes), *binding_);
     return std::vector{std::move(file)};
   }
 
@@ -321,18 +363,24 @@ class Splits {
   migration::Listing listing_;  // as it will be
   SplitFiles result_{listing_.path};
   bool writes_steps_ = false;  // instead of migrations
+  // Of the current migration.
+  bool is_stale_ = false;
+  mutable std::optional<migration::StepsBinding> binding_;  // costs a replay, so it is computed on first use
 };
 
-// The files of the branch's new migrations, in order. A stage marker is the author's decision, or that of an earlier
-// split.
+// The files of the branch's new migrations, and of those whose steps it has made stale, in order. A stage marker is the
+// author's decision, or that of an earlier split.
 Result<std::vector<fs::path>> unmarked_files(const Config& config, const migration::Listing& listing,
-                                             const BranchFiles& branch) {
-  const auto migrations = SYZYGY_TRY(migration::read_listing(listing, source_options(config)));
+                                             const std::string& base, const BranchFiles& branch) {
+  auto read = SYZYGY_TRY(migration::read_listing(listing, source_options(config)));
+  const auto migrations = migration::as_written(std::move(read));
+  const auto stale = SYZYGY_TRY(stale_on_branch(config, base, branch, listing, migrations));
   std::vector<fs::path> files;
-  for (const migration::Migration& migration : migration::as_written(migrations)) {
+  for (const migration::Migration& migration : migrations) {
     const fs::path path(migration.up.path);
     const bool is_open = migration.steps_file ? !has_current_steps(migration) : !migration.up.stage;
-    if (is_open && branch.added.contains(path.lexically_relative(config.dir).string())) files.push_back(path);
+    const bool is_new = branch.added.contains(path.lexically_relative(config.dir).string());
+    if ((is_open && is_new) || stale.contains(migration.up.path)) files.push_back(path);
   }
   return files;
 }
@@ -340,7 +388,7 @@ Result<std::vector<fs::path>> unmarked_files(const Config& config, const migrati
 Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const SplitRequest& args,
                                                const migration::Listing& listing) {
   const auto branch = SYZYGY_TRY(or_exit(kExitUsage, branch_files(context.config.dir, args.since)));
-  auto files = SYZYGY_TRY(from_plan(unmarked_files(context.config, listing, branch)));
+  auto files = SYZYGY_TRY(from_plan(unmarked_files(context.config, listing, args.since, branch)));
   if (files.size() > kBranchMigrationsMax) {
     return exit_with(kExitUsage,
                      fmt::format("{} migrations were added since {}, and split handles at most {} at once; pass the "

@@ -26,6 +26,7 @@
 #include "workflow/pending/half_finished.h"
 #include "workflow/pending/local_database.h"
 #include "workflow/pending/release_verdict.h"
+#include "workflow/pending/steps_checks.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/suggested_command.h"
 
@@ -312,7 +313,7 @@ std::string Migrations::in_tool_syntax(const std::string& message) const {
 }
 
 std::string Migrations::failure_text(const StepId& step, const applier::StepFailed& failed) const {
-  std::string text = in_tool_syntax(failed.message);
+  std::string text = in_tool_syntax(failed.message) + stale_steps_advice(request_.dialect, directory_, step);
   if (!failed.exists) return text;
   text += "\nIf the database already has every change of this migration, record it without running it: " +
           migration::suggest(migration::suggested::kHistoryMarkApplied, options_.command_flags, {step.value});

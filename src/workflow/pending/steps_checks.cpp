@@ -6,6 +6,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "migration/rewrite/missing_steps.h"
+#include "migration/rewrite/steps_binding.h"
 #include "migration/source/steps.h"
 #include "workflow/pending/migrations.h"
 
@@ -47,6 +48,17 @@ std::vector<Error> faults_of_steps_files(const Config& config, const BranchFiles
     }
   }
   return faults;
+}
+
+std::string stale_steps_advice(migration::Dialect dialect, const std::vector<migration::Migration>& directory,
+                               const StepId& failed) {
+  const migration::Migration* step = migration::find_migration(directory, failed);
+  if (step == nullptr || step->step == 0) return "";
+  const auto is_it = [&](const migration::Migration& one) { return one.steps_file == step->steps_file; };
+  if (migration::with_stale_steps(dialect, migration::as_written(directory), is_it).empty()) return "";
+  return "\n" + sanitize_line(step->steps_file->path) +
+         " was written before an earlier migration changed its tables. Deploy new steps instead; to write them, run: " +
+         step->steps_file->split_command();
 }
 
 Result<std::map<std::string, migration::Severity>> chosen_severities(const Config& config,

@@ -21,6 +21,11 @@ std::vector<Error> faults_of_steps_files(const Config& config, const BranchFiles
                                          const migration::Listing& listing,
                                          const std::vector<migration::Migration>& migrations);
 
+// For the message of a step that has failed: a line that begins with a line break, if the step was written for other
+// tables, and otherwise nothing. Two branches can each pass `check`, and then be merged.
+std::string stale_steps_advice(migration::Dialect dialect, const std::vector<migration::Migration>& directory,
+                               const StepId& failed);
+
 // The project's settings for the verdict. With `steps_files = true`, it also objects to blocked tables.
 migration::VerdictOptions verdict_options(const Config& config);
 

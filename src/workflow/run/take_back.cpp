@@ -50,7 +50,14 @@ Result<Ended> run_abandon(const Context& context, Migrations& migrations, const 
     return plan_abandonment(abandonment, migrations.directory(), snapshot, migrations.target(),
                             plan_request(context.config));
   };
-  return run_direct(context, migrations, {}, plan);
+  auto ended = SYZYGY_TRY(run_direct(context, migrations, {}, plan));
+  if (ended.exit_code == kExitOk && !context.config.local) {
+    ended.message +=
+        "\nUntil then, syzygy status still counts the steps as applied, and so does can-deploy without "
+        "--database. Migration " +
+        abandonment.id.value + " is pending again: correct it or withdraw it before the next deployment";
+  }
+  return ended;
 }
 
 Result<Ended> run_redo(const Context& context, Migrations& migrations) {

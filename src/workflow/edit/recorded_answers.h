@@ -1,0 +1,18 @@
+// recorded_answers.h - reads the answers in a steps file, so that `split` can write it again without asking. Pure.
+#pragma once
+
+#include <span>
+
+#include "migration/source/source.h"
+#include "workflow/config.h"
+
+namespace syzygy::workflow {
+
+// `given`, completed by the answers with which the migration was split. The stage is left out if the statements have
+// different ones, or if the tables now raise a question that the author has not seen.
+// REQUIRES: `migration` is an element of `written`, and has_current_steps().
+SplitRequest with_recorded_answers(SplitRequest given, migration::Dialect dialect,
+                                   std::span<const migration::Migration> written,
+                                   const migration::Migration& migration);
+
+}  // namespace syzygy::workflow
