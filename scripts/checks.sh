@@ -27,6 +27,7 @@ kill          | -          | daemons, clients and stores killed at random moment
 sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 team          | -          | a team that releases with the jobs of deploy/ci, and follows every message (SYZYGY_TEAM_RELEASES, 200)
+steps         | -          | teams with steps files among rebases, corrections, squashes, restores, kills and goose (SYZYGY_STEPS_TEAMS, 60)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 pgbouncer     | both       | a rename and a key change behind a PgBouncer that keeps prepared statements
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
@@ -168,6 +169,12 @@ check_fleet() {
 check_team() {
   prepare_programs long
   in_venv -m tests.e2e.team_year --releases "${SYZYGY_TEAM_RELEASES:-200}" --seed "$SYZYGY_SEED"
+}
+
+check_steps() {
+  install_packages tools
+  prepare_programs long
+  in_venv -m tests.e2e.steps_oracle --teams "${SYZYGY_STEPS_TEAMS:-60}" --seed "$SYZYGY_SEED"
 }
 
 check_split() {

@@ -1,5 +1,7 @@
 """No command takes a half-finished migration for a finished one, and each refusal has a way out that loses no write."""
 
+import hashlib
+import re
 import signal
 import unittest
 import zlib
@@ -76,6 +78,16 @@ class Copies(HalfFinishedTest):
                 self.ends(0, project.run(*LOCAL))
                 project.sql("DROP SCHEMA syzygy CASCADE")
                 self.ends(0, project.run("history", "adopt"), "adopted 2 migrations")
+
+    def test_a_copy_that_is_adopted_after_a_squash_keeps_the_tools_table(self):
+        project = self.started(base=GOOSE + USERS)
+        (project.dir / "0001_users.sql").rename(project.dir / "0002_squash.sql")
+        project.sql("INSERT INTO goose_db_version (version_id, is_applied) VALUES (2, true); DROP SCHEMA syzygy CASCADE")
+        self.ends(65, project.run("history", "adopt"), "pass --at ID")
+        self.ends(0, project.run("history", "adopt", "--at", "0002"))
+        (project.dir / "0003_nick.sql").write_text(GOOSE + ADD)
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql("SELECT max(version_id) FROM goose_db_version"), [(3,)])
 
     def test_what_a_later_migration_brings_back_is_no_sign(self):
         project = self.halfway(INDEX + DROP)
@@ -187,6 +199,45 @@ class Corrections(HalfFinishedTest):
         git(project, "switch", "--create", "other")
         self.ends(0, project.run("split", SOURCE, "--default", "nick='none'"))
         self.ends(65, project.run("check", "--base", "main"), "other answers", f"git checkout main -- {STEPS}")
+
+
+class LaterMigrations(HalfFinishedTest):
+    def test_a_correction_after_abandon_follows_them_unless_the_order_may_matter(self):
+        for corrected, code in ((RENAME.replace("full_name", "title"), 0), ("CREATE TABLE archive AS SELECT * FROM users;\n", 65)):
+            with self.subTest(corrected):
+                project = self.halfway(RENAME, "--bridge-renames")
+                (project.dir / "0003_nick.sql").write_text(ADD)
+                commit(project)
+                self.ends(0, project.run(*LOCAL, "--pre-deploy"), "applied 0003")
+                self.ends(0, project.run("abandon", "0002"))
+                (project.root / SOURCE).write_text(corrected)
+                self.ends(0, project.run("withdraw", "0002", "--corrected", *REASON))
+                self.ends(0, project.run("split", SOURCE, "--bridge-renames", *LATE))
+                self.ends(code, project.run(*LOCAL), "--allow-out-of-order" if code else "applied 0002")
+
+    def test_one_that_needs_the_last_step_is_shipped_with_the_printed_commands(self):
+        project = self.started()
+        self.split(project, RENAME, "--bridge-renames")
+        (project.dir / "0003_index.sql").write_text("CREATE INDEX by_name ON users (full_name);\n")
+        self.ends(0, project.run("split", "migrations/0003_index.sql"))
+        refused = self.ends(65, project.run(*LOCAL, "--pre-deploy"), "in migrations/0003_index.sql and split it again")
+        for command in re.findall(r"syzygy migrate [^;)]*", refused.err):
+            self.ends(0, project.shell(command))
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"), "applied 0003")
+
+
+class EarlierClients(HalfFinishedTest):
+    def test_the_steps_continue_after_an_accept_by_a_client_that_knows_none(self):
+        project = self.halfway(CONVERT, *LATE)
+        whole = hashlib.sha256(CONVERT.encode()).hexdigest()
+        project.sql(
+            "INSERT INTO syzygy.audit (application, what, step, detail, who, reason, token, at)"
+            f" SELECT application, 'accept', step, 'checksum ' || content || ' became {whole}', who, '', token, at"
+            f" FROM syzygy.history WHERE step = '0002'; UPDATE syzygy.history SET content = '{whole}' WHERE step = '0002'"
+        )
+        self.ends(0, project.run(*LOCAL), "2 applied")
+        self.ends(0, project.run(*LOCAL), "nothing to do")
+        self.assertEqual(project.sql("SELECT age FROM users WHERE id = 1"), [(432,)])
 
 
 class OtherSchemas(HalfFinishedTest):

@@ -33,6 +33,14 @@ class Writing(StepsTest):
         said = self.ends(0, project.run(*LOCAL), "changed the type of users.visits", "application's pools").err
         self.assertEqual(said.count("RECONNECT"), 1)
 
+    def test_a_swapped_column_is_known_to_have_kept_its_default(self):
+        project = self.started(base=USERS + "ALTER TABLE users ADD COLUMN rank int NOT NULL DEFAULT 1;\n")
+        self.split(project, "ALTER TABLE users ALTER COLUMN rank TYPE bigint;\n")
+        commit(project)
+        (project.dir / "0003_drop.sql").write_text("ALTER TABLE users DROP COLUMN rank;\n")
+        self.ends(0, project.run("split", "migrations/0003_drop.sql"))
+        self.ends(0, project.run(*CHECK))
+
     def test_a_column_added_if_not_exists_keeps_its_constraints(self):
         for constraint in ("CHECK (boss > 0)", "REFERENCES users"):
             with self.subTest(constraint):

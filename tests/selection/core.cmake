@@ -12,7 +12,7 @@ set(core_tests
   # the contract of the stores
   store_test postgres_store_test redis_store_test
   # SQL analysis, check and split
-  migration_test e2e_cli_check e2e_cli_steps e2e_cli_abandon e2e_cli_split_writes
+  migration_test e2e_cli_check e2e_cli_steps e2e_cli_abandon e2e_cli_split_writes e2e_steps_oracle
   # the applier
   applier_test workflow_test e2e_cli_migrate e2e_cli_local e2e_backfill_batches
   # the release gate

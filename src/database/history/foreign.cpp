@@ -99,6 +99,15 @@ std::optional<std::string> first_unknown(const ForeignHistory& theirs, const std
   return std::nullopt;
 }
 
+// If the table lists the directory's first migration, that may be a squash, whose predecessors keep their rows.
+ForeignHistory without_squashed(ForeignHistory theirs, const std::vector<KnownStep>& directory) {
+  if (directory.empty()) return theirs;
+  const RecordedVersions recorded(theirs, directory);
+  const KnownStep& first = directory.front();
+  if (recorded.applied(first) && !recorded.in_baseline(first)) theirs.baseline = first.id.value;
+  return theirs;
+}
+
 // `table` as SQL spells it: app.flyway_schema_history, "My app".history
 bool is_at(std::string table, const migration::ProjectSchemas& schemas) {
   std::erase(table, '"');
@@ -173,9 +182,10 @@ const ForeignHistory* matching_history(const std::vector<ForeignHistory>& foreig
     if (!theirs.readable || theirs.dirty || tool == nullptr || tool->keep == nullptr) return false;
     if (tool->knows != nullptr && !std::ranges::all_of(directory, tool->knows)) return false;
     const RecordedVersions recorded(theirs, directory);
-    return !first_unknown(theirs, directory) && std::ranges::all_of(directory, [&](const KnownStep& step) {
-      return recorded.applied(step) == ours.contains(step_key(step.id));
-    });
+    return !first_unknown(without_squashed(theirs, directory), directory) &&
+           std::ranges::all_of(directory, [&](const KnownStep& step) {
+             return recorded.applied(step) == ours.contains(step_key(step.id));
+           });
   });
   return found == foreign.end() ? nullptr : &*found;
 }

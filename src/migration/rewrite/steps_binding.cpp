@@ -1,6 +1,7 @@
 #include "migration/rewrite/steps_binding.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/table_facts.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -27,9 +29,17 @@ std::string digest_of_earlier(std::span<const Migration> directory, const Migrat
   return binding_digest(join_text(std::span(directory.data(), &migration), " ", checksum));
 }
 
-bool steps_mention(const Migration& migration, const std::string& name) {
-  const auto mentions = [&](const GeneratedStep& step) { return step.up.text.contains(name); };
+bool steps_mention(const Migration& migration, std::string_view text) {
+  const auto mentions = [&](const GeneratedStep& step) { return step.up.text.contains(text); };
   return migration.steps_file && std::ranges::any_of(migration.steps_file->steps, mentions);
+}
+
+// The index or constraint itself, or its copy for a renamed column.
+bool steps_name(const Migration& migration, const Dependent& dependent) {
+  constexpr int kStringsInBlock = 2;
+  const std::array names{dependent.name, made_name({"syzygy", dependent.name, "copy"})};
+  const auto has_name = [&](const GeneratedStep& step) { return has_any_name(step.up.text, names, kStringsInBlock); };
+  return migration.steps_file && std::ranges::any_of(migration.steps_file->steps, has_name);
 }
 
 FoundTables found_by(Dialect dialect, const Migration& migration, const Schema& before) {
@@ -41,7 +51,7 @@ FoundTables found_by(Dialect dialect, const Migration& migration, const Schema& 
       if (!action.is<op::AlterColumnType, op::RenameColumn>()) continue;
       const bool is_replaced = steps_mention(migration, made_name({action.part, "syzygy_new"}));
       for (const Dependent& one : before.dependents_of(action.object, action.part)) {
-        if (steps_mention(migration, one.name)) continue;
+        if (steps_name(migration, one)) continue;
         found.loses_dependent = found.loses_dependent || is_replaced;
         found.has_unforeseen_key = found.has_unforeseen_key || one.is_unique();
       }

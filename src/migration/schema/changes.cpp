@@ -650,7 +650,7 @@ void Schema::alter_column(const Action& action) {
     const bool has_one = action.is<op::SetDefault>();
     if (has_one && !known->has_default) known->default_since = migration_;
     known->has_default = has_one;
-    known->constant_default = false;
+    known->constant_default = known->took_default = false;
     known->owns_sequence = action.is<op::AddIdentity>() || (known->owns_sequence && has_one);
     known->generated = known->generated && has_one;
   }

@@ -91,7 +91,11 @@ void KnownTable::remove_constraint(std::string_view its_name) {
 }
 
 void KnownTable::remove_column(std::string_view its_name) {
-  if (const auto found = columns.find(its_name); found != columns.end()) columns.erase(found);
+  if (const auto found = columns.find(its_name); found != columns.end()) {
+    if (KnownColumn* copy = look_up(columns, found->first + "_syzygy_new"))
+      copy->took_default = found->second.has_default || found->second.took_default;
+    columns.erase(found);
+  }
   const auto on = on_column.find(its_name);
   if (on == on_column.end()) return;
   const std::set<std::string> theirs = std::move(on->second);

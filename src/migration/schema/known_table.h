@@ -29,6 +29,9 @@ struct KnownColumn {
   bool generated = false;                     // GENERATED ALWAYS AS (...)
   bool owns_sequence = false;                 // serial or identity
   std::string not_null_name = {};             // of its NOT NULL constraint; empty: the server has chosen it
+  // It is split's converted copy of a column with a default, which the swap moves to it with dynamic SQL. Released
+  // clients infer stages without that, so only Schema::is_omittable() follows it.
+  bool took_default = false;
 };
 
 struct KnownConstraint {

@@ -131,7 +131,8 @@ bool Schema::is_keyed(const ObjectName& relation) const {
 std::optional<bool> Schema::is_omittable(const ObjectName& name, std::string_view column) const {
   const KnownTable* found = find_table(name);
   if (found == nullptr) return std::nullopt;
-  if (const KnownColumn* known = found->column(column)) return !known->not_null || known->has_default;
+  if (const KnownColumn* known = found->column(column))
+    return !known->not_null || known->has_default || known->took_default;
   if (found->omittable.contains(column)) return true;
   return std::nullopt;
 }

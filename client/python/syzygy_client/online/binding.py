@@ -47,8 +47,8 @@ class StaleSteps(NamedTuple):
         return f"the steps of {self.migration} were written for other tables: {cause} has changed a field that they use, or its indexes"
 
     def hint(self) -> str:
-        command = f"To write the steps again, run: manage.py syzygysplit {self.migration}{' --inspect' * self.binding.inspected}"
-        return f"{order_advice(self.migration, self.parallel)} Otherwise: {command}" if self.parallel else command
+        start = f"{order_advice(self.migration, self.parallel)} Otherwise, to" if self.parallel else "To"
+        return f"{start} write the steps again, run: manage.py syzygysplit {self.migration}{' --inspect' * self.binding.inspected}"
 
 
 def order_advice(migration: Any, parallel: Sequence[Key]) -> str:
