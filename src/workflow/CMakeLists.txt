@@ -3,7 +3,8 @@
 syzygy_library(syzygy_workflow_portable
   context.cpp exit_codes.cpp failure.cpp no_database.cpp project.cpp
   check/branch_check.cpp check/captured_checks.cpp check/git.cpp check/merged_checks.cpp check/merged_directory.cpp check/problem.cpp
-  edit/obstacles.cpp edit/schema_before.cpp edit/split.cpp edit/withdraw.cpp
+  check/stale_steps.cpp
+  edit/obstacles.cpp edit/recorded_answers.cpp edit/schema_before.cpp edit/split.cpp edit/withdraw.cpp
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
   pending/release_verdict.cpp pending/steps_checks.cpp
   text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp)

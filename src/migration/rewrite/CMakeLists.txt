@@ -3,7 +3,7 @@ syzygy_library(syzygy_migration_rewrite bridge.cpp chunks.cpp conversion.cpp
   deparse.cpp layout.cpp own_transactions.cpp preconditions.cpp schedule.cpp split.cpp
   staged_write.cpp purpose.cpp split_verdict.cpp lineage.cpp
   draft.cpp draft_checks.cpp draft_text.cpp enum_replacement.cpp
-  missing_steps.cpp steps_layout.cpp undo.cpp
+  missing_steps.cpp steps_binding.cpp steps_layout.cpp undo.cpp
   refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
   bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
   answers.cpp origins.cpp disabled_triggers.cpp replaced_indexes.cpp

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -20,6 +21,7 @@
 #include "migration/sql/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
 #include "workflow/check/merged_checks.h"
+#include "workflow/check/stale_steps.h"
 #include "workflow/database_access.h"
 #include "workflow/lint/lint.h"
 #include "workflow/pending/steps_checks.h"
@@ -295,6 +297,10 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   }
   for (const Error& fault : faults_of_steps_files(config, files, listing, *migrations))
     report.problems.push_back(problem_of(fault));
+  const auto stale =
+      SYZYGY_TRY(or_exit(kExitUsage, check_stale_steps(config, report.base, files, listing, *migrations)));
+  std::ranges::copy(stale, std::back_inserter(report.problems));
+  if (!stale.empty()) return report;  // objections to such steps would only mislead
   if (make_plans(config, *migrations, files, report)) {
     const auto format = migration::choose_format(listing, config.format);
     judge_branch(config, *migrations, files, format ? std::string((*format)->name) : "", options, report);
