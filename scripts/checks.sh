@@ -28,7 +28,7 @@ sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 team          | -          | a team that releases with the jobs of deploy/ci, and follows every message (SYZYGY_TEAM_RELEASES, 200)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
-pgbouncer     | both       | a rename and a key change behind a PgBouncer that keeps prepared statements
+pgbouncer     | both       | renames and type changes behind a PgBouncer that keeps prepared statements
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 restore       | both       | syzygy dropped restore after generated releases and killed appliers (SYZYGY_RESTORE_CASES, 1000)
@@ -173,6 +173,7 @@ check_team() {
 check_split() {
   prepare_programs long
   in_venv -m tests.e2e.split_oracle --cases "${SYZYGY_SPLIT_CASES:-5000}" --seed "$SYZYGY_SEED" --jobs "$jobs"
+  in_venv -m tests.e2e.split_oracle.moves --cases "$((${SYZYGY_SPLIT_CASES:-5000} / 5))" --seed "$SYZYGY_SEED"
 }
 
 # build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once. apt verifies it with Debian's keys.

@@ -193,6 +193,7 @@ struct SplitRequest {
   bool drop_defaults = false;
   std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
   std::vector<std::string> answers;            // [LINE=]STAGE
+  std::vector<std::string> reverses;           // [TABLE.]COLUMN = EXPRESSION
 };
 
 struct CheckOptions {

@@ -1,4 +1,4 @@
-"""pgroll's migrations for the rows "stall", "backfill" and "type change": the operations that its documentation has for these changes.
+"""pgroll's migrations for the rows "stall", "backfill", "type change" and "move": the operations that its documentation has for these changes.
 
 It keeps the old and the new form of a table side by side: what changes a column copies it, and keeps both equal by triggers, until
 `complete` drops the old one, once nobody reads it any more. This application does, so only what it survives is completed here.
@@ -45,6 +45,7 @@ OPERATIONS = {
         }
     },
     "a wider integer": {"alter_column": {"table": "orders", "column": "amount", "type": "bigint", "up": "amount", "down": "amount"}},
+    "cents": {"alter_column": {"table": "orders", "column": "amount", "type": "bigint", "up": "amount * 100", "down": "amount / 100"}},
 }
 COMPLETED = ("a column", "a filled column", "an index", "a wider integer")
 

@@ -31,6 +31,7 @@ import drop_row
 import history_row
 import key_row
 import load_rows
+import move_row
 import new_database_row
 import round_rows
 import schema_row
@@ -60,6 +61,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),
         "type change": lambda: type_change_row.type_change(bench),
+        "move": lambda: move_row.move(bench),
         "key": lambda: key_row.key(bench),
         "drop": lambda: drop_row.drop(bench),
         "lint": lambda: client_rows.lint(bench),

@@ -9,7 +9,7 @@ from .support.steps import SOURCE, STEPS, USERS, StepsTest, commit
 CHECK = ("check", "--base", "main")
 PRE_DEPLOY = ("migrate", "--local", "--pre-deploy")
 COPY = "CREATE TABLE faxes (id int PRIMARY KEY, number text);\nINSERT INTO faxes SELECT id, age FROM users;\n"
-COMPUTE = "ALTER TABLE users ADD COLUMN years int;\nUPDATE users SET years = age::int;\nALTER TABLE users DROP COLUMN age;\n"
+COMPUTE = "ALTER TABLE users ADD COLUMN years int;\nUPDATE users SET years = abs(age::int);\nALTER TABLE users DROP COLUMN age;\n"
 
 
 class Objections(StepsTest):

@@ -117,6 +117,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
               "Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION");
   flags->each("--stage", args.answers, "Answer split's question about a stage; LINE=STAGE answers one of several")
       ->type_name("TEXT:{post_deploy,pre_deploy}");
+  flags->each("--reverse", args.reverses,
+              "Copy new code's writes back to an old column during the deployment: [TABLE.]COLUMN = EXPRESSION");
   flags->yes("--bridge-renames", args.bridge_renames,
              "Keep both names working until the post-deploy migration drops the old one");
   flags->yes("--allow-triggers", args.allow_triggers,
@@ -133,6 +135,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   syzygy split migrations/0008_phone.sql --default "phone=''"   # a temporary default for a NOT NULL column
   syzygy split migrations/0009_mixed.sql --organize             # only sorts the statements
   syzygy split migrations/0010_rename.sql --bridge-renames      # both names work during the deployment
+  syzygy split migrations/0011_total.sql --reverse "price = total / 100.0"
 
 With steps_files = true, it writes steps beside the migration. Otherwise it replaces the migration, which must not have been
 applied anywhere. The schema is read from earlier migrations, or from --database.

@@ -12,9 +12,12 @@
 #include "migration/rewrite/backfill.h"
 #include "migration/sql/clause_text.h"
 #include "migration/sql/clauses.h"
+#include "migration/sql/edits.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
+#include "migration/sql/row_expression.h"
 #include "migration/sql/split_output.h"
+#include "migration/sql/update_text.h"
 #include "rows/bridges.h"
 #include "rows/changes.h"
 #include "rows/queries.h"
@@ -149,6 +152,7 @@ class RowPlanner {
     const bool is_merge = migration::references_in(text).names.contains("merge");
     for (const Action* action : migration::in_order(analysis)) {
       clause_ = in_block_ ? std::string_view() : text.substr(clauses.begin_of(*action));
+      if (action->is<op::Update>() && !in_block_) require_fills(*action, text);
       changes_.follow(*action, in_block_ || is_merge, here());
       if (action->object.kind == ObjectKind::kDomain &&
           action->is<op::AddConstraint, op::SetNotNull, op::ValidateConstraint>()) {
@@ -341,6 +345,7 @@ class RowPlanner {
     const migration::NewColumn definition = migration::read_new_column(clause_);
     Column& column = table.columns[action.part];
     const std::pair key{action.object.name, action.part};
+    column.written_type = definition.type;
     if (added.fills_itself) filled_[key] = here();
     const auto by_steps = added.fills_itself ? filled_by_steps_.end() : filled_by_steps_.find(key);
     if (by_steps != filled_by_steps_.end()) {
@@ -380,9 +385,56 @@ class RowPlanner {
     return does_not_fit(column, from, change.type, written, !change.converts && change.casts.empty());
   }
 
+  // The condition that a new column cannot get the value. For most types it is false or raises an error.
+  std::optional<std::string> misfit_of_fill(const Table& table, const migration::UpdateText::Assignment& assignment) {
+    const std::string type = column_in(table, assignment.column).type;
+    const std::string& written = table.columns.at(assignment.column).written_type;
+    const std::string name = type.substr(type.rfind('.') + 1);
+    if (const auto values = changes_.new_enum_values(name); !values.empty()) {
+      return fmt::format("({})::text NOT IN ({})", migration::with_type_name(assignment.value, name, "text"),
+                         join_text(values, ", ", db::quoted_literal));
+    }
+    if (changes_.is_domain(written)) return std::nullopt;
+    const auto copied = migration::copied_column(assignment.value);
+    const bool only_casts = copied && copied->casts.empty();
+    const std::string from = only_casts ? column_in(table, copied->name).type : "";
+    return does_not_fit(assignment.value, from, type, {written, assignment.value}, only_casts);
+  }
+
+  // For each new column that the UPDATE computes from the other columns of its row.
+  void require_fills(const Action& action, std::string_view text) {
+    const auto update = migration::read_update_text(text);
+    const Table* table = tables_.find(action.object);
+    if (!update || !update->is_simple || table == nullptr) return;
+    std::string selected = update->condition.empty() ? "" : "(" + update->condition + ")";
+    for (const std::string& name : update->null_columns)
+      append_item(selected, " AND ", db::quoted_identifier(name) + " IS NULL");
+    for (const migration::UpdateText::Assignment& assignment : update->assignments) {
+      if (!may_reject_rows(*table, assignment)) continue;
+      auto condition = misfit_of_fill(*table, assignment);
+      if (condition && !selected.empty()) condition = "CASE WHEN " + selected + " THEN " + *condition + " END";
+      require(*table, "the new value of " + action.object.name + "." + assignment.column, condition.value_or(""),
+              condition ? count_where({*table, action.object.name}, *condition)
+                        : std::unexpected("that type is not checked"));
+    }
+  }
+
+  [[nodiscard]] bool may_reject_rows(const Table& table, const migration::UpdateText::Assignment& assignment) const {
+    const auto column = table.columns.find(assignment.column);
+    if (column == table.columns.end() || column->second.written_type.empty()) return false;
+    const auto copied = migration::copied_column(assignment.value);
+    if (copied && copied->casts.empty() &&
+        is_widening(column_in(table, copied->name).type, column_in(table, assignment.column).type))
+      return false;
+    const migration::ExpressionNames used = migration::references_in(assignment.value);
+    return !used.is_opaque &&
+           std::ranges::any_of(used.names, [&](const std::string& name) { return table.columns.contains(name); });
+  }
+
   void change_type(const Action& action, const op::AlterColumnType& change, Table& table) {
     const migration::NewType written = migration::read_new_type(clause_);
     Column& column = table.columns[action.part];
+    column.written_type.clear();
     const migration::KnownColumn before = column_in(table, action.part);
     const Subject subject{table, action.object.name};
     const std::string name = action.object.name + "." + action.part;

@@ -20,9 +20,10 @@
 namespace syzygy::rows {
 
 struct Column {
-  std::string value;            // SQL
-  bool cascades = false;        // a foreign key changes other rows when it is updated
-  std::string changed_by = {};  // the statement after which its values are unknown, as "file:line"
+  std::string value;              // SQL
+  bool cascades = false;          // a foreign key changes other rows when it is updated
+  std::string changed_by = {};    // the statement after which its values are unknown, as "file:line"
+  std::string written_type = {};  // as SQL, if a pending statement adds the column
 };
 
 struct Table {

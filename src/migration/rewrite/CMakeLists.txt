@@ -6,11 +6,11 @@ syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp chunks.cpp conve
   missing_steps.cpp steps_layout.cpp undo.cpp
   refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
   bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
-  answers.cpp origins.cpp
+  answers.cpp origins.cpp move.cpp reverses.cpp
   opened_rows.cpp renames_in_routines.cpp
   context.cpp piece.cpp reversal.cpp rewriter.cpp
   pieces/bridge_pieces.cpp pieces/column_fills.cpp pieces/column_pieces.cpp pieces/constraint_pieces.cpp
-  pieces/derived_pieces.cpp pieces/follower_pieces.cpp
+  pieces/derived_pieces.cpp pieces/follower_pieces.cpp pieces/moved_pieces.cpp
   recipes/add_column.cpp recipes/add_constraint.cpp recipes/add_key.cpp recipes/change_type.cpp
   recipes/change_type_in_place.cpp recipes/clean_rows.cpp recipes/create_index.cpp recipes/drop_column.cpp
   recipes/drop_default.cpp recipes/drop_index.cpp recipes/fill_columns.cpp recipes/rename_column.cpp

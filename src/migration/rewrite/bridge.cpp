@@ -18,29 +18,32 @@ constexpr std::string_view kBackfillSignal = "'backfill'";
 }  // namespace
 
 std::string Bridge::install() const {
-  // The function runs in the application's sessions, whose search_path may not find the types that it names.
-  std::string sql =
-      fmt::format(R"(ALTER TABLE {} ADD COLUMN {} {};
-CREATE OR REPLACE FUNCTION {}() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $syzygy_function$
+  std::string sql = fmt::format(R"(ALTER TABLE {} ADD COLUMN {} {};
+CREATE OR REPLACE FUNCTION {}() RETURNS trigger LANGUAGE plpgsql{} AS $syzygy_function$
 #variable_conflict use_column
 {}BEGIN
 {}  RETURN NEW;
 END
 $syzygy_function$)",
-                  table, column, type, function, declarations.empty() ? "" : "DECLARE\n" + declarations, body);
+                                table, column, type, function, sets_search_path ? " SET search_path FROM CURRENT" : "",
+                                declarations.empty() ? "" : "DECLARE\n" + declarations, body);
   if (!column_default.empty()) {
     sql += fmt::format(";\nALTER TABLE {} ALTER COLUMN {} SET DEFAULT {}", table, column, column_default);
   }
   // ALWAYS: sessions with session_replication_role = replica skip ordinary triggers.
-  // WHEN reads no column. It therefore cannot fail on a value or overlook a change, and does not keep later migrations
-  // from altering the columns that the function reads.
+  // WHEN reads no column of the application. It therefore cannot fail on a value or overlook a change, and does not
+  // keep later migrations from altering the columns that the function reads.
   for (const Trigger& trigger : triggers) {
+    const bool is_before = trigger.after_if.empty();
+    const std::string when =
+        is_before ? fmt::format("{} IS DISTINCT FROM {}", read_signal(), kBackfillSignal) : trigger.after_if;
     sql += fmt::format(R"(;
-CREATE TRIGGER {0} BEFORE {1} ON {2} FOR EACH ROW
-  WHEN ({5} IS DISTINCT FROM {6}) EXECUTE FUNCTION {3}({4});
+CREATE TRIGGER {0} {6} {1} ON {2} FOR EACH ROW
+  WHEN ({5}) EXECUTE FUNCTION {3}({4});
 ALTER TABLE {2} ENABLE ALWAYS TRIGGER {0})",
                        trigger.name, trigger.event, table, function,
-                       trigger.argument.empty() ? "" : as_sql_text(trigger.argument), read_signal(), kBackfillSignal);
+                       trigger.argument.empty() ? "" : as_sql_text(trigger.argument), when,
+                       is_before ? "BEFORE" : "AFTER");
   }
   return sql;
 }

@@ -19,6 +19,7 @@ struct Bridge {
     std::string name;
     std::string event;
     std::string argument;
+    std::string after_if = {};  // if given, it fires after the write, for the rows that meet this condition
   };
 
   std::string table;
@@ -39,6 +40,9 @@ struct Bridge {
   std::string constraint;  // the name of the CHECK that verifies the rows
   std::string on_abandon;  // statements that the operator must also run to remove the bridge
   bool in_steps_file = false;
+  // The function runs in the application's sessions, whose search_path may not find the types that it names. Setting
+  // the path can take longer than the rest of the function.
+  bool sets_search_path = true;
 
   // Scripts of several statements, without the last semicolon.
   [[nodiscard]] std::string install() const;

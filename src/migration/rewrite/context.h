@@ -50,6 +50,7 @@ struct Memory {
   std::set<std::string> proved_not_null;                    // columns that the end of their bridge makes NOT NULL
   std::map<std::string, bool> dropped_constraints;          // true if old code needs the constraint
   std::set<std::string> copies;                             // the new names of renamed columns
+  std::map<std::string, std::string> moved;                 // the values of new columns that are also copied back
 };
 
 struct Context {

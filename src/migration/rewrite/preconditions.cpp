@@ -109,6 +109,13 @@ constexpr const char* kPartitionKey =
 constexpr const char* kColumnTriggers =
     R"(SELECT format('trigger %I fires on UPDATE OF the column', tgname) FROM col JOIN pg_trigger ON tgrelid = attrelid
       WHERE attnum = ANY (tgattr))";
+constexpr const char* kSynchronizedColumns =
+    R"(SELECT format('trigger %I fires on UPDATE OF column %I, and would miss a copied write', tgname, attname)
+      FROM pg_attribute JOIN part ON attrelid = id JOIN pg_trigger ON tgrelid = id AND attnum = ANY (tgattr)
+      WHERE attname::text = ANY ({names}) AND tgname !~ '^[!~]syzygy_'
+    UNION ALL SELECT format('column %I is part of the partition key', attname)
+      FROM pg_attribute JOIN part ON attrelid = id JOIN pg_partitioned_table ON partrelid = id AND attnum = ANY (partattrs)
+      WHERE attname::text = ANY ({names}))";
 constexpr const char* kDependents =
     R"(SELECT {description} || ' depends on the column and would be lost with it'
       FROM col JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum
@@ -263,6 +270,7 @@ Queries table_queries(const Preconditions& preconditions, const Tolerated& toler
     add(kForeignGrantor);
     if (!preconditions.not_null) add(kNotNull);
   }
+  if (!preconditions.synchronized.empty()) add(kSynchronizedColumns, preconditions.synchronized);
   if (!conversion.columns.empty()) add(kGeneratedSource, conversion.columns);
   if (!conversion.untyped.empty()) add(kSessionType, conversion.untyped);
   if (!conversion.functions.empty()) add(kMutableFunction, conversion.functions);
@@ -298,6 +306,11 @@ std::string unsupported_feature(const Schema& schema, const Preconditions& preco
   for (const std::string& source : preconditions.conversion.columns) {
     const KnownColumn* known = table.column(source);
     if (known != nullptr && known->generated) return "column " + source + " is generated";
+  }
+  for (const std::string& column : preconditions.synchronized) {
+    for (const KnownTable* part : parts) {
+      if (const std::string found = unsupported_use(*part, column); !found.empty()) return found + " (" + column + ")";
+    }
   }
   if (preconditions.recipe != Recipe::kRename && preconditions.recipe != Recipe::kConvert) return {};
 

@@ -34,6 +34,7 @@ struct Preconditions {
   bool moves_sequence = false;
   std::vector<std::string> recreated_views = {};  // dropped before the swap, and created again after it
   std::string helper = {};                        // the column that the bridge adds; for a rename, the new name
+  std::vector<std::string> synchronized = {};     // of kDerive: both sides, if the bridge copies in both directions
 };
 
 // What the guard lets pass.

@@ -6,6 +6,7 @@
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
+#include "migration/rewrite/pieces/moved_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/schema/types.h"
 #include "migration/sql/keywords.h"
@@ -132,6 +133,7 @@ Rewriter::Rewriter(const SplitOptions& options, const Schema& schema, const Sche
 Result<Pieces> Rewriter::pieces_of(std::size_t statement, const ClassifiedStatement& classified) {
   const Context context = context_of(statement);
   auto commands = SYZYGY_TRY(run_recipes(context, classified));
+  SYZYGY_TRY(recipes::check_moved(context));
   const bool is_rewritten = std::ranges::any_of(commands, [](const Command& one) { return one.pieces.has_value(); });
   if (is_rewritten && context.statement.contains(kGeneratedTag)) {
     return context.refuse("SPLIT_REFUSED",

@@ -15,6 +15,7 @@
 #include "migration/rewrite/renames_in_routines.h"
 #include "migration/rewrite/rerunnable_indexes.h"
 #include "migration/rewrite/restate.h"
+#include "migration/rewrite/reverses.h"
 #include "migration/rewrite/rewriter.h"
 #include "migration/rewrite/schedule.h"
 #include "migration/rules/messages.h"
@@ -494,6 +495,7 @@ const char* why_indivisible(const Migration& migration) {
 }  // namespace
 
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options) {
+  SYZYGY_TRY(check_reverses(migration, options));
   if (const char* why = why_indivisible(migration)) return SplitResult{.parts = {}, .why_not = why, .notes = {}};
   auto split = split_statements_of(migration, before, options);
   if (split) {

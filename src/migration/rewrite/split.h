@@ -36,6 +36,13 @@ struct LineAnswer {
   bool settles_keys = true;  // it also answers the verdict's questions about keys and constraints
 };
 
+// How to compute an old column from the new ones that replace it. See reverses.h.
+struct Reverse {
+  std::string table;  // empty: whichever has the column
+  std::string column;
+  std::string value;  // SQL
+};
+
 struct SplitOptions {
   Dialect dialect = Dialect::kPostgres;
   bool organize = false;        // only sort the statements by stage; rewrite none
@@ -58,6 +65,8 @@ struct SplitOptions {
   std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See answers.h
   bool writes_steps = false;                       // the parts go into a steps file, not into migrations of their own
   bool keeps_single_step = false;                  // a migration that needs no change becomes one part, not none
+  std::vector<Reverse> reverses = {};
+  std::vector<Reverse> proposed_reverses = {};  // a note offers them where a copy has no way back
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {

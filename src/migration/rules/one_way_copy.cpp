@@ -16,10 +16,10 @@ void check_one_way_copy(const Action& action, const Subject& subject, Report& re
   if (!action.is<op::AddColumn>() || !action.part.ends_with(kStateSuffix)) return;
   if (!is_split_block(subject.statement().text)) return;
   const std::string computed = action.part.substr(0, action.part.size() - kStateSuffix.size());
-  const auto completion = [table = action.object, helper = action.part, computed,
+  const auto completion = [table = action.object, helper = action.part, computed, block = subject.statement().text,
                            code = string_values(subject.dialect, subject.statement().text)](const LaterDrops& later) {
     const std::string input = later.column(table, [&](const std::string& column) {
-      return column != helper && column != computed &&
+      return column != helper && column != computed && !assigns_in_trigger(block, column) &&
              std::ranges::any_of(code, [&](const std::string& body) { return uses_row_field(body, column); });
     });
     if (input.empty()) return std::string();
@@ -47,13 +47,20 @@ const Rule kOneWayCopy{
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
     .ruling = {.question = kMayLoseWrites,
-               .instead = "let new code write both columns, and drop the old one in a later release",
+               .instead =
+                   "copy back with syzygy split --reverse \"OLD_COLUMN = EXPRESSION\", or let new code write both "
+                   "columns, and drop the old one in a later release",
                .only_check_stops = true},
-    .triggers = "The trigger that syzygy split writes for a computed column, if the same release drops an input.",
+    .triggers =
+        "The trigger that syzygy split writes for a computed column, if the same release drops an input that it does "
+        "not copy back to.",
     .why =
         "New code sets the new column to 'paid', and the old one stays 'new'. If old code then sets the old column to "
         "'new', the trigger sees no change, and the write is lost. Columns with few values meet this often.",
-    .safe = "Let new code write both columns, and drop the old one in a later release.",
+    .safe =
+        "Give the way back, as in syzygy split --reverse \"price = total / 100.0\". Or let new code write both "
+        "columns, "
+        "and drop the old one in a later release.",
     .fires = {{.sql = kComputedRemark,
                .then = "ALTER TABLE orders DROP COLUMN note",
                .seen = "WITH w AS (UPDATE orders SET note = note WHERE id = 1 RETURNING note, remark) "

@@ -12,6 +12,7 @@
 #include "base/shell.h"
 #include "migration/rewrite/answers.h"
 #include "migration/rewrite/refusals.h"
+#include "migration/rewrite/reverses.h"
 #include "migration/rewrite/split_verdict.h"
 #include "migration/rewrite/steps_layout.h"
 #include "migration/source/text.h"
@@ -49,6 +50,7 @@ Result<migration::SplitOptions> split_options_of(const Config& config, const Spl
   options.drop_defaults = args.drop_defaults;
   options.stages = config.stages;
   SYZYGY_TRY(migration::read_answers(args.answers, options));
+  options.reverses = SYZYGY_TRY(migration::read_reverses(args.reverses));
   for (const std::string& given : args.bridging_defaults) {
     // COLUMN=EXPRESSION or "A Column"=EXPRESSION. In a bare expression, an = does not follow a plain name.
     const bool quoted = given.starts_with('"') && given.find("\"=") != std::string::npos;
@@ -83,6 +85,7 @@ std::string answers_of(const migration::SplitOptions& options) {
     const std::string name = is_plain ? column : "\"" + column + "\"";
     flags += " --default " + for_shell(column.empty() ? expression : name + "=" + expression);
   }
+  for (const migration::Reverse& reverse : options.reverses) flags += " --reverse " + for_shell(assignment_of(reverse));
   return flags;
 }
 
@@ -170,6 +173,7 @@ class Splits {
                                       "); check --dir and --format");
     }
     if (keeps_steps(*migration)) return {};
+    auto proposed_reverses = migration::reverses_in_down(*migration);
     if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
     auto schema = SYZYGY_TRY(from_plan(schema_before(context_, migrations, *migration)));
     migration::SplitOptions options = options_;
@@ -177,6 +181,7 @@ class Splits {
     options.effects = std::move(schema.effects);
     if (const auto losses = migration::losses_of(*migration, migrations, options); !losses.empty())
       return exit_with(kExitPlan, join_text(losses, "\n"));
+    options.proposed_reverses = std::move(proposed_reverses);
     if (schema.database) options.catalogue = &*schema.database;
     options.earlier = {migrations.data(), migration};
     options.later = {migration + 1, migrations.data() + migrations.size()};
@@ -363,6 +368,8 @@ Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args
   if (args.file.empty() || args.file == config.dir) files = SYZYGY_TRY(files_of_branch(context, args, listing));
   if (files.size() > 1 && !options.answers.empty())
     return exit_with(kExitUsage, "--stage LINE=STAGE is about one file; pass that file instead of --since");
+  if (files.size() > 1 && !options.reverses.empty())
+    return exit_with(kExitUsage, "--reverse is about one file; pass that file instead of --since");
   return Splits(context, args, ask, std::move(options), std::move(listing)).split(files);
 }
 

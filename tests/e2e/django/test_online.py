@@ -239,6 +239,19 @@ class WritingTest(OnlineTest):
             self.manage("migrate", *target)
             self.assertEqual(self.shop.query("SELECT sum(size) FROM shop_order"), [(10893,)])
 
+    def test_each_release_reads_what_the_other_writes_to_a_replaced_field(self) -> None:
+        operations = f'{SIZE}, migrations.RunSQL("UPDATE shop_order SET size = note::int % 10000 * 2", ""), {REMOVE}'
+        self.assertIn("syzygysplit with --reverse", self.converted(operations))
+        self.assertIn("can lose detail", self.manage("syzygysplit", "shop.0002", "--reverse", "note = size / 2"))
+        self.manage("migrate", "--pre-deploy", **WITHOUT_PROGRAM)
+        self.execute("UPDATE shop_order SET size = 14 WHERE id <= 2; UPDATE shop_order SET note = '2' WHERE id = 2")
+        first = "FROM shop_order WHERE id <= 3 ORDER BY id"
+        self.assertEqual(self.shop.query(f"SELECT note, size {first}"), [("7", 14), ("2", 4), ("3", 6)])
+        self.manage("migrate")
+        self.assert_nothing_is_left()
+        self.manage("migrate", "shop", "0002")
+        self.assertEqual(self.shop.query(f"SELECT note, size {first}"), [("7", 14), ("2", 4), ("3", 6)])
+
     def test_what_cannot_be_converted_is_left_unchanged(self) -> None:
         self.shop.step("0003_later", 'migrations.RemoveField("Order", "remark")', "0002_change")
         for operations, message in (

@@ -68,6 +68,33 @@ class PreparedStatementsTest(SplitFilesTest):
         self.assertEqual(star.run(), [WORKS])
         self.assertEqual(self.values("sku"), ["c"] * 5)
 
+    def test_a_type_change_under_a_new_name_fails_nothing(self):
+        move = "ALTER TABLE orders ADD state phase;\nUPDATE orders SET state = status::phase;\nALTER TABLE orders DROP status;\n"
+        base = "CREATE TABLE orders (id int PRIMARY KEY, status text NOT NULL);\nINSERT INTO orders VALUES (1, 'new');\n"
+        self.split("CREATE TYPE phase AS ENUM ('new', 'paid');\n" + move, base=base)
+        url = self.pooler.of(self.project.database)
+        old, new = (self.enterContext(psycopg.connect(url, autocommit=True, prepare_threshold=0)) for _ in range(2))
+
+        def write(connection, column, value):
+            upsert = f"INSERT INTO orders (id, {column}) VALUES (1, %s) ON CONFLICT (id) DO UPDATE SET {column} = excluded.{column}"
+            self.assertEqual(connection.execute(f"{upsert} RETURNING {column}", [value]).fetchall(), [(value,)])
+
+        def read(connection, column):
+            return connection.execute(f"SELECT {column} FROM orders WHERE id = %s", [1]).fetchone()[0]
+
+        write(old, "status", "paid")
+        self.assertEqual(read(old, "status"), "paid")
+        self.migrate("--pre-deploy")
+        write(new, "state", "new")
+        self.assertEqual(read(old, "status"), "new")
+        write(old, "status", "paid")
+        self.assertEqual(read(new, "state"), "paid")
+        self.migrate("--post-deploy")
+        write(new, "state", "new")
+        self.assertEqual(read(new, "state"), "new")
+        prepared = new.execute("SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE '% orders %'", prepare=False)
+        self.assertEqual(prepared.fetchone(), (4,))
+
     def test_a_key_change_fails_only_what_returns_the_key_until_the_pooler_reconnects(self):
         self.assertRegex(self.release(KEY), "PgBouncer .* RECONNECT")
         others = self.client("INSERT INTO items (code) VALUES ('b')", "INSERT INTO lines (item_id) VALUES (1)", "SELECT code FROM items")

@@ -53,6 +53,21 @@ class RowsTest(SchemaCase):
         self.assertEqual(self.checks("ALTER TABLE users ALTER email TYPE int USING email::int;"), ["the query failed with SQLSTATE 22P02"])
         self.syzygy("check", "--rows", code=65, said=["at least one row violates it"])
 
+    def test_rows_that_the_expression_of_a_new_column_rejects(self):
+        enum = "CREATE TYPE size AS ENUM ('5', '6');"
+        for definition, fill, expected in (
+            ("varchar(3)", "email", [2]),
+            ("varchar(3)", "email WHERE id > 1", [1]),
+            ("int", "email::int", ["the query failed with SQLSTATE 22P02"]),
+            ("int", "100 / (age - 5) WHERE age <> 5", [0]),
+            ("size", "age::text::size", [1]),
+            ("bigint", "age", []),
+            ("int", "1", []),
+        ):
+            with self.subTest(definition=definition, fill=fill):
+                change = f"{PRE}{enum} ALTER TABLE users ADD copy {definition}; UPDATE users SET copy = {fill};"
+                self.assertEqual(self.checks(change), expected)
+
     def test_earlier_writes_make_only_their_columns_unknown(self):
         self.assertEqual(
             self.checks("UPDATE users SET email = '';", NOT_NULL + "ALTER TABLE users ALTER age SET NOT NULL;"),

@@ -23,5 +23,6 @@ migration carries old code's writes from the old reference to the new one, so no
     races                                two sessions that upsert one new key at the same moment
     traffic, trial                       run the applications, and take one case through its release
     batch, results, floors, report       run many cases, and judge and summarize them
+    moves                                a model of its own for values that are copied in both directions
     history                              the same test for a project's own migrations
 """

@@ -47,6 +47,7 @@ class Conversion:
         self._key, self._migration, self._connection = key, loader.graph.nodes[key], connection
         self._inference, self._engine = Inference(loader, connection, program), Engine(program, flags)
         self._program = program
+        self._copies_back = any(flag.startswith("--reverse") for flag in flags)  # its trigger lasts from one stage to the other
         self._later = set(loader.graph.backwards_plan(key)) - {key}
         self._path = source_path(self._migration)
         self._finished_by: str = getattr(self._migration, "finished_by", "")
@@ -75,6 +76,7 @@ class Conversion:
         self.warnings += warnings(self._migration, planned)
         if planned.file.steps:
             yield f"wrote {shown_path(steps_path(self._path))}"
+            yield from (f"note: {note}" for note in dict.fromkeys(planned.notes))
         if enabled():
             self.warnings += self._objections()
         if not (planned.file.steps or self.warnings):
@@ -122,7 +124,7 @@ class Conversion:
             renames = []
         if self._finished_by and hasattr(self._migration, GENERATED) and renames:
             return planner.within(PRE_DEPLOY, renames)
-        if not (self._finished_by or renames):
+        if not (self._finished_by or renames or self._copies_back):
             if verdict.kind is not Kind.AMBIGUOUS and answer in ("", _STAGES[verdict.kind]):
                 return planner.within(_STAGES[verdict.kind])
             needed = {_STAGES[one.kind] for _, one in of_operations if one.rule and one.kind is not Kind.AMBIGUOUS}

@@ -13,6 +13,7 @@ from ..rules import EXIT_PLAN
 LOCK_GROUPS = ("blocks", "rewrites")  # of lint rules
 _FORMAT = ["--format", "plain", "--dialect", "postgresql"]
 _FIRST = "0002_change.sql"
+_COPY_BACK = 'To copy back, run syzygysplit with --reverse "OLD_COLUMN = EXPRESSION"'
 
 
 class Refused(Exception):
@@ -73,7 +74,11 @@ class Engine:
             if "error" in plan:
                 raise Refused(_without_places(plan["error"]["message"]))
             files = [SqlFile(_read(directory, step["file"]), step["stage"], step["atomic"]) for step in plan["steps"][1:]]
-        return Split(files, [_without_places(note) for note in re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)])
+        notes = re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)
+        notes += [
+            f"{loss}. {_COPY_BACK}" for loss in re.findall(r"(?m)^syzygy: warning: (.* copies nothing back: .*?)\. May ", done.stderr)
+        ]
+        return Split(files, [_without_places(note) for note in notes])
 
     def _json(self, words: List[str], directory: str, codes: Sequence[int]) -> Any:
         return json.loads(run(self._program, [*words, *_FORMAT, "--output", "json"], directory, codes, without_settings()))

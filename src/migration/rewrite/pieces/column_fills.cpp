@@ -8,6 +8,7 @@
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/derived_pieces.h"
+#include "migration/rewrite/pieces/moved_pieces.h"
 #include "migration/rewrite/reversal.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/stale_fill.h"
@@ -133,7 +134,8 @@ bool can_derive(const Context& context, const Action& action, const Fill& fill, 
 Replacement derive_fill(const Context& context, const Action& action, const Fill& fill, const Conversion& conversion,
                         bool is_whole) {
   if (!can_derive(context, action, fill, conversion)) return std::nullopt;
-  Replacement derived = derive_column(context, action, fill.value, conversion);
+  Replacement derived = SYZYGY_TRY(move_column(context, action, fill.value, conversion));
+  if (!*derived) derived = derive_column(context, action, fill.value, conversion);
   if (!derived) {
     const bool asks_for_flag = derived.error().metadata.contains("flag");
     const bool uses_stage = is_whole ? context.unclear == Stage::kPostDeploy : context.unclear || !asks_for_flag;

@@ -135,37 +135,119 @@ Derivation derivation_of(const Context& context, const Added& added, const std::
     context.note(fmt::format("once new code has written column {} of a row, old code's changes to {} do not reach it",
                              name, fmt::join(staying, ", ")));
   }
-  if (derivation.has_default) {
-    context.note(
-        fmt::format("until the post-deploy stage, a row that either release inserts without column {} gets "
-                    "the UPDATE's value instead of the default",
-                    name));
-  }
+  if (derivation.has_default) note_replaced_default(context, name);
   return derivation;
+}
+
+bool keeps_default(const Context& context, const Added& added) {
+  return !added.expression.empty() && !(context.options.drop_defaults && added.column().not_null);
+}
+
+// The pieces that give the column its marked default, and that remove it together with the bridge.
+std::pair<Piece, Piece> marker_pieces(const Context& context, const ComputedColumn& column, Bridge marker,
+                                      const Computing& computing, std::size_t last_step) {
+  const Added& added = *column.added;
+  marker.signal = column.signal;
+  const std::string mark = marker.marked_default(added.expression.empty() ? "NULL" : added.expression,
+                                                 type_sql(context.schema.stored_as(added.column().type)));
+  Piece marked = set_default_piece(context, Stage::kPreDeploy, added.action, mark);
+  Piece unmarked = keeps_default(context, added)
+                       ? set_default_piece(context, Stage::kPostDeploy, added.action, added.expression)
+                       : drop_default_piece(context, added.action, mark);
+  unmarked.step = last_step;
+  marked.down.sql = unmarked.text;
+  unmarked.down.sql = marked.text;
+  marked.purpose = computing.start;
+  unmarked.purpose = computing.stop;
+  return {std::move(marked), std::move(unmarked)};
 }
 
 }  // namespace
 
+ComputedColumn computed_column(const Context& context, const Action& action, const std::string& name) {
+  const Added& added = *context.added_column(action.object, name);
+  const bool required = !added.column().not_null && context.is_required_later(action.object, name);
+  // Where new code may write neither NULL nor a default, NULL shows that the column was omitted.
+  const bool marks_omission =
+      !added.expression.empty() || (!required && !context.schema.is_constrained_domain(added.column().type));
+  return {&added, required, marks_omission ? bridge_for(context, action, name, name, "").signal : ""};
+}
+
+Preconditions computing_preconditions(const Context& context, const Action& action, const std::string& name,
+                                      const Conversion& conversion) {
+  return {.recipe = Preconditions::Recipe::kDerive,
+          .table = action.object,
+          .table_sql = context.table_of(action),
+          .column = name,
+          .conversion = conversion,
+          .helper = made_name({name, "syzygy_state"})};
+}
+
+void note_replaced_default(const Context& context, const std::string& column) {
+  context.note(
+      fmt::format("until the post-deploy stage, a row that either release inserts without column {} gets "
+                  "the UPDATE's value instead of the default",
+                  column));
+}
+
+Pieces computing_pieces(const Context& context, const Action& action, const Preconditions& preconditions,
+                        const std::string& guard, Bridge bridge, const Computing& computing) {
+  // One scan verifies the values and proves a later SET NOT NULL.
+  std::vector<const Action*> proved;
+  std::string not_null;
+  std::string set_not_null;
+  for (const ComputedColumn& column : computing.columns) {
+    const Added& added = *column.added;
+    const std::string alter = context.alter_column(added.action);
+    if (!column.signal.empty()) {
+      append_item(bridge.on_abandon, " ",
+                  alter + (keeps_default(context, added) ? " SET DEFAULT " + added.expression : " DROP DEFAULT") + ";");
+    }
+    if (!column.required || context.changes_rows_later(action.object)) continue;
+    proved.push_back(&added.action);
+    append_item(not_null, " AND ", field_name(added.action.part) + " IS NOT NULL");
+    set_not_null += alter + " SET NOT NULL;\n";
+  }
+  const Validation verification = bridge.verification(not_null);
+  const std::string finish = guarded_block(
+      drop_guard_sql(preconditions, preconditions.helper, constraint_name(action, preconditions.column, "verify")),
+      set_not_null + bridge.remove());
+
+  Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, verification, finish);
+  pieces.front().purpose = computing.start;
+  pieces[kBackfillPiece].acts_as = context.analysis_of(action);  // later statements may read the filled column
+  pieces[kBackfillPiece].undo = obstacle_in(action);
+  Piece& last = pieces.back();
+  last.purpose = computing.stop;
+  last.down.sql =
+      bridge.install() + ";\n" + computing.after_revert + ";\n" + verification.add() + ";\n" + verification.validate();
+  for (const Action* added : proved) {
+    context.memory.proved_not_null.insert(apart_key(action.object, added->part));
+    last.acts_as.value().actions.push_back(action_on(op::SetNotNull{}, action.object, added->part));
+    last.down.sql += ";\n" + context.alter_column(*added) + " DROP NOT NULL";
+  }
+  const std::size_t last_step = last.step;
+  for (const ComputedColumn& column : computing.columns) {
+    if (column.signal.empty()) continue;
+    auto [marked, unmarked] = marker_pieces(context, column, bridge, computing, last_step);
+    pieces.push_back(std::move(unmarked));
+    pieces.insert(pieces.begin() + 1, std::move(marked));
+  }
+  return pieces;
+}
+
 Replacement derive_column(const Context& context, const Action& action, const std::string& value,
                           const Conversion& conversion) {
   const std::string& name = columns_of(action).front();
-  const Added& added = *context.added_column(action.object, name);
-  const std::string helper = made_name({name, "syzygy_state"});
-  const Preconditions preconditions{.recipe = Preconditions::Recipe::kDerive,
-                                    .table = action.object,
-                                    .table_sql = context.table_of(action),
-                                    .column = name,
-                                    .conversion = conversion,
-                                    .helper = helper};
+  const ComputedColumn computed = computed_column(context, action, name);
+  const Added& added = *computed.added;
+  const Preconditions preconditions = computing_preconditions(context, action, name, conversion);
+  const std::string& helper = preconditions.helper;
   auto guard = SYZYGY_TRY(guard_for(context, preconditions, "fills column " + name + " of " + describe(action.object),
                                     "Pass --stage post_deploy to fill the column only after the deployment"));
 
   const Derivation derivation = derivation_of(context, added, helper, value, conversion);
-  const bool required = !added.column().not_null && context.is_required_later(action.object, name);
-  // Where new code may write neither NULL nor a default, NULL shows that the column was omitted.
-  const bool marks_omission =
-      derivation.has_default || (!required && !context.schema.is_constrained_domain(added.column().type));
-
+  const bool marks_omission = !computed.signal.empty();
   const std::string& column = derivation.column;
   Bridge bridge = bridge_for(context, action, name, helper, "\"char\"");
   bridge.triggers.insert(bridge.triggers.begin(),
@@ -184,44 +266,12 @@ Replacement derive_column(const Context& context, const Action& action, const st
                              : column + " IS NOT NULL",
       bridge.table, bridge.backfill, bridge.condition);
 
-  const std::string alter = context.alter_column(added.action);
-  const bool keeps_default = derivation.has_default && !(context.options.drop_defaults && added.column().not_null);
-  const std::string unmark = alter + (keeps_default ? " SET DEFAULT " + added.expression : " DROP DEFAULT");
-  if (marks_omission) bridge.on_abandon = unmark + ";";
-  // One scan verifies the values and proves a later SET NOT NULL.
-  const bool proves_not_null = required && !context.changes_rows_later(action.object);
-  const Validation verification = bridge.verification(proves_not_null ? column + " IS NOT NULL" : "");
-  const std::string finish =
-      guarded_block(drop_guard_sql(preconditions, helper, constraint_name(action, name, "verify")),
-                    (proves_not_null ? alter + " SET NOT NULL;\n" : "") + bridge.remove());
-
-  Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, verification, finish);
-  pieces.front().purpose = column_purpose("compute", "compute {} on every write", action.object, name);
-  pieces[kBackfillPiece].acts_as = context.analysis_of(action);  // later statements may read the filled column
-  pieces[kBackfillPiece].undo = obstacle_in(action);
-  Piece& last = pieces.back();
-  last.purpose = column_purpose("stop_computing", "stop computing {}", action.object, name);
   // After a revert, the values in the column are final.
-  last.down.sql = bridge.install() + ";\n" + keep_values + ";\n" + verification.add() + ";\n" + verification.validate();
-  if (proves_not_null) {
-    context.memory.proved_not_null.insert(apart_key(action.object, name));
-    last.acts_as.value().actions.push_back(action_on(op::SetNotNull{}, action.object, name));
-    last.down.sql += ";\n" + alter + " DROP NOT NULL";
-  }
-  if (marks_omission) {
-    const std::string mark = bridge.marked_default(derivation.has_default ? added.expression : "NULL", derivation.type);
-    Piece marked = set_default_piece(context, Stage::kPreDeploy, added.action, mark);
-    Piece unmarked = keeps_default ? set_default_piece(context, Stage::kPostDeploy, added.action, added.expression)
-                                   : drop_default_piece(context, added.action, mark);
-    unmarked.step = last.step;
-    marked.down.sql = unmarked.text;
-    unmarked.down.sql = marked.text;
-    marked.purpose = pieces.front().purpose;
-    unmarked.purpose = last.purpose;
-    pieces.push_back(std::move(unmarked));
-    pieces.insert(pieces.begin() + 1, std::move(marked));
-  }
-  return pieces;
+  return computing_pieces(context, action, preconditions, guard, std::move(bridge),
+                          {.columns = {computed},
+                           .start = column_purpose("compute", "compute {} on every write", action.object, name),
+                           .stop = column_purpose("stop_computing", "stop computing {}", action.object, name),
+                           .after_revert = keep_values});
 }
 
 }  // namespace syzygy::migration::recipes

@@ -26,6 +26,13 @@ class Command(BaseCommand):
         parser.add_argument(
             "--inspect", action="store_true", help="Read the triggers and indexes that the models do not declare from the database."
         )
+        parser.add_argument(
+            "--reverse",
+            action="append",
+            default=[],
+            metavar="ASSIGNMENT",
+            help='Copy new code\'s writes back to an old column during the deployment, as in "price = total / 100.0".',
+        )
         parser.add_argument("--flag", action="append", default=[], help="Pass a flag to syzygy split, as in --flag=--allow-triggers.")
         parser.add_argument("--syzygy", default="", metavar="PROGRAM", help="The syzygy program [$SYZYGY, or syzygy on the PATH].")
         mode = parser.add_mutually_exclusive_group()
@@ -45,7 +52,8 @@ class Command(BaseCommand):
                 self.stdout.write(abandon(loader.graph.nodes[key], connection))
                 continue
             invalidate_caches()  # the previous conversion may have added a migration
-            conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"], options["flag"])
+            flags = [*options["flag"], *(f"--reverse={assignment}" for assignment in options["reverse"])]
+            conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"], flags)
             try:
                 for line in conversion.remove() if options["remove"] else conversion.write(options["stage"], options["inspect"]):
                     self.stdout.write(line)
