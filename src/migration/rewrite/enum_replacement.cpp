@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "migration/rewrite/deparse.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/edits.h"
 

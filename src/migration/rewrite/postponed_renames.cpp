@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "migration/rewrite/deparse.h"
 #include "migration/sql/column_substitution.h"
 #include "migration/sql/keywords.h"
 

@@ -5,10 +5,12 @@
 #include <set>
 #include <utility>
 
+#include "migration/rewrite/deparse.h"
 #include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/no_ops.h"
 #include "migration/rewrite/postponed_renames.h"
 #include "migration/schema/search_path.h"
+#include "migration/schema/types.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
 
