@@ -10,8 +10,8 @@
 #include "migration/source/amendment.h"
 #include "migration/source/steps.h"
 #include "workflow/check/merged_directory.h"
-#include "workflow/project.h"
 #include "workflow/pending/steps_checks.h"
+#include "workflow/project.h"
 
 namespace syzygy::workflow {
 namespace {
