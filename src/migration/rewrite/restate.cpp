@@ -5,10 +5,8 @@
 #include <set>
 #include <utility>
 
-<<<<<<< HEAD
 #include "migration/rewrite/disabled_triggers.h"
-    =======
->>>>>>> format
+== == == =
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/no_ops.h"
@@ -19,7 +17,7 @@
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
 
-    namespace syzygy::migration {
+             namespace syzygy::migration {
   namespace {
 
   using Restatement = std::vector<Restated>;

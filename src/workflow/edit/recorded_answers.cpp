@@ -50,7 +50,9 @@ SplitRequest with_recorded_answers(SplitRequest given, migration::Dialect dialec
   given.allow_triggers |= has("--allow-triggers");
   given.allow_published |= has("--allow-published");
   given.drop_defaults |= has("--drop-defaults");
+  const bool has_reverses = !given.reverses.empty();
   for (std::size_t i = 1; i < words.size(); ++i) {
+    if (words[i - 1] == "--reverse" && !has_reverses) given.reverses.push_back(words[i]);
     // A later default replaces an earlier one for the same column.
     if (words[i - 1] == "--default") given.bridging_defaults.insert(given.bridging_defaults.begin(), words[i]);
   }
