@@ -7,6 +7,7 @@
 #include "db/driver.h"
 #include "db/postgres/connect.h"
 #include "db/quote.h"
+#include "db/split_support.h"
 #include "migration/sql/generated/backfill.h"
 #include "migration/sql/split_output.h"
 

@@ -12,6 +12,8 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/detect.h"
 #include "migration/source/drizzle.h"
+#include "migration/source/step_identity.h"
+#include "migration/source/steps.h"
 #include "workflow/check/merged_directory.h"
 #include "workflow/project.h"
 
