@@ -41,7 +41,7 @@ def text(data: bytes) -> str:
 def environment() -> dict[str, str]:
     """Without what configures the program or git, as in a CI job."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("SYZYGY_", "GIT", "CI_", "DATABASE_URL", "PG"))}
-    return {**kept, "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
+    return {**kept, "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1"}  # Git for Windows knows that name too
 
 
 def create_repository(scenario: Scenario, root: Path) -> None:

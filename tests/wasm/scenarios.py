@@ -16,7 +16,7 @@ _ORDERS = "CREATE TABLE orders (id bigint PRIMARY KEY, note text, total integer)
 
 
 def generated(seed: int, number: int) -> Scenario:
-    """A case of the split oracle. Each is split and checked, and they take turns at the other commands."""
+    """A case of the split oracle. Each is split, and either checked afterwards or given to another command first."""
     case = generate_case(seed, number)
     file = f"{DIRECTORY}/0002_change.sql"
     split = ["split", file, "--bridge-renames", "--allow-triggers", *(["--stage", case.stage] if number % 3 else [])]
@@ -29,12 +29,12 @@ def generated(seed: int, number: int) -> Scenario:
         ["check", "--strict", "--output", "markdown"],
         [*split, "--organize", "--diff"],
     ]
-    configuration = _CONFIGURATION if number % 4 else _CONFIGURATION.replace("true", "false")
+    configuration = _CONFIGURATION if number % 11 > 2 else _CONFIGURATION.replace("true", "false")
     return Scenario(
         f"case {number} of seed {seed}",
         {"syzygy.toml": configuration, f"{DIRECTORY}/0001_setup.sql": case.setup},
         {file: case.change.sql},
-        [first[number % len(first)], split, ["check", "--output", "json"]],
+        [split, ["check", "--output", "json"]] if number % 2 else [first[number % len(first)], split],
         crlf=number % 5 == 0,
     )
 

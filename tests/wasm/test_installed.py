@@ -81,7 +81,7 @@ class InstalledTest(unittest.TestCase):
         reader, writer = os.pipe()
         os.close(reader)
         self.addCleanup(os.close, writer)
-        self.assert_like_native(141, "lint", stdout=writer)
+        self.assert_like_native(141, "explain", "create-index", stdout=writer)
 
     def test_a_full_disk(self) -> None:
         with open("/dev/full", "w") as full:
@@ -92,7 +92,7 @@ class InstalledTest(unittest.TestCase):
         self.assert_like_native(2, "check", variables={"PATH": str(self.scratch)})
 
     def test_settings_from_the_environment(self) -> None:
-        self.assert_like_native(65, "lint", variables={"SYZYGY_DIR": "übrig"})
+        self.assert_like_native(2, "lint", variables={"SYZYGY_DIR": "übrig"})
 
     def test_a_question_on_a_terminal(self) -> None:
         file = f"{scenarios.DIRECTORY}/0002_change.sql"

@@ -30,7 +30,7 @@ let exitCode;
 const operations = createOperations({
   words: workerData.words,
   terminals: workerData.terminals,
-  show: (fd, bytes) => parentPort.postMessage({ fd, bytes: Uint8Array.from(bytes) }),
+  show: (fd, bytes) => void parentPort.postMessage({ fd, bytes: Uint8Array.from(bytes) }),
   exit: (code) => void (exitCode = code),
 });
 
