@@ -1,6 +1,7 @@
 #include "migration/rules/linter.h"
 
 #include <algorithm>
+#include <list>
 #include <tuple>
 #include <utility>
 
@@ -183,8 +184,10 @@ class File {
     const auto precedes = [](const Finding& a, const Finding& b) {
       return a.place != b.place ? a.place < b.place : a.rule->id < b.rule->id;
     };
-    if (!std::ranges::is_sorted(findings_, precedes)) std::ranges::sort(findings_, precedes);
-    std::ranges::move(findings_, std::back_inserter(report_.findings));
+    // A list's sort is stable, so a rule's findings at one place have the same order with every standard library.
+    std::list<Finding> sorted(std::make_move_iterator(findings_.begin()), std::make_move_iterator(findings_.end()));
+    sorted.sort(precedes);
+    std::ranges::move(sorted, std::back_inserter(report_.findings));
   }
 
  private:
