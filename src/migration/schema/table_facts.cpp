@@ -48,11 +48,13 @@ class TableFacts {
     const KnownTable* table = schema_.find_table(index != nullptr ? index->table : action.table());
     if (table == nullptr) return;
     add_table(*table);
-    for (const std::string& word : words) {
-      if (const KnownColumn* column = table->column(word)) add_column(*table, *column, action);
-    }
     add_named(table->name, action.part);
-    add_users(table->name, action.part);
+    for (const KnownTable* part : with_partitions(*table)) {
+      for (const std::string& word : words) {
+        if (const KnownColumn* column = part->column(word)) add_column(*part, *column, action);
+      }
+      add_users(*part, action.part);
+    }
     // Split chooses the name of an unnamed index or constraint, which another one on these columns may have taken.
     if (action.is<op::AddConstraint>() || (action.is<op::CreateIndex>() && action.object.name.empty())) {
       for (const std::string& column : columns_of(action)) add_dependents(table->name, column);
@@ -65,6 +67,13 @@ class TableFacts {
     }
   }
 
+  // A trigger can keep a computed value current only if its functions always give the same result.
+  void add_functions(const Analysis& analysis) {
+    for (const ObjectName& name : analysis.names) {
+      if (name.kind == ObjectKind::kFunction && schema_.is_stable(name)) add(name, {"is stable"});
+    }
+  }
+
   std::set<std::string> lines() && { return std::move(lines_); }
 
  private:
@@ -74,6 +83,16 @@ class TableFacts {
       if (!word.empty()) append_item(line, " ", word);
     }
     lines_.insert(std::move(line));
+  }
+
+  [[nodiscard]] std::vector<const KnownTable*> with_partitions(const KnownTable& table) const {
+    std::vector<const KnownTable*> parts{&table};
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      for (const KnownTable* partition : schema_.partitions_of(parts[i]->name)) {
+        if (std::ranges::count(parts, partition) == 0) parts.push_back(partition);
+      }
+    }
+    return parts;
   }
 
   void add_table(const KnownTable& table) {
@@ -114,16 +133,17 @@ class TableFacts {
     for (const Dependent& one : schema_.dependents_of(table, column)) add_dependent(one);
   }
 
-  void add_users(const ObjectName& table, const std::string& column) {
-    add_dependents(table, column);
-    for (const ColumnUser& user : schema_.attachments().users_of(table, column))
-      add(table, {"column", column, "used by", user.description()});
+  void add_users(const KnownTable& table, const std::string& column) {
+    add_dependents(table.name, column);
+    if (const auto* constraints = look_up(table.on_column, column)) {  // which include EXCLUDE
+      for (const std::string& name : *constraints) add(table.name, {"column", column, "used by constraint", name});
+    }
+    for (const ColumnUser& user : schema_.attachments().users_of(table.name, column))
+      add(table.name, {"column", column, "used by", user.description()});
   }
 
   void add_effects_of_updates(const KnownTable& table) {
-    std::vector<const KnownTable*> parts = schema_.partitions_of(table.name);
-    parts.push_back(&table);
-    for (const KnownTable* part : parts) {
+    for (const KnownTable* part : with_partitions(table)) {
       for (const auto& [name, columns] : part->update_triggers) {
         const bool always = schema_.attachments().fires_in_replica(part->name, name);
         add(part->name, {"trigger", name, sql_names(columns), word_if(always, "always")});
@@ -147,6 +167,7 @@ std::set<std::string> table_facts(Dialect dialect, std::span<const Statement> st
   for (std::size_t i = 0; i < statements.size(); ++i) {
     const std::set<std::string> words = words_of_statement(dialect, statements[i].text, analyses[i]);
     for (const Action& action : analyses[i].actions) facts.add_action(action, words);
+    facts.add_functions(analyses[i]);
   }
   return std::move(facts).lines();
 }

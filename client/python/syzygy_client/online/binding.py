@@ -124,7 +124,7 @@ def _key(migration: Any) -> Key:
 def _may_be_pending(inference: Any, key: Key) -> bool:
     if not getattr(inference.graph.nodes[key], "steps", "") or is_third_party(key[0]) or inference.config.is_historical(key):
         return False
-    return sum(later[0] == key[0] for later in inference.graph.backwards_plan(key)) <= RECENT_MIGRATIONS
+    return len([later for later in inference.graph.backwards_plan(key) if later[0] == key[0]]) <= RECENT_MIGRATIONS
 
 
 def _beside(graph: Any, key: Key, candidates: Sequence[Any]) -> List[Any]:

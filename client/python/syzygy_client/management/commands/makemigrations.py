@@ -62,7 +62,7 @@ class Command(base.Command, SplitsMigrations):
 
     def handle_merge(self, loader: MigrationLoader, conflicts: Dict[str, List[str]]) -> None:
         super().handle_merge(loader, conflicts)
-        keys = [key for key, migration in loader.graph.nodes.items() if key[0] in conflicts and getattr(migration, "steps", "")]
+        keys = [key for key, migration in loader.graph.nodes.items() if key[0] in conflicts and hasattr(migration, "steps")]
         for stale in stale_steps(Inference(loader, connections[DEFAULT_DB_ALIAS]), keys) if keys else ():
             self.stderr.write(f"warning: {stale.message()}.\nhint: {stale.hint()}")
 
