@@ -53,7 +53,7 @@ class TextToEnum(OrdinaryTest):
             with self.subTest(column_type):
                 base, change = self.BASE.format(column_type), self.CHANGE.format(name)
                 project = self.started(base=base)
-                self.split(project, change, *LATE)
+                self.split(project, change, *LATE, "--stage", "5=post_deploy")
                 self.assertNotIn("DROP INDEX CONCURRENTLY", (project.root / STEPS).read_text())
                 self.ends(0, project.run("check", "--base", "main", "--strict"))
                 self.ends(0, project.run(*LOCAL, "--pre-deploy"))
@@ -104,9 +104,9 @@ class PartitionedIndex(OrdinaryTest):
             project.sql(f"SELECT pg_terminate_backend({session})")
             wait_until("the build ends", lambda: not project.sql(self.BUILDING))
         job.stop(signal.SIGKILL)
-        self.assertTrue(project.sql("SELECT FROM pg_index WHERE NOT indisvalid"))
+        self.assertTrue(project.sql("SELECT 1 FROM pg_index WHERE NOT indisvalid"))
         self.ends(0, self.deploy(project))
-        self.assertEqual(project.sql("SELECT FROM pg_index WHERE NOT indisvalid"), [])
+        self.assertEqual(project.sql("SELECT 1 FROM pg_index WHERE NOT indisvalid"), [])
         self.assertEqual(self.schema(project), self.plain(self.BASE, self.BY_A_JOB + self.INDEX))
 
     def test_a_unique_index_that_fails_leaves_none_of_its_parts(self):
