@@ -47,7 +47,7 @@ OPERATIONS = {
     "a wider integer": {"alter_column": {"table": "orders", "column": "amount", "type": "bigint", "up": "amount", "down": "amount"}},
     "cents": {"alter_column": {"table": "orders", "column": "amount", "type": "bigint", "up": "amount * 100", "down": "amount / 100"}},
 }
-COMPLETED = ("a column", "a filled column", "an index", "a wider integer")
+COMPLETED = ("a column", "a filled column", "an index")
 
 
 def program() -> str:

@@ -1,10 +1,12 @@
 """An integer column becomes bigint under load: the steps of `syzygy split`, beside no migration, the plain ALTER and pgroll.
 
-Each tool runs the whole change, including the swap, in a fresh copy of one database.
+Each tool runs the whole change, including the swap, in a fresh copy of one database. pgroll completes its change after the load has
+stopped, because the table lacks the column for a moment then.
 """
 
 import os
-from dataclasses import asdict
+import time
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import pgroll_peer
@@ -32,6 +34,10 @@ def type_change(bench: Bench) -> None:
             command = _prepare(bench, postgres, database, tool)
             psql(postgres, database, f"INSERT INTO orders SELECT n, n % 10000, n FROM generate_series(1, {rows}) n", "VACUUM ANALYZE")
             results[tool] = measure(bench, postgres, database, command, rows)
+            if tool == PGROLL:
+                began = time.monotonic_ns()
+                run(pgroll_peer.program(), "--postgres-url", url_of(postgres, database), "complete")
+                results[tool] = replace(results[tool], took=results[tool].took + time.monotonic_ns() - began)
             # The application only increments the amounts.
             converted = psql(postgres, database, "SELECT count(*) FROM orders WHERE pg_typeof(amount) = 'int8'::regtype AND amount >= id")
             if tool != NOTHING and int(converted) != rows:
