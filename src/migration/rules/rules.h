@@ -108,6 +108,7 @@ extern const Rule kNoWayBack;
 extern const Rule kOverwrittenData;
 extern const Rule kReplacedColumn;
 extern const Rule kRowsHiddenByPolicy;
+extern const Rule kTriggerReadsCopy;
 extern const Rule kTruncate;
 extern const Rule kUnverifiedSwap;
 extern const Rule kCharColumn;

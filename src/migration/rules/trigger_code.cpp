@@ -7,6 +7,7 @@
 #include "migration/schema/names.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/references.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
@@ -21,6 +22,14 @@ std::set<std::string> names_with_strings(const std::string& code) {
     for (std::string& name : names_in(Dialect::kPostgres, text)) names.insert(std::move(name));
   }
   return names;
+}
+
+std::vector<std::string> columns_added_by(const Analysis& analysis) {
+  std::vector<std::string> columns;
+  for (const Action& action : analysis.actions) {
+    if (action.is<op::AddColumn>()) columns.push_back(action.part);
+  }
+  return columns;
 }
 
 }  // namespace
@@ -41,6 +50,8 @@ void TriggerCode::begin(std::span<const Statement> statements, std::span<const A
       if (const auto* const trigger = action.as<op::CreateTrigger>()) {
         tables_[key_of(action.on)][action.object.name] = {statements[i].text, trigger->fires_on_update.has_value(),
                                                           migration};
+        if (action.object.name.starts_with("~syzygy_"))
+          copies_.push_back({action.on, statements[i].text, columns_added_by(analyses[i]), migration});
       }
     }
   }
@@ -57,6 +68,21 @@ void TriggerCode::end(std::span<const Analysis> analyses) {
   for (const auto& [trigger, is_gone] : dropped) {
     if (is_gone) tables_[trigger.first].erase(trigger.second);
   }
+}
+
+std::vector<EarlyTrigger> TriggerCode::triggers_before_copies(std::size_t since) const {
+  std::vector<EarlyTrigger> found;
+  for (const Copy& copy : copies_) {
+    if (copy.since < since) continue;
+    for (const auto& [name, trigger] : tables_.at(key_of(copy.table))) {
+      const std::set<std::string> words = names_with_strings(trigger.definition);
+      if (is_split_helper(name) || !words.contains("before")) continue;
+      for (const std::string& word : words) {
+        if (functions_.contains(word)) found.push_back({copy.table, name, word, copy.installer, copy.added});
+      }
+    }
+  }
+  return found;
 }
 
 std::string TriggerCode::definition_of(const std::string& routine) const {

@@ -23,6 +23,15 @@ struct Forwarding {
   [[nodiscard]] bool carries(const std::string& column) const;
 };
 
+// A trigger of the application that runs before the one with which `split` fills columns of the same table.
+struct EarlyTrigger {
+  ObjectName table;
+  std::string name;
+  std::string function;
+  std::string installer;           // the statement of `split` that has created its trigger
+  std::vector<std::string> added;  // the columns that this statement adds
+};
+
 class TriggerCode {
  public:
   // A migration's triggers count for all of its statements, wherever it creates or drops them. `migration` is its
@@ -33,6 +42,8 @@ class TriggerCode {
   // `targets` are the names of the copy: its columns, or its table. A trigger is new from migration `since` on.
   [[nodiscard]] Forwarding forwarding(const ObjectName& source, std::span<const std::string> targets,
                                       std::size_t since) const;
+  // For the triggers that `split` has created since that migration, even if its later steps drop them.
+  [[nodiscard]] std::vector<EarlyTrigger> triggers_before_copies(std::size_t since) const;
   // The statement that last defined a function or procedure of that name; empty if there is none.
   [[nodiscard]] std::string definition_of(const std::string& routine) const;
 
@@ -43,6 +54,14 @@ class TriggerCode {
     std::size_t since = 0;
   };
 
+  struct Copy {
+    ObjectName table;
+    std::string installer;
+    std::vector<std::string> added;
+    std::size_t since = 0;
+  };
+
+  std::vector<Copy> copies_;
   std::map<std::string, std::string> functions_;                            // their definitions, by name
   std::unordered_map<std::string, std::map<std::string, Trigger>> tables_;  // by key_of(), then by name
 };
