@@ -309,7 +309,7 @@ class MoveBody {
 
   // Whether the write has changed what the column's expression extracts from the inputs.
   [[nodiscard]] std::string extracts_change(const Move::NewColumn& column) const {
-    const std::string differs = rows_differ(kForwardRow, kBeforeRow, {column.name});
+    std::string differs = rows_differ(kForwardRow, kBeforeRow, {column.name});
     const std::string present = is_present(column, "NEW", kForwardRow);
     if (present == "true") return differs;
     return fmt::format("{} AND ({} OR NOT ({}))", present, differs, is_present(column, "OLD", kBeforeRow));

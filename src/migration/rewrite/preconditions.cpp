@@ -37,6 +37,15 @@ std::string unsupported_use(const KnownTable& table, const std::string& column) 
   return {};
 }
 
+std::string unsupported_synchronized(const std::vector<const KnownTable*>& parts, const Preconditions& preconditions) {
+  for (const std::string& column : preconditions.synchronized) {
+    for (const KnownTable* part : parts) {
+      if (const std::string found = unsupported_use(*part, column); !found.empty()) return found + " (" + column + ")";
+    }
+  }
+  return {};
+}
+
 // What would be dropped together with the column.
 std::string known_dependent(const Schema& schema, const KnownTable& table, const Preconditions& preconditions) {
   const std::string& column = preconditions.column;
@@ -307,11 +316,7 @@ std::string unsupported_feature(const Schema& schema, const Preconditions& preco
     const KnownColumn* known = table.column(source);
     if (known != nullptr && known->generated) return "column " + source + " is generated";
   }
-  for (const std::string& column : preconditions.synchronized) {
-    for (const KnownTable* part : parts) {
-      if (const std::string found = unsupported_use(*part, column); !found.empty()) return found + " (" + column + ")";
-    }
-  }
+  if (std::string found = unsupported_synchronized(parts, preconditions); !found.empty()) return found;
   if (preconditions.recipe != Recipe::kRename && preconditions.recipe != Recipe::kConvert) return {};
 
   const bool converts = preconditions.recipe == Recipe::kConvert;

@@ -53,6 +53,11 @@ std::string_view scale_of(std::string_view type) {
   return type.contains(',') ? type.substr(type.find(',')) : type.contains('(') ? ",0)" : "";
 }
 
+bool are_alike_numbers(const std::string& from, const std::string& to) {
+  if (is_integer_type(from) && is_integer_type(to)) return true;
+  return is_type_among(from, {"numeric"}) && is_type_among(to, {"numeric"}) && scale_of(from) == scale_of(to);
+}
+
 }  // namespace
 
 Result<std::vector<Reverse>> read_reverses(const std::vector<std::string>& values) {
@@ -202,11 +207,8 @@ std::optional<ExactCopy> exact_copy(const Schema& schema, const ObjectName& tabl
   const auto is_label = [&](const std::string& type) {
     return is_string_type(type) || (!type.ends_with("]") && schema.parts_of(type_named(type)) != nullptr);
   };
-  const bool same_scale =
-      is_type_among(from, {"numeric"}) && is_type_among(to, {"numeric"}) && scale_of(from) == scale_of(to);
   const std::string value = sql_name(column);
-  if (from == to || same_scale || (is_integer_type(from) && is_integer_type(to)))
-    return ExactCopy{copied->name, value, true};
+  if (from == to || are_alike_numbers(from, to)) return ExactCopy{copied->name, value, true};
   if (is_label(from) && is_label(to)) {
     const bool may_truncate = to.contains('(') && !copied->casts.empty();
     return ExactCopy{copied->name, value + "::text", !may_truncate};
