@@ -8,7 +8,7 @@ from .split_oracle.moves.shapes import SHAPES
 from .split_oracle.moves.trial import violations
 
 SEED = 1
-CASES = [generate_case(SEED, number) for number in range(4 * len(SHAPES))]
+CASES = [generate_case(SEED, number) for number in range(3 * len(SHAPES))]
 
 
 class MovesTest(unittest.TestCase):

@@ -75,9 +75,9 @@ std::string holds_for_any(const Columns& columns, Condition condition) {
   return columns.size() > 1 ? "(" + joined + ")" : joined;
 }
 
-// A default cannot be told from the same value in the statement. So a value counts as written only if the catalog
-// proves that no default has produced it: there is none, or it is another constant.
-std::string is_no_default(const Move::OldColumn& column) {
+// A default cannot be told from the same value in the statement. So this is false only if the catalog proves that no
+// default has produced the value: there is none, or it is another constant.
+std::string may_be_default(const Move::OldColumn& column) {
   const std::string base = type_named(column.type).name;
   const auto is_of = [&](std::initializer_list<std::string_view> types) {
     return !column.type.ends_with("]") && std::ranges::count(types, base) > 0;
@@ -90,7 +90,7 @@ std::string is_no_default(const Move::OldColumn& column) {
               '^(?:''([^'']*)''::[[:alnum:]_ ."]+|([0-9.]+|true|false))$'), ''){} <> {}::text COLLATE "C") IS NOT TRUE)re",
         is_number ? "::numeric::" + type_sql(column.type) + "::text" : "", field_of("NEW", column.name));
   }
-  return fmt::format(R"(NOT EXISTS (SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
+  return fmt::format(R"(EXISTS (SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
             LEFT JOIN pg_attrdef AS d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
           WHERE a.attrelid IN (TG_RELID, pg_partition_root(TG_RELID)) AND a.attname = {}
             AND (a.attidentity <> '' OR t.typdefault IS NOT NULL OR a.atthasdef{})))",
@@ -368,13 +368,13 @@ class MoveBody {
       // The query has a statement of its own, so that the common case does not start the executor.
       sql += fmt::format(
           R"(          IF syzygy_is_new AND {differs} AND ({state} IN ('c', 'w', 'x') OR {given}){extracts} THEN
-            syzygy_is_new := ({state} IN ('c', 'w', 'x')) IS NOT TRUE AND NOT ({no_default});
+            syzygy_is_new := ({state} IN ('c', 'w', 'x')) IS NOT TRUE AND {is_default};
           END IF;
 )",
           fmt::arg("differs", rows_differ("NEW", kReverseRow, {column.name})), fmt::arg("state", state_),
           fmt::arg("given", holds_value(field_of("NEW", column.name))),
           fmt::arg("extracts", move_.source_stays ? " AND " + extracts_other : ""),
-          fmt::arg("no_default", is_no_default(column)));
+          fmt::arg("is_default", may_be_default(column)));
     }
     return sql + fmt::format(
                      "          IF NOT syzygy_is_new THEN {0} := CASE WHEN {0} = 'd' AND {1} THEN NULL ELSE 'x' END; "
@@ -387,7 +387,8 @@ class MoveBody {
     std::string sql;
     if (move_.source_stays) {
       const std::string extracts_other = holds_for_any(move_.to, [&](const Move::NewColumn& column) {
-        return extracts_change(column) + " AND " + rows_differ("NEW", kForwardRow, {column.name});
+        return is_present(column, "NEW", kForwardRow) + " AND " + rows_differ(kForwardRow, kBeforeRow, {column.name}) +
+               " AND " + rows_differ("NEW", kForwardRow, {column.name});
       });
       sql = compute_forward(kBeforeRow, "OLD", "", "NULL;", indent) +
             reject_conflict(changed(new_) + " AND " + rows_differ("NEW", kReverseRow, old_) + " AND " + extracts_other,
@@ -528,7 +529,8 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
     assignments += ", " + field_name(column.name) + " = " + column.forward;
     append_item(is_current, " AND ", same_value(field_name(column.name), "(" + column.forward + ")::" + column.type));
   }
-  bridge.condition = fmt::format("{0} IS NOT NULL AND ({0} = 'w' OR {1})", bridge.column, is_current);
+  // A CHECK also sees the row that an upsert only proposes.
+  bridge.condition = fmt::format("{0} IS NOT NULL AND ({0} IN ('w', 'x') OR {1})", bridge.column, is_current);
   bridge.backfill = bridge.column + " = 'c'" + assignments;
   bridge.repair = fmt::format("UPDATE {} SET {} = 'f'{} WHERE NOT ({});", bridge.table, bridge.column, assignments,
                               bridge.condition);

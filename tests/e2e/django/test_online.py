@@ -241,8 +241,11 @@ class WritingTest(OnlineTest):
 
     def test_each_release_reads_what_the_other_writes_to_a_replaced_field(self) -> None:
         operations = f'{SIZE}, migrations.RunSQL("UPDATE shop_order SET size = note::int % 10000 * 2", ""), {REMOVE}'
-        self.assertIn("syzygysplit with --reverse", self.converted(operations))
+        self.converted(operations)
+        self.assertIn("syzygysplit with --reverse", self.manage("migrate", "--pre-deploy", code=65))
         self.assertIn("can lose detail", self.manage("syzygysplit", "shop.0002", "--reverse", "note = size / 2"))
+        self.manage("check")
+        self.manage("syzygylint", "--no-cache")
         self.manage("migrate", "--pre-deploy", **WITHOUT_PROGRAM)
         self.execute("UPDATE shop_order SET size = 14 WHERE id <= 2; UPDATE shop_order SET note = '2' WHERE id = 2")
         first = "FROM shop_order WHERE id <= 3 ORDER BY id"

@@ -41,7 +41,7 @@ class SplitFilesTest(SchemaCase):
             ("ALTER TABLE items ALTER qty TYPE numeric, ALTER qty SET NOT NULL;", LATE, [1]),
             (KEY, (), []),
             (RENAME + "ALTER TABLE items ADD CONSTRAINT one UNIQUE (sku);", LATE, [2]),
-            (FILL, (), []),
+            (FILL, (), [0]),
             ("ALTER TABLE items RENAME TO goods; ALTER TABLE goods ADD CHECK (qty < 9);", ("--stage", "pre_deploy"), [1]),
         ):
             with self.subTest(change):

@@ -37,7 +37,10 @@ INSTEAD: Dict[str, str] = {
     "rename-column": 'Keep the column: RenameField together with db_column="old name" (in SeparateDatabaseAndState, or one AlterField). Nothing changes in the database.',
     "rename-table": 'Keep the table: db_table = "old name" in the Meta of the renamed model. No table changes, unless the model has a many-to-many relation without a through model.',
     "rename-content-type": "No stage avoids this. Keep the model's name, and change only its verbose_name or add an alias in Python; or stop the old release and run migrate without --pre-deploy.",
-    "stale-copy": "Ship a release that writes both fields and copies post-deploy, and remove the old field in a later one.",
+    "stale-copy": (
+        "Ship a release that writes both fields and copies post-deploy, and remove the old field in a later one. Or, on PostgreSQL, add, "
+        "UPDATE and remove in one migration, and run syzygysplit with --reverse."
+    ),
     "new-unique": "Run it after the deployment, when all code satisfies it. To build the index earlier, use RunSQL with CREATE UNIQUE INDEX CONCURRENTLY, atomic = False.",
     "unique-scan": (
         "atomic = False, RunSQL with CREATE UNIQUE INDEX CONCURRENTLY and ALTER TABLE … ADD CONSTRAINT … UNIQUE USING INDEX, and AlterField or AddConstraint as its "

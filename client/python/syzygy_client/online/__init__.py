@@ -10,7 +10,7 @@ Applying them does not:
 - ``migration`` has the base class. ``steps_file`` binds the file to its migration, and reads each ``step`` with ``first_format``, or with
   ``second_format`` and its ``grammar``. ``binding`` binds it to the tables.
 - ``executor`` fits them into ``migrate``, and ``unfinished`` refuses a plan that would repeat or skip a step. ``in_tests`` is for test databases.
-- ``runner`` applies steps, with ``position`` and ``names``.
+- ``runner`` applies steps, with ``position`` and ``names``. ``copies`` tells which removed columns they keep current.
 """
 
 from .migration import Online

@@ -14,7 +14,6 @@ LOCK_GROUPS = ("blocks", "rewrites")  # of lint rules
 _FORMAT = ["--format", "plain", "--dialect", "postgresql"]
 _FIRST = "0002_change.sql"
 _STEPS = "0002_change.steps"
-_COPY_BACK = 'To copy back, run syzygysplit with --reverse "OLD_COLUMN = EXPRESSION"'
 
 
 class Refused(Exception):
@@ -78,11 +77,7 @@ class Engine:
             if any("work" not in step for step in plan["steps"]):
                 raise Failed(f"the program {self._program} is older than syzygy-client; install the same version of both")
             files = [SqlFile(_read(directory, step["file"]), step["stage"], step["atomic"], step["work"]) for step in plan["steps"][1:]]
-        notes = re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)
-        notes += [
-            f"{loss}. {_COPY_BACK}" for loss in re.findall(r"(?m)^syzygy: warning: (.* copies nothing back: .*?)\. May ", done.stderr)
-        ]
-        return Split(files, [_without_places(note) for note in notes])
+        return Split(files, [_without_places(note) for note in re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)])
 
     def fold(self, steps: str) -> str:
         """The text of a steps file of format 2, with its guards moved to the end."""

@@ -12,6 +12,7 @@ from django.db import migrations
 from ..forecast import scripts
 from ..lint.advice import INSTEAD
 from ..lint.sql import flat
+from ..online.copies import copied_back
 from ..statements import statements
 from .config import ACCEPTED, Key, is_third_party
 from .data_code import DataCode, Source, data_code
@@ -154,7 +155,7 @@ class _Search:
         before = set(self._inference.graph.forwards_plan(key)) if sources else set()
         runs = [run for run in self._runs if run.key in before]
         for source in sources:
-            stale = [run for run in runs if _is_stale(run, key[0], source)]
+            stale = [run for run in runs if _is_stale(run, key[0], source) and not self._is_kept_current(run, source)]
             if stale:
                 run = max(reversed(stale), key=lambda one: one.code.names(source))
                 why = (
@@ -162,6 +163,11 @@ class _Search:
                     "after that copy is lost"
                 )
                 yield Loss(key, number, STALE_COPY, why, run.key, run.code.names(source))
+
+    def _is_kept_current(self, run: _Run, source: Source) -> bool:
+        """By the triggers of its online steps."""
+        copied = copied_back(self._inference.graph.nodes[run.key])
+        return any(table in source.tables and column in source.columns for table, column in copied)
 
     def _dropped_by(self, app: str, operation: Any) -> Iterator[Source]:
         """What old code may write, and the operation drops."""
