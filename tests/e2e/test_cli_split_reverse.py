@@ -1,5 +1,6 @@
 """`syzygy split --reverse`, where the expressions are not exact or a write cannot be copied. split_oracle/moves covers the exact cases."""
 
+import re
 import shlex
 from decimal import Decimal
 
@@ -78,6 +79,15 @@ class LossyTest(ReverseTest):
         self.assertEqual(self.values("price || ' ' || cents"), ["7.00 750", "20.00 2000"])
         self.migrate("--revert-to", "0001")
         self.assert_no_helpers()
+        self.assertEqual(self.values("price"), [7, 20])
+
+    def test_only_the_old_column_is_kept_and_it_has_the_writes_of_new_code(self):
+        self.pre_deploy(CENTS + DROP_PRICE, *EUROS, base=PRICES)
+        self.execute("UPDATE items SET cents = 750 WHERE id = 1")
+        said = self.migrate("--post-deploy", "--keep-dropped", "1d")
+        self.assertEqual(re.findall(r"kept a copy of (\S+)", said), ["items.price"])
+        restored = syzygy("dropped", "restore", "items.price", "--database", self.project.database)
+        self.assertEqual(restored.code, 0, restored.err)
         self.assertEqual(self.values("price"), [7, 20])
 
 

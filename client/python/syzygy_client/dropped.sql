@@ -135,7 +135,7 @@ losses as materialized (
 whole as materialized (select relation from losses where number = 0 and (kind = 'drop' or not is_discarded)),
 wanted as (
   select distinct on (l.relation, l.number) l.* from losses l
-  where not l.survives and not l.is_discarded and coalesce(l.attname !~ '_syzygy_new$', true)
+  where not l.survives and not l.is_discarded and coalesce(l.attname !~ '_syzygy_(new|state)$', true)
     and not exists (select from pg_attribute where attrelid = l.relation and attnum = l.number and attgenerated = 'v')
     and (l.number = 0 or (l.relation in (select * from whole)) is false)
     and not (l.relispartition and exists (select from pg_partition_ancestors(l.relation) above (id) where above.id <> l.relation
