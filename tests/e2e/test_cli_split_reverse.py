@@ -102,7 +102,7 @@ class FailureTest(ReverseTest):
         self.assertEqual(self.finish("state::text"), ["new", "paid"])
 
     def test_a_value_that_the_old_column_cannot_hold_is_rejected_as_split_said(self):
-        self.assertIn("rejected if column status cannot hold the result (type varchar(5))", self.said(TO_ENUM, base=STATUSES))
+        self.assertIn("rejected if column status cannot hold the result (type varchar(5), NOT NULL)", self.said(TO_ENUM, base=STATUSES))
         self.reset()
         self.pre_deploy(TO_ENUM, base=STATUSES)
         self.rejects("UPDATE items SET state = 'cancelled'", "too long")
@@ -122,6 +122,17 @@ class FailureTest(ReverseTest):
         self.assertEqual(self.values("settings"), [{"locale": "en", "theme": 3}, {"theme": 3}])
         self.execute("UPDATE items SET settings = NULL")
         self.assertEqual(self.finish("locale"), ["en", None])
+
+    def test_a_json_null_clears_the_column(self):
+        self.pre_deploy(LOCALE, *SET_KEY, base=SETTINGS)
+        self.execute("""UPDATE items SET settings = '{"locale": null}'""")
+        self.assertEqual(self.values("settings"), [{"locale": None}] * 2)
+        self.assertEqual(self.finish("locale"), [None, None])
+
+    def test_a_reverse_that_cannot_run_stops_the_first_step(self):
+        self.split(CENTS + DROP_PRICE, "--reverse", "price = round(cents::float8 / 100, 2)", base=PRICES)
+        self.assertIn("function round(double precision, integer) does not exist", self.migrate("--pre-deploy", code=STEP_FAILED))
+        self.assert_no_helpers()
 
     def test_the_guard_finds_an_update_of_trigger(self):
         self.split(CENTS + DROP_PRICE, *EUROS, base=PRICES)

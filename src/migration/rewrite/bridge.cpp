@@ -72,6 +72,8 @@ Validation Bridge::verification(std::string_view also) const {
 }
 
 std::string Bridge::advice_to_abandon() const {
+  if (in_steps_file && !has_undo)
+    return "To abandon the change, undo its steps by hand, and then run syzygy abandon --by-hand with its ID.";
   if (in_steps_file) return "To abandon the change, run syzygy abandon with the ID of this migration.";
   const std::string advice = abandon_advice(table, column, function + "()");
   return on_abandon.empty() ? advice : advice + " " + on_abandon;

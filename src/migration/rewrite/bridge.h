@@ -40,6 +40,7 @@ struct Bridge {
   std::string constraint;  // the name of the CHECK that verifies the rows
   std::string on_abandon;  // statements that the operator must also run to remove the bridge
   bool in_steps_file = false;
+  bool has_undo = true;  // `syzygy abandon` can take its steps back
   // The function runs in the application's sessions, whose search_path may not find the types that it names. Setting
   // the path can take longer than the rest of the function.
   bool sets_search_path = true;

@@ -304,7 +304,14 @@ class MoveBody {
       for (const std::string& key : json_keys_in(column.forward, source))
         append_item(keys, " OR ", "(" + over_row(row, key) + ") IS NOT NULL");
     }
-    return keys.empty() ? has_result : has_result + " AND (" + keys + ")";
+    if (keys.empty()) return has_result;
+    return (column.not_null || column.required ? has_result + " AND (" : "(") + keys + ")";
+  }
+
+  // Whether the old side of NEW has a value other than the column's.
+  [[nodiscard]] std::string extracts_other(const Move::NewColumn& column) const {
+    return holds_value(field_of(kForwardRow, column.name)) + " AND " + is_present(column, "NEW", kForwardRow) +
+           " AND " + rows_differ("NEW", kForwardRow, {column.name});
   }
 
   // Whether the write has changed what the column's expression extracts from the inputs.
@@ -360,9 +367,8 @@ class MoveBody {
   // The row is only marked, and rejected once it is inserted. With ON CONFLICT it may become an UPDATE that changes
   // just one side. Some ORMs insert NULL into every column that they do not use.
   [[nodiscard]] std::string insert_conflict() const {
-    const std::string extracts_other = holds_for_any(move_.to, [&](const Move::NewColumn& column) {
-      return is_present(column, "NEW", kForwardRow) + " AND " + rows_differ("NEW", kForwardRow, {column.name});
-    });
+    const std::string disagrees =
+        holds_for_any(move_.to, [&](const Move::NewColumn& column) { return extracts_other(column); });
     std::string sql;
     for (const Move::OldColumn& column : move_.from) {
       // The query has a statement of its own, so that the common case does not start the executor.
@@ -373,7 +379,7 @@ class MoveBody {
 )",
           fmt::arg("differs", rows_differ("NEW", kReverseRow, {column.name})), fmt::arg("state", state_),
           fmt::arg("given", holds_value(field_of("NEW", column.name))),
-          fmt::arg("extracts", move_.source_stays ? " AND " + extracts_other : ""),
+          fmt::arg("extracts", move_.source_stays ? " AND " + disagrees : ""),
           fmt::arg("is_default", may_be_default(column)));
     }
     return sql + fmt::format(
@@ -386,12 +392,11 @@ class MoveBody {
     const std::string indent(10, ' ');
     std::string sql;
     if (move_.source_stays) {
-      const std::string extracts_other = holds_for_any(move_.to, [&](const Move::NewColumn& column) {
-        return is_present(column, "NEW", kForwardRow) + " AND " + rows_differ(kForwardRow, kBeforeRow, {column.name}) +
-               " AND " + rows_differ("NEW", kForwardRow, {column.name});
+      const std::string disagrees = holds_for_any(move_.to, [&](const Move::NewColumn& column) {
+        return extracts_other(column) + " AND " + rows_differ(kForwardRow, kBeforeRow, {column.name});
       });
       sql = compute_forward(kBeforeRow, "OLD", "", "NULL;", indent) +
-            reject_conflict(changed(new_) + " AND " + rows_differ("NEW", kReverseRow, old_) + " AND " + extracts_other,
+            reject_conflict(changed(new_) + " AND " + rows_differ("NEW", kReverseRow, old_) + " AND " + disagrees,
                             indent);
     } else {
       sql = reject_conflict(holds_for_any(old_,
@@ -509,6 +514,7 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
   bridge.declarations = body.declarations();
   bridge.body = body.text();
   bridge.column_default = "'d'";
+  bridge.has_undo = false;
   bridge.sets_search_path = needs_search_path(move);
 
   // The purpose comes first in a name, so that it decides the order even if the rest is truncated.
@@ -535,6 +541,12 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
   bridge.repair = fmt::format("UPDATE {} SET {} = 'f'{} WHERE NOT ({});", bridge.table, bridge.column, assignments,
                               bridge.condition);
   return bridge;
+}
+
+std::string plan_reverses_sql(const Move& move, const std::string& table) {
+  const std::string values =
+      join_text(move.from, ", ", [](const Move::OldColumn& column) { return over_row("syzygy_row", column.reverse); });
+  return fmt::format("  PERFORM {} FROM {} AS syzygy_row WHERE false;\n", values, table);
 }
 
 std::string copy_back_sql(const Bridge& bridge) {

@@ -45,6 +45,9 @@ struct Move {
 // Completes a bridge that has its names, its helper column and its last trigger.
 Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_name);
 
+// PL/pgSQL that fails if the server cannot plan a reverse. Otherwise new code's first write would find that out.
+std::string plan_reverses_sql(const Move& move, const std::string& table);
+
 // An UPDATE that makes the bridge's triggers compute the old columns of every row from the new ones.
 std::string copy_back_sql(const Bridge& bridge);
 

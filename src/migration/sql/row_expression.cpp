@@ -22,7 +22,7 @@ std::string json_path_of(const JsonValue& operation, const std::string& column) 
   const std::string document =
       postgres::column_of(left) == column ? sql_name(column) : json_path_of(postgres::child(left, "A_Expr"), column);
   if (document.empty()) return {};
-  return document + " " + name + " " + as_sql_text(postgres::view(postgres::child(key, "sval"), "sval"));
+  return document + " " + name.substr(0, 2) + " " + as_sql_text(postgres::view(postgres::child(key, "sval"), "sval"));
 }
 
 }  // namespace

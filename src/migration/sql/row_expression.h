@@ -20,7 +20,8 @@ struct CopiedColumn {
 // Nullopt unless the expression is a column, with any number of casts.
 std::optional<CopiedColumn> copied_column(std::string_view expression);
 
-// The JSON values that it reads from the column by constant keys, as expressions such as settings ->> 'locale'.
+// The JSON values that it reads from the column by constant keys, as expressions such as settings -> 'locale', which
+// are NULL only if the key is missing.
 std::vector<std::string> json_keys_in(std::string_view expression, const std::string& column);
 
 }  // namespace syzygy::migration

@@ -261,7 +261,10 @@ std::string limits_of(const Context& context, const ObjectName& table, const Mov
   const std::string& new_type = context.added_column(table, move.to.front().name)->column().type;
   if (known == nullptr || known->type.empty()) return "its type";
   if (!is_exact || may_not_fit(context.schema, new_type, known->type)) limits = "type " + type_sql(known->type);
-  if (column.not_null && (!is_exact || move.source_stays)) append_item(limits, ", ", "NOT NULL");
+  // With a default, a dropped column keeps its NOT NULL.
+  const bool gets_null =
+      !move.to.front().not_null && !move.to.front().required && (move.source_stays || column.has_default);
+  if (column.not_null && (!is_exact || gets_null)) append_item(limits, ", ", "NOT NULL");
   for (const Dependent& dependent : context.initial.dependents_of(table, column.name)) {
     if (dependent.kind != ConstraintKind::kNone) append_item(limits, ", ", dependent.description());
   }
@@ -341,7 +344,8 @@ Replacement move_pieces(const Context& context, const Action& action, const Move
     for (const Move::NewColumn& other : std::span(move.to).subspan(1)) purpose->phrase += ", " + other.name;
     purpose->phrase += " and " + old_columns;
   }
-  return computing_pieces(context, fills_all, preconditions, *guard, std::move(bridge), computing);
+  const std::string plans = is_inferred ? "" : plan_reverses_sql(move, bridge.table);
+  return computing_pieces(context, fills_all, preconditions, *guard + plans, std::move(bridge), computing);
 }
 
 }  // namespace
@@ -368,12 +372,13 @@ Result<void> check_moved(const Context& context) {
   for (const std::string& column : columns_of(action)) {
     const auto group = given_group(context, action.object, column);
     if (!group || context.memory.moved.contains(apart_key(action.object, column))) continue;
-    return context.refuse("SPLIT_REFUSED", reverse_flag(group->reverses.front()) +
-                                               " needs a trigger that also copies forward, but none can keep column " +
-                                               column + " of " + describe(action.object) +
-                                               " current. Fill it with an UPDATE that depends only on the row's "
-                                               "existing columns, and not on the clock, the "
-                                               "session or another table; or split without --reverse");
+    return context.refuse("SPLIT_REFUSED",
+                          reverse_flag(group->reverses.front()) +
+                              " needs a trigger that also copies forward, but none can keep column " + column + " of " +
+                              describe(action.object) +
+                              " current. Its UPDATE may depend only on the row's existing columns, and no later "
+                              "statement may change those; "
+                              "move such a statement to a later post-deploy migration. Or split without --reverse");
   }
   return {};
 }
