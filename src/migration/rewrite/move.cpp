@@ -75,9 +75,9 @@ std::string holds_for_any(const Columns& columns, Condition condition) {
   return columns.size() > 1 ? "(" + joined + ")" : joined;
 }
 
-// A default cannot be told from the same value in the statement. So a value counts as written only if the catalog
-// proves that no default has produced it: there is none, or it is another constant.
-std::string is_no_default(const Move::OldColumn& column) {
+// A default cannot be told from the same value in the statement. So this is false only if the catalog proves that no
+// default has produced the value: there is none, or it is another constant.
+std::string may_be_default(const Move::OldColumn& column) {
   const std::string base = type_named(column.type).name;
   const auto is_of = [&](std::initializer_list<std::string_view> types) {
     return !column.type.ends_with("]") && std::ranges::count(types, base) > 0;
@@ -90,7 +90,7 @@ std::string is_no_default(const Move::OldColumn& column) {
               '^(?:''([^'']*)''::[[:alnum:]_ ."]+|([0-9.]+|true|false))$'), ''){} <> {}::text COLLATE "C") IS NOT TRUE)re",
         is_number ? "::numeric::" + type_sql(column.type) + "::text" : "", field_of("NEW", column.name));
   }
-  return fmt::format(R"(NOT EXISTS (SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
+  return fmt::format(R"(EXISTS (SELECT FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid
             LEFT JOIN pg_attrdef AS d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
           WHERE a.attrelid IN (TG_RELID, pg_partition_root(TG_RELID)) AND a.attname = {}
             AND (a.attidentity <> '' OR t.typdefault IS NOT NULL OR a.atthasdef{})))",
@@ -304,7 +304,14 @@ class MoveBody {
       for (const std::string& key : json_keys_in(column.forward, source))
         append_item(keys, " OR ", "(" + over_row(row, key) + ") IS NOT NULL");
     }
-    return keys.empty() ? has_result : has_result + " AND (" + keys + ")";
+    if (keys.empty()) return has_result;
+    return (column.not_null || column.required ? has_result + " AND (" : "(") + keys + ")";
+  }
+
+  // Whether the old side of NEW has a value other than the column's.
+  [[nodiscard]] std::string extracts_other(const Move::NewColumn& column) const {
+    return holds_value(field_of(kForwardRow, column.name)) + " AND " + is_present(column, "NEW", kForwardRow) +
+           " AND " + rows_differ("NEW", kForwardRow, {column.name});
   }
 
   // Whether the write has changed what the column's expression extracts from the inputs.
@@ -360,21 +367,20 @@ class MoveBody {
   // The row is only marked, and rejected once it is inserted. With ON CONFLICT it may become an UPDATE that changes
   // just one side. Some ORMs insert NULL into every column that they do not use.
   [[nodiscard]] std::string insert_conflict() const {
-    const std::string extracts_other = holds_for_any(move_.to, [&](const Move::NewColumn& column) {
-      return is_present(column, "NEW", kForwardRow) + " AND " + rows_differ("NEW", kForwardRow, {column.name});
-    });
+    const std::string disagrees =
+        holds_for_any(move_.to, [&](const Move::NewColumn& column) { return extracts_other(column); });
     std::string sql;
     for (const Move::OldColumn& column : move_.from) {
       // The query has a statement of its own, so that the common case does not start the executor.
       sql += fmt::format(
           R"(          IF syzygy_is_new AND {differs} AND ({state} IN ('c', 'w', 'x') OR {given}){extracts} THEN
-            syzygy_is_new := ({state} IN ('c', 'w', 'x')) IS NOT TRUE AND NOT ({no_default});
+            syzygy_is_new := ({state} IN ('c', 'w', 'x')) IS NOT TRUE AND {is_default};
           END IF;
 )",
           fmt::arg("differs", rows_differ("NEW", kReverseRow, {column.name})), fmt::arg("state", state_),
           fmt::arg("given", holds_value(field_of("NEW", column.name))),
-          fmt::arg("extracts", move_.source_stays ? " AND " + extracts_other : ""),
-          fmt::arg("no_default", is_no_default(column)));
+          fmt::arg("extracts", move_.source_stays ? " AND " + disagrees : ""),
+          fmt::arg("is_default", may_be_default(column)));
     }
     return sql + fmt::format(
                      "          IF NOT syzygy_is_new THEN {0} := CASE WHEN {0} = 'd' AND {1} THEN NULL ELSE 'x' END; "
@@ -386,11 +392,11 @@ class MoveBody {
     const std::string indent(10, ' ');
     std::string sql;
     if (move_.source_stays) {
-      const std::string extracts_other = holds_for_any(move_.to, [&](const Move::NewColumn& column) {
-        return extracts_change(column) + " AND " + rows_differ("NEW", kForwardRow, {column.name});
+      const std::string disagrees = holds_for_any(move_.to, [&](const Move::NewColumn& column) {
+        return extracts_other(column) + " AND " + rows_differ(kForwardRow, kBeforeRow, {column.name});
       });
       sql = compute_forward(kBeforeRow, "OLD", "", "NULL;", indent) +
-            reject_conflict(changed(new_) + " AND " + rows_differ("NEW", kReverseRow, old_) + " AND " + extracts_other,
+            reject_conflict(changed(new_) + " AND " + rows_differ("NEW", kReverseRow, old_) + " AND " + disagrees,
                             indent);
     } else {
       sql = reject_conflict(holds_for_any(old_,
@@ -508,6 +514,7 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
   bridge.declarations = body.declarations();
   bridge.body = body.text();
   bridge.column_default = "'d'";
+  bridge.has_undo = false;
   bridge.sets_search_path = needs_search_path(move);
 
   // The purpose comes first in a name, so that it decides the order even if the rest is truncated.
@@ -528,11 +535,18 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
     assignments += ", " + field_name(column.name) + " = " + column.forward;
     append_item(is_current, " AND ", same_value(field_name(column.name), "(" + column.forward + ")::" + column.type));
   }
-  bridge.condition = fmt::format("{0} IS NOT NULL AND ({0} = 'w' OR {1})", bridge.column, is_current);
+  // A CHECK also sees the row that an upsert only proposes.
+  bridge.condition = fmt::format("{0} IS NOT NULL AND ({0} IN ('w', 'x') OR {1})", bridge.column, is_current);
   bridge.backfill = bridge.column + " = 'c'" + assignments;
   bridge.repair = fmt::format("UPDATE {} SET {} = 'f'{} WHERE NOT ({});", bridge.table, bridge.column, assignments,
                               bridge.condition);
   return bridge;
+}
+
+std::string plan_reverses_sql(const Move& move, const std::string& table) {
+  const std::string values =
+      join_text(move.from, ", ", [](const Move::OldColumn& column) { return over_row("syzygy_row", column.reverse); });
+  return fmt::format("  PERFORM {} FROM {} AS syzygy_row WHERE false;\n", values, table);
 }
 
 std::string copy_back_sql(const Bridge& bridge) {
