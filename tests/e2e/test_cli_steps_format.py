@@ -6,7 +6,7 @@ import unittest
 
 from .split_oracle.cases import generate_case
 from .support.project import Project
-from .support.steps import CONVERT, FIRST_FORMAT, RENAME, SECOND_FORMAT, SOURCE, STEPS, USERS, StepsTest, commit
+from .support.steps import FIRST_FORMAT, INDEX, RENAME, SECOND_FORMAT, SOURCE, STEPS, USERS, StepsTest, commit
 
 LOCAL = ("migrate", "--local")
 BRIDGE = "--bridge-renames"
@@ -41,7 +41,7 @@ class SecondFormat(StepsTest):
         project = self.started()
         configuration, steps = project.root / "syzygy.toml", project.root / STEPS
         configuration.write_text(FIRST_FORMAT)
-        self.split(project, RENAME + CONVERT, BRIDGE, "--stage", "post_deploy")
+        self.split(project, RENAME + INDEX, BRIDGE)
         self.assertIn("-- syzygy:steps 1 ", steps.read_text())
         commit(project)
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
@@ -49,12 +49,12 @@ class SecondFormat(StepsTest):
 
         configuration.write_text(SECOND_FORMAT)
         self.ends(0, project.run("split", SOURCE), "is up to date")
-        self.ends(0, project.run("split", SOURCE, BRIDGE, "--stage", "post_deploy"), "rewrote")
+        self.ends(0, project.run("split", SOURCE, BRIDGE), "rewrote")
         self.assertIn("-- syzygy:steps 2 ", steps.read_text())
         self.ends(0, project.run("check", "--base", "main"))
         self.assertEqual(self.plan_hash(project), before)
         self.ends(0, project.run(*LOCAL))
-        self.assertEqual(project.sql("SELECT full_name, age FROM users ORDER BY id"), [("Ada", 432), ("Grace", 1020)])
+        self.assertEqual(project.sql("SELECT full_name FROM users ORDER BY id"), [("Ada",), ("Grace",)])
 
     def test_a_guard_at_the_end_of_the_file_runs_before_its_change(self):
         project = self.started()

@@ -42,7 +42,7 @@ json::object work_as_json(const migration::PlannedStep& step) {
     if (is_setting(migration::Dialect::kPostgres, step.statements[i].text, step.analyses[i])) continue;
     object["statement"] = i;
     const migration::Action& action = step.analyses[i].actions.front();
-    if (is_index && !action.object.name.empty()) {
+    if (is_index && action.concurrently && !action.object.name.empty()) {
       const bool builds = work.kind == StepKind::kCreateIndex;
       object["index"] = builds ? migration::sql_name(action.object.name) : sql_name(action.object);
       if (builds) object["table"] = sql_name(action.on);

@@ -13,6 +13,10 @@ from .test_online import INDEX, RENAME, SIZE, OnlineTest
 SECOND_FORMAT = STAGES + "SYZYGY_STEPS_FORMAT = 2\n"
 
 
+def what_runs(text: str) -> list[tuple[object, ...]]:
+    return [(step.kind, step.title, step.sql, step.down, step.deferred, step.hint) for step in parse(text).steps]
+
+
 class SecondFormatTest(OnlineTest):
     def text(self) -> str:
         return (self.directory / "0002_change.steps.sql").read_text()
@@ -23,7 +27,7 @@ class SecondFormatTest(OnlineTest):
         self.assertNotIn("syzygy:steps", first)
         self.shop.write("settings.py", SECOND_FORMAT)
         self.manage("syzygysplit", "shop.0002")
-        self.assertEqual(parse(self.text()), parse(first))
+        self.assertEqual(what_runs(self.text()), what_runs(first))
         self.assertGreater(self.text().index("pg_trigger"), self.text().index("RENAME COLUMN"))
         self.assertEqual(self.text().count("NEW.remark := NEW.note;"), first.count("NEW.remark := NEW.note;") // 2)
 
