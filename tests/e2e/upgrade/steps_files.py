@@ -13,7 +13,7 @@ from ..django.test_online import RENAME as RENAME_FIELD
 from ..django.test_online import SIZE, UNIQUE, OnlineTest
 from ..support.project import Project
 from ..support.site import Ended
-from ..support.steps import CONVERT, FIRST_FORMAT, INDEX, RENAME, SECOND_FORMAT, SOURCE, STEPS, StepsTest
+from ..support.steps import CONVERT, FIRST_FORMAT, INDEX, RENAME, SECOND_FORMAT, SOURCE, StepsTest
 
 RELEASED = Path(os.environ["SYZYGY_RELEASED_STEPS"]).resolve()
 LOCAL = ("migrate", "--local")
@@ -47,9 +47,9 @@ class ReleasedProgram(StepsTest):
         project = self.started()
         configuration = project.root / "syzygy.toml"
         configuration.write_text(SECOND_FORMAT)
-        (project.root / SOURCE).write_text(CHANGE)
-        self.ends(0, project.run(*SPLIT))
-        (project.dir / "0001.5_notes.sql").write_text("CREATE TABLE notes (id int);\n")
+        (project.root / SOURCE).write_text("CREATE TABLE notes (id int);\n")
+        (project.dir / "0003_later.sql").write_text(CHANGE)
+        self.ends(0, project.run("split", "migrations/0003_later.sql", *SPLIT[2:]))
         self.ends(2, released(project, *LOCAL), "steps_format")
         configuration.write_text(FIRST_FORMAT)
         for begun in (False, True):
@@ -58,7 +58,7 @@ class ReleasedProgram(StepsTest):
             before = self.schema(project)
             for stage in ([], ["--pre-deploy"], ["--post-deploy"]):
                 with self.subTest(begun=begun, stage=stage):
-                    self.ends(65, released(project, *LOCAL, *stage), STEPS, "needs a newer version")
+                    self.ends(65, released(project, *LOCAL, *stage), "0003_later.steps", "needs a newer version")
                     self.assertEqual(self.schema(project), before)
 
 
