@@ -56,6 +56,16 @@ class SecondFormat(StepsTest):
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql("SELECT full_name FROM users ORDER BY id"), [("Ada",), ("Grace",)])
 
+    def test_a_reverse_copy_serves_both_releases(self):
+        project = self.started()
+        move = "ALTER TABLE users ADD seen bigint;\nUPDATE users SET seen = visits * 10;\nALTER TABLE users DROP visits;\n"
+        self.split(project, move, "--reverse", "visits = seen / 10")
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"))
+        project.sql("UPDATE users SET visits = 3 WHERE id = 1; UPDATE users SET seen = 70 WHERE id = 2")
+        self.assertEqual(project.sql("SELECT visits, seen FROM users ORDER BY id"), [(3, 30), (7, 70)])
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql("SELECT seen FROM users ORDER BY id"), [(30,), (70,)])
+
     def test_a_guard_at_the_end_of_the_file_runs_before_its_change(self):
         project = self.started()
         self.split(project, RENAME, BRIDGE)

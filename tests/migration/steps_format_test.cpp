@@ -30,6 +30,9 @@ CREATE TABLE logs (id int PRIMARY KEY, n int);
 CREATE TRIGGER touch BEFORE UPDATE ON logs FOR EACH ROW EXECUTE FUNCTION touch();
 )";
 constexpr const char* kRename = "ALTER TABLE users RENAME COLUMN mail TO email;\n";
+constexpr const char* kFillWithoutTriggers =
+    "ALTER TABLE logs DISABLE TRIGGER USER; ALTER TABLE logs ADD token uuid NOT NULL DEFAULT gen_random_uuid();"
+    "ALTER TABLE logs ENABLE TRIGGER USER;";
 
 Listing listing_of(const std::string& change) {
   Listing listing;
@@ -191,7 +194,7 @@ TEST(SecondStepsFormat, HoldsTheSameStepsAsTheFirst) {
            "ALTER TABLE users DROP COLUMN fax; CREATE INDEX by_visits ON users (visits); DROP INDEX users_mail;",
            "ALTER TABLE users ADD note text DEFAULT '\n@include x\n-- syzygy:undo 1\n'; ALTER TABLE users DROP name;",
            "ALTER TABLE users ADD CHECK (visits > 0), ADD UNIQUE (name);",
-           "ALTER TABLE logs ADD token uuid NOT NULL DEFAULT gen_random_uuid();",
+           kFillWithoutTriggers,
            "ALTER TABLE logs RENAME TO events;",
            "-- syzygy:no-transaction\nSET lock_timeout = '1s';\nCREATE UNIQUE INDEX CONCURRENTLY once ON users (name);",
        }) {

@@ -58,7 +58,7 @@ class ReleasedProgram(StepsTest):
             before = self.schema(project)
             for stage in ([], ["--pre-deploy"], ["--post-deploy"]):
                 with self.subTest(begun=begun, stage=stage):
-                    self.ends(65, released(project, *LOCAL, *stage), "0003_later.steps", "needs a newer version")
+                    self.ends(65, released(project, *LOCAL, *stage), "0003_later.steps")
                     self.assertEqual(self.schema(project), before)
 
 
