@@ -13,7 +13,7 @@ from ..support.postgres import Postgres
 from ..support.processes import BOUND, wait_until
 from ..support.site import Ended
 
-SETTINGS = 'dir = "migrations"\nsteps_files = true\n[lint.severity]\nprepared-result-type = "off"\n'
+SETTINGS = 'dir = "migrations"\nsteps_files = true\nsteps_format = {}\n[lint.severity]\nprepared-result-type = "off"\n'
 _databases = itertools.count(1)
 
 # Holds the session that completes the nth DDL statement.
@@ -30,14 +30,14 @@ _OTHERS = "SELECT FROM pg_stat_activity WHERE datname = current_database() AND b
 
 
 class Project:
-    def __init__(self, root: Path, postgres: Postgres, log: Callable[[str], None]) -> None:
+    def __init__(self, root: Path, postgres: Postgres, steps_format: int, log: Callable[[str], None]) -> None:
         self.root, self.dir, self.log, self._postgres = root / "repository", root / "repository/migrations", log, postgres
         self.dir.mkdir(parents=True)
         (root / "bin").mkdir()
         (root / "bin/syzygy").symlink_to(os.environ["SYZYGY"])
         self._env = {**GIT_SETTINGS, "PATH": f"{root / 'bin'}:{os.environ['PATH']}"}
         self._env |= {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
-        (self.root / "syzygy.toml").write_text(SETTINGS)
+        (self.root / "syzygy.toml").write_text(SETTINGS.format(steps_format))
         self.database = self.new_database()
         self.must("git init -qb main")
 

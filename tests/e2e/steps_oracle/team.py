@@ -269,6 +269,6 @@ class Team:
 def play(postgres: Postgres, tool: Tool, seed: int, episodes: int, log: Callable[[str], None]) -> Counter[str]:
     """One team, from its first migration. Raises AssertionError if it is stuck, or if production differs from the replay."""
     with closing(ScratchDirectory("steps")) as scratch:
-        team = Team(Project(Path(scratch.path), postgres, log), tool, seed)
+        team = Team(Project(Path(scratch.path), postgres, 1 + seed % 2, log), tool, seed)
         team.play(episodes)
         return team.happened
