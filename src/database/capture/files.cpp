@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "migration/source/text.h"
 #include "migration/source/writing.h"
 #include "migration/sql/analysis.h"
 
@@ -45,16 +46,6 @@ std::string statement_lines(const std::vector<std::string>& statements) {
 
 enum class IfExists : std::uint8_t { kFail, kReplace };
 
-// Returns 0, or the errno. `partial` may remain.
-int give_name(const std::filesystem::path& partial, const std::filesystem::path& path, IfExists if_exists) {
-  if (if_exists == IfExists::kReplace) return std::rename(partial.c_str(), path.c_str()) == 0 ? 0 : errno;
-#ifdef RENAME_NOREPLACE
-  if (::renameat2(AT_FDCWD, partial.c_str(), AT_FDCWD, path.c_str(), RENAME_NOREPLACE) == 0) return 0;
-  if (errno != EINVAL) return errno;  // otherwise the file system lacks that flag
-#endif
-  return ::link(partial.c_str(), path.c_str()) == 0 ? 0 : errno;
-}
-
 // Returns 0, or the errno. A file that was cut short would be a valid migration, so it gets its name last.
 int create_whole_file(const std::filesystem::path& path, const std::string& text, IfExists if_exists) {
   const std::filesystem::path partial = path.parent_path() / ("." + path.stem().string() + ".partial");
@@ -62,7 +53,11 @@ int create_whole_file(const std::filesystem::path& path, const std::string& text
   if (file == nullptr) return errno;
   int error = std::fwrite(text.data(), 1, text.size(), file) == text.size() ? 0 : errno;
   if (std::fclose(file) != 0 && error == 0) error = errno;
-  if (error == 0) error = give_name(partial, path, if_exists);
+  const unsigned flags = if_exists == IfExists::kFail ? RENAME_NOREPLACE : 0;
+  if (error == 0 && ::renameat2(AT_FDCWD, partial.c_str(), AT_FDCWD, path.c_str(), flags) != 0) {
+    error =
+        errno == EINVAL && ::link(partial.c_str(), path.c_str()) == 0 ? 0 : errno;  // a file system without that flag
+  }
   std::remove(partial.c_str());
   return error;
 }
@@ -139,6 +134,15 @@ Result<void> write_new_files(const std::filesystem::path& directory, const std::
 Result<void> replace_file(const std::filesystem::path& path, const std::string& text) {
   if (const int error = create_whole_file(path, text, IfExists::kReplace)) return unwritable(path, error);
   return {};
+}
+
+// Declared in source_binding.h, whose other functions only read, and so are part of the portable program.
+Result<void> accept_sources(const std::filesystem::path& directory, std::span<const ChangedSource> changes) {
+  const std::filesystem::path path = directory / kAcceptedSourcesFile;
+  std::error_code ignored;
+  const auto accepted =
+      SYZYGY_TRY(std::filesystem::exists(path, ignored) ? migration::read_bytes(path) : std::string());
+  return replace_file(path, with_acceptances(accepted, changes));
 }
 
 }  // namespace syzygy::capture

@@ -10,7 +10,6 @@
 
 #include "base/escaping.h"
 #include "base/sha256.h"
-#include "capture/files.h"
 #include "migration/source/markers.h"
 #include "migration/source/text.h"
 
@@ -173,14 +172,6 @@ std::string with_acceptances(std::string_view accepted, std::span<const ChangedS
   std::string text(kAcceptedHeading);
   for (const std::string& line : lines) text += line + "\n";
   return text;
-}
-
-Result<void> accept_sources(const std::filesystem::path& directory, std::span<const ChangedSource> changes) {
-  const std::filesystem::path path = directory / kAcceptedSourcesFile;
-  std::error_code ignored;
-  const auto accepted =
-      SYZYGY_TRY(std::filesystem::exists(path, ignored) ? migration::read_bytes(path) : std::string());
-  return replace_file(path, with_acceptances(accepted, changes));
 }
 
 bool is_captured(const migration::SourceFile& file) { return !records_in(file).empty(); }

@@ -13,7 +13,7 @@
 #include "migration/source/drizzle.h"
 #include "migration/source/steps.h"
 #include "workflow/check/merged_directory.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/project.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
