@@ -65,6 +65,20 @@ class Objections(StepsTest):
         self.ends(0, project.shell(problem["message"].rpartition("run: ")[2]))
         self.ends(0, project.run(*CHECK, "--strict"))
 
+    def test_a_later_file_cannot_make_a_trigger_read_the_copy(self):
+        function = (
+            "CREATE OR REPLACE FUNCTION count_visits() RETURNS trigger LANGUAGE plpgsql\n"
+            "AS 'BEGIN NEW.visits := NEW.{}; RETURN NEW; END';\n"
+        )
+        trigger = "CREATE TRIGGER count_visits BEFORE INSERT ON users FOR EACH ROW EXECUTE FUNCTION count_visits();\n"
+        project = self.started(base=USERS + function.format("age") + trigger)
+        self.split(project, COMPUTE.partition("ALTER TABLE users DROP")[0])
+        (project.dir / "0003_count.sql").write_text(function.format("years"))
+        [problem] = self.problems(project)
+        self.assertEqual((problem["rule"], problem["file"]), ("trigger-reads-copy", "migrations/0003_count.sql"))
+        (project.dir / "0003_count.sql").write_text(function.format("age::int + 1"))
+        self.ends(0, project.run(*CHECK))
+
     def test_a_computed_column_whose_source_stays_is_no_question(self):
         project = self.started()
         self.split(project, COMPUTE.partition("ALTER TABLE users DROP")[0])

@@ -184,6 +184,34 @@ class AdviceTest(ReverseTest):
         self.assertNotIn("copies nothing back", said)
         self.assertIn("--reverse 'price = cents / 100.0'", (self.dir / "0002_change.steps").read_text())
 
+    def test_an_edit_does_not_drop_the_way_back_silently(self):
+        configuration = self.dir.parent / "steps.toml"
+        configuration.write_text("steps_files = true\n")
+        env = {"SYZYGY_CONFIG": str(configuration)}
+        self.project.write(m0001_base=SETTINGS, m0002_change=LOCALE)
+        split = ("split", str(self.dir / "0002_change.sql"))
+        self.assertEqual(syzygy(*split, *SET_KEY, env=env).code, 0)
+        self.project.write(m0002_change=LOCALE + "ALTER TABLE items ADD size int;\n")
+        refused = syzygy(*split, env=env)
+        self.assertEqual(refused.code, 65, refused.err)
+        self.assertIn("is copied back", syzygy(*shlex.split(refused.err.partition("run: syzygy ")[2]), env=env).err)
+        self.project.write(m0002_change="ALTER TABLE items ADD size int;\nCREATE INDEX ON items (size);\n")
+        self.assertEqual(syzygy(*split, env=env).code, 0)
+
+    def test_a_constraint_that_can_reject_old_code_is_named(self):
+        warning = "a write of old code is rejected if the value that it gives column cents violates"
+        self.assertIn(warning, self.said(CENTS.replace(";", " CHECK (cents > 0);", 1) + DROP_PRICE, *EUROS))
+        self.pre_deploy(CENTS + "ALTER TABLE items ADD CHECK (cents > 0);\n" + DROP_PRICE, *EUROS, base=PRICES)
+        self.execute("UPDATE items SET price = -1 WHERE id = 1")
+        self.assertEqual(self.values("cents"), [-100, 2000])
+
+    def test_a_unique_constraint_on_the_new_column_is_there_for_new_code(self):
+        self.pre_deploy(CENTS + "ALTER TABLE items ADD UNIQUE (cents);\n" + DROP_PRICE, *EUROS, base=PRICES)
+        self.execute("INSERT INTO items (id, cents) VALUES (3, 1000) ON CONFLICT (cents) DO UPDATE SET cents = 1100")
+        self.assertEqual(self.values("price"), [11, 20])
+        self.assertEqual(self.finish("cents"), [1100, 2000])
+        self.rejects("UPDATE items SET cents = 1", "items_cents_key")
+
     def test_a_reverse_that_no_trigger_can_keep_is_refused(self):
         both = CENTS.replace("price *", "(price + tax) *")
         for change, reverse, message, base in (

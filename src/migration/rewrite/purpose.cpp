@@ -106,6 +106,7 @@ Purpose purpose_of(const Action& action) {
   std::string subject = describe(object);
   if (!part.empty()) subject = kind + " " + part + " of " + subject;
   if (part.empty() && action.is<op::AddConstraint>()) subject = "a constraint to " + subject;
+  if (action.is<op::CreateIndex>() && action.object.name.empty()) subject = "an index on " + subject;
   return {name_words(wording.verb, object.name, part),
           fmt::format(fmt::runtime(wording.phrase), subject) + (renames ? " to " + new_name_of(action) : ""),
           takes_away(action) && !action.is<op::DropDefault, op::DropConstraint>()};

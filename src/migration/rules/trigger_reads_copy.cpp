@@ -68,8 +68,8 @@ const Rule kTriggerReadsCopy{
                           "that migration",
                .only_before_deployment = true,
                .only_check_stops = true},
-    .when = When::kBeforeDeployment,
     .tables = Tables::kAny,
+    .when = When::kBeforeDeployment,
     .triggers =
         "A BEFORE trigger, or its function, that uses a column which syzygy split copies or computes in the same "
         "release.",

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "migration/rewrite/reverses.h"
 #include "migration/rewrite/steps_binding.h"
 #include "migration/sql/split_output.h"
 
@@ -30,6 +31,15 @@ std::vector<std::string> unquoted_words(std::string_view text) {
   return words;
 }
 
+std::vector<std::string> recorded_values(const migration::StepsFile& file, std::string_view flag) {
+  const std::vector<std::string> words = unquoted_words(file.answers);
+  std::vector<std::string> values;
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    if (words[i - 1] == flag) values.push_back(words[i]);
+  }
+  return values;
+}
+
 std::set<Stage> recorded_stages(migration::Dialect dialect, const migration::StepsFile& file) {
   std::set<Stage> stages;
   for (const migration::GeneratedStep& step : file.steps) {
@@ -50,18 +60,32 @@ SplitRequest with_recorded_answers(SplitRequest given, migration::Dialect dialec
   given.allow_triggers |= has("--allow-triggers");
   given.allow_published |= has("--allow-published");
   given.drop_defaults |= has("--drop-defaults");
-  const bool has_reverses = !given.reverses.empty();
-  for (std::size_t i = 1; i < words.size(); ++i) {
-    if (words[i - 1] == "--reverse" && !has_reverses) given.reverses.push_back(words[i]);
-    // A later default replaces an earlier one for the same column.
-    if (words[i - 1] == "--default") given.bridging_defaults.insert(given.bridging_defaults.begin(), words[i]);
-  }
+  if (given.reverses.empty()) given.reverses = recorded_values(*migration.steps_file, "--reverse");
+  // A later default replaces an earlier one for the same column.
+  const std::vector<std::string> defaults = recorded_values(*migration.steps_file, "--default");
+  given.bridging_defaults.insert(given.bridging_defaults.begin(), defaults.rbegin(), defaults.rend());
   const std::set<Stage> stages = recorded_stages(dialect, *migration.steps_file);
   if (given.answers.empty() && !migration.up.stage && stages.size() == 1 &&
       !migration::has_unforeseen_key(dialect, written, migration)) {
     given.answers.emplace_back(to_string(*stages.begin()));
   }
   return given;
+}
+
+Result<void> check_recorded_reverses(const migration::Migration& migration, migration::SplitOptions options) {
+  if (!migration.steps_file || !options.reverses.empty()) return {};
+  const migration::StepsFile& file = *migration.steps_file;
+  const auto recorded = migration::read_reverses(recorded_values(file, "--reverse"));
+  const auto still_applies = [&](const migration::Reverse& reverse) {
+    options.reverses = {reverse};
+    return migration::check_reverses(migration, options).has_value();
+  };
+  if (!recorded || std::ranges::none_of(*recorded, still_applies)) return {};
+  return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
+                 migration.up.path + ": its steps copy new code's writes back, which this split would end. To split " +
+                     "without --reverse, delete " + file.path +
+                     " first. If the expression is still right, run: " + file.split_command(),
+                 {{"file", migration.up.path}});
 }
 
 }  // namespace syzygy::workflow

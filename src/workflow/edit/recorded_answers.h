@@ -3,6 +3,8 @@
 
 #include <span>
 
+#include "base/result.h"
+#include "migration/rewrite/split.h"
 #include "migration/source/source.h"
 #include "workflow/config.h"
 
@@ -14,5 +16,8 @@ namespace syzygy::workflow {
 SplitRequest with_recorded_answers(SplitRequest given, migration::Dialect dialect,
                                    std::span<const migration::Migration> written,
                                    const migration::Migration& migration);
+
+// Refuses to drop a recorded --reverse silently. It is not reused, because an edit may have made it wrong.
+Result<void> check_recorded_reverses(const migration::Migration& migration, migration::SplitOptions options);
 
 }  // namespace syzygy::workflow

@@ -184,6 +184,7 @@ class Splits {
     if (writes_steps_) migration->down.reset();  // it stays whole, and reverts all of the steps
     auto schema = SYZYGY_TRY(from_plan(schema_before(context_, migrations, *migration)));
     auto options = SYZYGY_TRY(from_plan(options_for(migrations, *migration)));
+    SYZYGY_TRY(from_plan(check_recorded_reverses(*migration, options)));
     binding_.reset();
     options.writes_steps = writes_steps_;
     options.effects = std::move(schema.effects);

@@ -162,6 +162,18 @@ std::pair<Piece, Piece> marker_pieces(const Context& context, const ComputedColu
   return {std::move(marked), std::move(unmarked)};
 }
 
+// The triggers give the column a value in old code's writes too, which its constraints then check.
+void note_constraints(const Context& context, const Added& added) {
+  if (added.column().fills_itself) return;  // they are added after the deployment
+  for (const Dependent& dependent : context.schema.dependents_of(added.action.object, added.action.part)) {
+    if (dependent.kind == ConstraintKind::kNone) continue;
+    context.note(fmt::format(
+        "a write of old code is rejected if the value that it gives column {} violates {}{}", added.action.part,
+        dependent.description(),
+        dependent.is_unique() ? "" : ". To enforce that only after the deployment, add it below the UPDATE"));
+  }
+}
+
 }  // namespace
 
 ComputedColumn computed_column(const Context& context, const Action& action, const std::string& name) {
@@ -199,6 +211,7 @@ Pieces computing_pieces(const Context& context, const Action& action, const Prec
   for (const ComputedColumn& column : computing.columns) {
     const Added& added = *column.added;
     const std::string alter = context.alter_column(added.action);
+    note_constraints(context, added);
     if (!column.signal.empty()) {
       append_item(bridge.on_abandon, " ",
                   alter + (keeps_default(context, added) ? " SET DEFAULT " + added.expression : " DROP DEFAULT") + ";");
