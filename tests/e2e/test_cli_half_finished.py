@@ -203,7 +203,8 @@ class Corrections(HalfFinishedTest):
 
 class LaterMigrations(HalfFinishedTest):
     def test_a_correction_after_abandon_follows_them_unless_the_order_may_matter(self):
-        for corrected, code in ((RENAME.replace("full_name", "title"), 0), ("CREATE TABLE archive AS SELECT * FROM users;\n", 65)):
+        snapshot = "-- syzygy:ignore stale-copy because it is a snapshot\nCREATE TABLE archive AS SELECT * FROM users;\n"
+        for corrected, code in ((RENAME.replace("full_name", "title"), 0), (snapshot, 65)):
             with self.subTest(corrected):
                 project = self.halfway(RENAME, "--bridge-renames")
                 (project.dir / "0003_nick.sql").write_text(ADD)

@@ -201,6 +201,7 @@ class AdviceTest(ReverseTest):
     def test_a_constraint_that_can_reject_old_code_is_named(self):
         warning = "a write of old code is rejected if the value that it gives column cents violates"
         self.assertIn(warning, self.said(CENTS.replace(";", " CHECK (cents > 0);", 1) + DROP_PRICE, *EUROS))
+        self.reset()
         self.pre_deploy(CENTS + "ALTER TABLE items ADD CHECK (cents > 0);\n" + DROP_PRICE, *EUROS, base=PRICES)
         self.execute("UPDATE items SET price = -1 WHERE id = 1")
         self.assertEqual(self.values("cents"), [-100, 2000])

@@ -56,16 +56,19 @@ bool commute(const Piece& earlier, const Piece& later) {
          });
 }
 
-// Triggers keep a computed column current, so a unique constraint need not wait for its verification or their removal.
-bool is_unique_beside_bridge(const Piece& earlier, const Piece& later) {
+// A unique constraint on a computed column need not wait for the verification, the triggers' end or the final default.
+bool is_indifferent_to_bridge(const Piece& earlier, const Piece& later) {
   const auto is_unique = [](const Action& action) {
     return action.is<op::AddConstraint>() && constraint_kind(action) == ConstraintKind::kUnique;
   };
+  const auto sets_default = [](const Action& action) { return action.is<op::SetDefault, op::DropDefault>(); };
   // The end of a rename drops the copy that its triggers wrote, and would take the constraint with it.
   const bool drops_only_helper =
       earlier.is(Piece::Role::kEndsBridge) && std::ranges::count(earlier.bridged, earlier.subject().part) == 0;
-  return earlier.subject().is<op::AddColumn>() && (earlier.kind == StepKind::kVerify || drops_only_helper) &&
-         std::ranges::all_of(later.analysis.actions, is_unique);
+  const bool is_of_bridge =
+      earlier.subject().is<op::AddColumn>() && (earlier.kind == StepKind::kVerify || drops_only_helper);
+  return earlier.stage != later.stage && std::ranges::all_of(later.analysis.actions, is_unique) &&
+         (is_of_bridge || std::ranges::all_of(earlier.analysis.actions, sets_default));
 }
 
 // The order of two unique indexes matters only to a foreign key, which binds to the oldest one on its columns.
@@ -462,7 +465,7 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
     return "the trigger could call the new definition of " + describe(second.object);
   }
   if (commute(earlier, later) || index_other_columns(first, second)) return {};
-  if (earlier.stage != later.stage && is_unique_beside_bridge(earlier, later)) return {};
+  if (is_indifferent_to_bridge(earlier, later)) return {};
   if (is_indifferent_to_nulls(earlier, later) || keeps_nulls(earlier, later)) return {};
   // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
   if (later.is(Piece::Role::kSwaps) && is_indifferent_to_types(earlier)) return {};
