@@ -6,4 +6,4 @@ syzygy_library(syzygy_migration_source
   step_identity.cpp steps.cpp steps_file.cpp non_atomic.cpp
   released_steps.cpp steps_folding.cpp steps_grammar.cpp steps_sections.cpp)
 target_link_libraries(syzygy_migration_source PUBLIC syzygy_base syzygy_migration_sql
-  PRIVATE syzygy_migration_schema tomlplusplus::tomlplusplus)
+  PRIVATE syzygy_migration_schema fmt::fmt tomlplusplus::tomlplusplus)
