@@ -27,7 +27,7 @@ def outcome(connection, statement):
     """As the tables write it: Works, Fails, or the first value of the result."""
     try:
         result = connection.execute(statement).pgresult
-    except (psycopg.ProgrammingError, psycopg.IntegrityError):
+    except (psycopg.ProgrammingError, psycopg.IntegrityError, psycopg.DataError):
         return "Fails"
     return f"`{result.get_value(0, 0).decode()}`" if result.ntuples else "Works"
 
