@@ -19,7 +19,7 @@ dashboard     | -          | the dashboard in Chromium
 corpus        | -          | the migrations of public projects, with the release build or SYZYGY (SYZYGY_CORPUS, SYZYGY_CORPUS_CLONES)
 corpus-sample | on request | the same for eight projects that the seed chooses
 no-skips      | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
-upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store
+upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store, and their steps files
 claims        | newest     | the predicted locks, scans and rewrites of statements and lint rules, against the server
 verify        | newest     | syzygy verify with real clients
 long          | -          | long random tests, planted bugs and every kill point
@@ -27,8 +27,9 @@ kill          | -          | daemons, clients and stores killed at random moment
 sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 team          | -          | a team that releases with the jobs of deploy/ci, and follows every message (SYZYGY_TEAM_RELEASES, 200)
+steps         | -          | teams with steps files among rebases, corrections, squashes, restores, kills and goose (SYZYGY_STEPS_TEAMS, 60)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
-pgbouncer     | both       | a rename and a key change behind a PgBouncer that keeps prepared statements
+pgbouncer     | both       | renames and type changes behind a PgBouncer that keeps prepared statements
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 restore       | both       | syzygy dropped restore after generated releases and killed appliers (SYZYGY_RESTORE_CASES, 1000)
@@ -47,6 +48,7 @@ tsan          | -          | the tests under ThreadSanitizer
 gcc           | -          | the build with g++, and the tests that need no server
 quick         | -          | the build and the tests of a first ./dev demo and ./dev test
 kubernetes    | -          | the Helm charts on a real API server
+wasm          | -          | the npm package and the pure wheel against the native program (SYZYGY_WASM_CASES, 300; SYZYGY_CORPUS_CLONES)
 package       | -          | each package and image in an empty system; needs root
 '
 
@@ -124,6 +126,8 @@ check_upgrade() {
     directories+=("build/released/$commit")
   done
   in_venv -m tests.e2e.upgrade "${directories[@]}"
+  git archive --prefix=python/ 074d409:client/python | tar -x -C build/released/074d409
+  SYZYGY_RELEASED_STEPS=build/released/074d409 in_venv -m unittest -v tests.e2e.upgrade.steps_files
   build_released_client
   in_venv -m unittest -v tests.e2e.test_applier_production.ReleasedClientTest
 }
@@ -170,25 +174,24 @@ check_team() {
   in_venv -m tests.e2e.team_year --releases "${SYZYGY_TEAM_RELEASES:-200}" --seed "$SYZYGY_SEED"
 }
 
+check_steps() {
+  install_packages tools
+  prepare_programs long
+  in_venv -m tests.e2e.steps_oracle --teams "${SYZYGY_STEPS_TEAMS:-60}" --seed "$SYZYGY_SEED"
+}
+
 check_split() {
   prepare_programs long
   in_venv -m tests.e2e.split_oracle --cases "${SYZYGY_SPLIT_CASES:-5000}" --seed "$SYZYGY_SEED" --jobs "$jobs"
+  in_venv -m tests.e2e.split_oracle.moves --cases "$((${SYZYGY_SPLIT_CASES:-5000} / 5))" --seed "$SYZYGY_SEED"
 }
 
-# build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once. apt verifies it with Debian's keys.
+# build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once.
 build_pgbouncer() {
   [ ! -x "$1/pgbouncer" ] || return 0
   install_packages pgbouncer
   say "building PgBouncer from Debian 13's source package"
-  rm -rf "$1"
-  mkdir -p "$1/lists/partial" "$1/source"
-  (source packaging/debian.sh && debian_sources trixie) |
-    sed -n 's|^deb \(.* trixie main\)$|deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] \1|p' >"$1/sources.list"
-  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$1/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$1/lists"
-    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
-  "${apt[@]}" update
-  (cd "$1" && "${apt[@]}" source --download-only pgbouncer)
-  tar -xf "$1"/pgbouncer_*.orig.tar.* -C "$1/source" --strip-components=1
+  unpack_debian_source trixie pgbouncer "$1"
   (cd "$1/source" && ./configure --quiet --without-cares --without-openssl CFLAGS=-O0 && make --silent -j "$jobs" pgbouncer)
   cp "$1/source/pgbouncer" "$1"
 }
@@ -320,6 +323,15 @@ check_kubernetes() {
   fi
   in_venv -m tests.e2e.support.tools helm
   in_venv -m unittest -v tests.e2e.kubernetes.test_cluster
+}
+
+# SYZYGY_WASM_OPTIONS holds further arguments of tests/wasm.
+check_wasm() {
+  install_wasm_toolchain
+  make_wasm_packages
+  prepare_programs long
+  # shellcheck disable=SC2086
+  in_venv -m tests.wasm --cases "${SYZYGY_WASM_CASES:-300}" --jobs "$jobs" --record build/wasm/native-results.json ${SYZYGY_WASM_OPTIONS:-}
 }
 
 check_package() {

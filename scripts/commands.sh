@@ -66,12 +66,20 @@ command_compare() {
   in_venv -m tests.compare.run
 }
 
-command_package() { make_packages "$@"; }
+command_package() {
+  local kind native=()
+  [ $# -gt 0 ] || set -- tarball deb wheel wasm
+  for kind in "$@"; do [ "$kind" = wasm ] || native+=("$kind"); done
+  [ ${#native[@]} -eq $# ] || install_wasm_toolchain  # first, so that a missing micromamba does not cost a build
+  [ ${#native[@]} -eq 0 ] || make_packages "${native[@]}"
+  [ ${#native[@]} -eq $# ] || make_wasm_packages
+}
 
 command_build() {
   case ${1:-dev} in
     quick) install_packages build ;;
     package) install_packages build package ;;
+    wasm) install_wasm_toolchain ;;
     asan | tsan | gcc) install_packages build unit check ;;
     *) install_packages build unit ;;
   esac
@@ -91,5 +99,5 @@ command_version() {
   sed -i "s/^__version__ = .*/__version__ = \"$1\"/" client/python/syzygy_client/__init__.py
   grep -rlE 'syzygy:[0-9]' deploy | xargs sed -i "s/\bsyzygy:[0-9][0-9.]*/syzygy:$1/"
   sed -i -E "s/^(version|appVersion): .*/\1: $1/" deploy/helm/syzygy/Chart.yaml deploy/helm/syzygyd/Chart.yaml
-  sed -i -E "s/\b(syzygyd?|syzygy_cli)([-_])[0-9]+\.[0-9]+\.[0-9]+([-_])/\1\2$1\3/g" README.md docs/install.md
+  sed -i -E "s/\b(syzygyd?|syzygy[-_]cli)([-_])[0-9]+\.[0-9]+\.[0-9]+([-_.])/\1\2$1\3/g" README.md docs/install.md docs/laptops.md
 }

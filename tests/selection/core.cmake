@@ -6,13 +6,13 @@
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 set(core_tests
   # the sources
-  architecture_test messages_test token_scans_test base_test
+  architecture_test portable_test messages_test token_scans_test base_test
   # the protocol and the daemon
   round_test engine_test daemon_test
   # the contract of the stores
   store_test postgres_store_test redis_store_test
   # SQL analysis, check and split
-  migration_test e2e_cli_check e2e_cli_steps e2e_cli_abandon e2e_cli_split_writes
+  migration_test e2e_cli_check e2e_cli_steps e2e_cli_abandon e2e_cli_split_writes e2e_steps_oracle
   # the applier
   applier_test workflow_test e2e_cli_migrate e2e_cli_local e2e_backfill_batches
   # the release gate

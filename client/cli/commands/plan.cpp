@@ -12,16 +12,45 @@
 #include "migration/source/steps.h"
 #include "migration/stage/unmatched.h"
 #include "workflow/check/git.h"
-#include "workflow/check/replay_setup.h"
-#include "workflow/pending/migrations.h"
+#include "workflow/database_access.h"
 #include "workflow/pending/release_verdict.h"
-#include "workflow/text/progress.h"
+#include "workflow/project.h"
+#include "workflow/text/plan_text.h"
 
 namespace syzygy::cli {
 namespace {
 
 namespace fs = std::filesystem;
 namespace json = boost::json;
+
+// The Django package makes its own steps of these.
+json::object work_as_json(const migration::PlannedStep& step) {
+  using migration::StepKind;
+  const migration::StepWork work = work_of(step);
+  json::object object{{"kind", to_string(work.kind)}};
+  if (const auto* const backfill = std::get_if<migration::Backfill>(&work.statement)) {
+    object.insert({{"table", backfill->table},
+                   {"set", backfill->set},
+                   {"where", backfill->where},
+                   {"skips_triggers", backfill->triggers != migration::Triggers::kFire},
+                   {"may_fire_triggers", backfill->triggers != migration::Triggers::kSkip}});
+  } else if (const auto* const check = std::get_if<migration::Validation>(&work.statement)) {
+    object.insert({{"table", check->table}, {"name", check->name}, {"check", check->check}, {"hint", check->hint}});
+  }
+  const bool is_index = work.kind == StepKind::kCreateIndex || work.kind == StepKind::kDropIndex;
+  for (std::size_t i = 0; i < step.statements.size() && !step.step.atomic; ++i) {
+    if (is_setting(migration::Dialect::kPostgres, step.statements[i].text, step.analyses[i])) continue;
+    object["statement"] = i;
+    const migration::Action& action = step.analyses[i].actions.front();
+    if (is_index && action.concurrently && !action.object.name.empty()) {
+      const bool builds = work.kind == StepKind::kCreateIndex;
+      object["index"] = builds ? migration::sql_name(action.object.name) : sql_name(action.object);
+      if (builds) object["table"] = sql_name(action.on);
+    }
+    break;
+  }
+  return object;
+}
 
 json::object as_json(const migration::PlannedStep& step) {
   return {{"id", step.step.id.value},
@@ -35,7 +64,8 @@ json::object as_json(const migration::PlannedStep& step) {
           {"backfill", step.backfill.has_value()},
           {"background", step.backfill && step.backfill->background},
           {"statements", step.statements.size()},
-          {"content", step.step.content}};
+          {"content", step.step.content},
+          {"work", work_as_json(step)}};
 }
 
 std::string_view how_it_runs(const migration::PlannedStep& step) {
@@ -102,10 +132,9 @@ void print_plan_steps(const std::vector<migration::PlannedStep>& steps) {
 
 // In these two, `settings` has the directory of the command line.
 Exit plan_from_database(const Context& context, const Settings& settings) {
-  auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context.with(settings))));
-  auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
-  preview_release(context, opened.directory(), current.plan);
-  const int code = show_plan(context, opened.describe(), current.plan);
+  const auto current = SYZYGY_TRY(from_plan(context.database.plan(context.with(settings))));
+  preview_release(context, current.directory, current.plan);
+  const int code = show_plan(context, current.database, current.plan);
   if (settings.target.empty() && settings.output == "text" && !current.plan.steps.empty()) {
     context.reporter.info("the plan hash needs --target, the name that the regions share");
   }
@@ -113,7 +142,7 @@ Exit plan_from_database(const Context& context, const Settings& settings) {
 }
 
 Exit plan_from_files(const Context& context, const Settings& settings, const PlanArgs& args) {
-  const auto files = SYZYGY_TRY(from_plan(read_project(context.with(settings))));
+  const auto files = SYZYGY_TRY(from_plan(read_project_directory(context.with(settings))));
   for (const std::string& why : migration::unmatched(settings.stages, files.directory)) context.reporter.warn(why);
   const auto applied =
       SYZYGY_TRY(or_exit(kExitUsage, without_reason(assumed_applied(settings, args, files.directory))));

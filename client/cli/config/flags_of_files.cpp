@@ -117,6 +117,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
               "Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION");
   flags->each("--stage", args.answers, "Answer split's question about a stage; LINE=STAGE answers one of several")
       ->type_name("TEXT:{post_deploy,pre_deploy}");
+  flags->each("--reverse", args.reverses,
+              "Copy new code's writes back to an old column during the deployment: [TABLE.]COLUMN = EXPRESSION");
   flags->yes("--bridge-renames", args.bridge_renames,
              "Keep both names working until the post-deploy migration drops the old one");
   flags->yes("--allow-triggers", args.allow_triggers,
@@ -126,6 +128,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   flags->yes("--drop-defaults", args.drop_defaults,
              "Drop the defaults of new columns after the deployment, if the application supplies them");
   flags->text("--finish", args.finish, "Finish an interrupted split of this directory");
+  sub->add_flag("--fold", args.fold, "For the Django package: print a steps file with its guards moved to the end");
   sub->footer(R"(Examples:
   syzygy split migrations/0007_drop_email.sql                   # writes its steps
   syzygy split migrations/0007_drop_email.sql --diff            # previews them
@@ -133,6 +136,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   syzygy split migrations/0008_phone.sql --default "phone=''"   # a temporary default for a NOT NULL column
   syzygy split migrations/0009_mixed.sql --organize             # only sorts the statements
   syzygy split migrations/0010_rename.sql --bridge-renames      # both names work during the deployment
+  syzygy split migrations/0011_total.sql --reverse "price = total / 100.0"
 
 With steps_files = true, it writes steps beside the migration. Otherwise it replaces the migration, which must not have been
 applied anywhere. The schema is read from earlier migrations, or from --database.
@@ -154,7 +158,12 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   sub->get_option("--database")
       ->description("Lint with this database's tables and sizes. Without --rows, only on the command line");
   // Runs before unset flags are filled from the environment and syzygy.toml.
-  sub->callback([&args, &s] { args.database = s.database; });
+  sub->callback([&args, &s] {
+    args.database = s.database;
+    if (!s.setup_file.empty()) args.schema_flag = "--setup-file";
+    if (!s.scratch.empty()) args.schema_flag = "--scratch";
+    if (!s.schema_file.empty()) args.schema_flag = "--schema-file";
+  });
   add_stages(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);

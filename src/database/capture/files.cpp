@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "migration/source/text.h"
 #include "migration/source/writing.h"
 #include "migration/sql/analysis.h"
 
@@ -133,6 +134,15 @@ Result<void> write_new_files(const std::filesystem::path& directory, const std::
 Result<void> replace_file(const std::filesystem::path& path, const std::string& text) {
   if (const int error = create_whole_file(path, text, IfExists::kReplace)) return unwritable(path, error);
   return {};
+}
+
+// Declared in source_binding.h, whose other functions only read, and so are part of the portable program.
+Result<void> accept_sources(const std::filesystem::path& directory, std::span<const ChangedSource> changes) {
+  const std::filesystem::path path = directory / kAcceptedSourcesFile;
+  std::error_code ignored;
+  const auto accepted =
+      SYZYGY_TRY(std::filesystem::exists(path, ignored) ? migration::read_bytes(path) : std::string());
+  return replace_file(path, with_acceptances(accepted, changes));
 }
 
 }  // namespace syzygy::capture

@@ -37,6 +37,15 @@ std::string unsupported_use(const KnownTable& table, const std::string& column) 
   return {};
 }
 
+std::string unsupported_synchronized(const std::vector<const KnownTable*>& parts, const Preconditions& preconditions) {
+  for (const std::string& column : preconditions.synchronized) {
+    for (const KnownTable* part : parts) {
+      if (const std::string found = unsupported_use(*part, column); !found.empty()) return found + " (" + column + ")";
+    }
+  }
+  return {};
+}
+
 // What would be dropped together with the column.
 std::string known_dependent(const Schema& schema, const KnownTable& table, const Preconditions& preconditions) {
   const std::string& column = preconditions.column;
@@ -109,6 +118,13 @@ constexpr const char* kPartitionKey =
 constexpr const char* kColumnTriggers =
     R"(SELECT format('trigger %I fires on UPDATE OF the column', tgname) FROM col JOIN pg_trigger ON tgrelid = attrelid
       WHERE attnum = ANY (tgattr))";
+constexpr const char* kSynchronizedColumns =
+    R"(SELECT format('trigger %I fires on UPDATE OF column %I, and would miss a copied write', tgname, attname)
+      FROM pg_attribute JOIN part ON attrelid = id JOIN pg_trigger ON tgrelid = id AND attnum = ANY (tgattr)
+      WHERE attname::text = ANY ({names}) AND tgname !~ '^[!~]syzygy_'
+    UNION ALL SELECT format('column %I is part of the partition key', attname)
+      FROM pg_attribute JOIN part ON attrelid = id JOIN pg_partitioned_table ON partrelid = id AND attnum = ANY (partattrs)
+      WHERE attname::text = ANY ({names}))";
 constexpr const char* kDependents =
     R"(SELECT {description} || ' depends on the column and would be lost with it'
       FROM col JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum
@@ -263,6 +279,7 @@ Queries table_queries(const Preconditions& preconditions, const Tolerated& toler
     add(kForeignGrantor);
     if (!preconditions.not_null) add(kNotNull);
   }
+  if (!preconditions.synchronized.empty()) add(kSynchronizedColumns, preconditions.synchronized);
   if (!conversion.columns.empty()) add(kGeneratedSource, conversion.columns);
   if (!conversion.untyped.empty()) add(kSessionType, conversion.untyped);
   if (!conversion.functions.empty()) add(kMutableFunction, conversion.functions);
@@ -299,6 +316,7 @@ std::string unsupported_feature(const Schema& schema, const Preconditions& preco
     const KnownColumn* known = table.column(source);
     if (known != nullptr && known->generated) return "column " + source + " is generated";
   }
+  if (std::string found = unsupported_synchronized(parts, preconditions); !found.empty()) return found;
   if (preconditions.recipe != Recipe::kRename && preconditions.recipe != Recipe::kConvert) return {};
 
   const bool converts = preconditions.recipe == Recipe::kConvert;
@@ -327,6 +345,15 @@ std::vector<std::string> update_triggers(const Schema& schema, const ObjectName&
     }
   }
   return {names.begin(), names.end()};
+}
+
+std::vector<const KnownConstraint*> checks_in_the_way(const KnownTable& table, std::span<const std::string> filled) {
+  std::vector<const KnownConstraint*> checks;
+  for (const auto& [name, check] : table.constraints) {
+    if (check.kind != ConstraintKind::kCheck || check.valid || is_split_helper(name)) continue;
+    if (std::ranges::find_first_of(check.columns, filled) == check.columns.end()) checks.push_back(&check);
+  }
+  return checks;
 }
 
 std::string with_column_sql(const std::string& table_sql, const std::string& column) {

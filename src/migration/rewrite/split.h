@@ -17,6 +17,7 @@
 #include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
+#include "migration/source/step_work.h"
 #include "migration/source/steps_file.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
@@ -30,6 +31,13 @@ struct LineAnswer {
   Stage stage = Stage::kPreDeploy;
   bool places = true;        // recipes may use it; otherwise it only confirms the stage that they choose
   bool settles_keys = true;  // it also answers the verdict's questions about keys and constraints
+};
+
+// How to compute an old column from the new ones that replace it. See reverses.h.
+struct Reverse {
+  std::string table;  // empty: whichever has the column
+  std::string column;
+  std::string value;  // SQL
 };
 
 struct SplitOptions {
@@ -54,6 +62,8 @@ struct SplitOptions {
   std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See answers.h
   bool writes_steps = false;                       // the parts go into a steps file, not into migrations of their own
   bool keeps_single_step = false;                  // a migration that needs no change becomes one part, not none
+  std::vector<Reverse> reverses = {};
+  std::vector<Reverse> proposed_reverses = {};  // a note offers them where a copy has no way back
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {
@@ -72,6 +82,8 @@ struct SplitPart {
   std::vector<Purpose> purposes = {};  // of its statements
   Undo undo = {.obstacle = "runs statements that have no automatic undo"};
   bool answered = false;  // one of SplitOptions::answers names its stage, which the file records
+  StepKind kind = no_transaction ? StepKind::kNoTransaction : StepKind::kTransaction;
+  TypedStatement work = {};  // what a kBackfill or a kVerify part runs
 };
 
 // SQL of the result, and the author's statement that it comes from.

@@ -14,11 +14,12 @@ from ..stages.operations import model_of
 from .django_sql import PLACEHOLDER, default_literals
 from .position import ALL_DONE, Position, Reached
 from .runner import Runner
-from .steps_file import Step, StepsError, load
+from .step import Step
+from .steps_file import StepsError, load
 
 
 class Online(migrations.Migration):
-    """A migration that PostgreSQL runs as the steps in ``NAME.steps.sql``. Everything else, and a new database, runs its operations.
+    """A migration that PostgreSQL runs as the steps in ``NAME.steps.sql``. Everything else runs its operations.
 
     ``makemigrations`` and ``syzygysplit`` write the attributes.
     """
