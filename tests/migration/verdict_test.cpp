@@ -458,6 +458,38 @@ TEST(LostWrites, AFillNeedsConsentBeforeItsInputIsDropped) {
   EXPECT_EQ(stopped({fill, kDropFax}, predating), "fill-loses-writes stops check, split");
 }
 
+TEST(LostWrites, AFillFromTheWholeRowReadsEveryColumn) {
+  const auto filled_by = [](const std::string& update) {
+    return stopped({std::string(kPre) + "ALTER TABLE users ADD snapshot jsonb; " + update, kDropFax});
+  };
+  for (const char* update : {"UPDATE users SET snapshot = to_jsonb(users)", "UPDATE users u SET snapshot = to_jsonb(u)",
+                             "UPDATE public.users AS u SET snapshot = to_jsonb(u.*)",
+                             "DO $$ BEGIN UPDATE users u SET snapshot = to_jsonb(u); END $$"}) {
+    EXPECT_THAT(filled_by(update), HasSubstr("fill-loses-writes stops check, split")) << update;
+  }
+  for (const char* update :
+       {"UPDATE users u SET snapshot = to_jsonb(u.email)", "UPDATE users age SET snapshot = to_jsonb(age)",
+        "UPDATE users u SET snapshot = to_jsonb(t) FROM teams t WHERE t.id = u.team"}) {
+    EXPECT_THAT(filled_by(update), Not(HasSubstr("fill-loses-writes"))) << update;
+  }
+}
+
+TEST(LostWrites, ATypeThatIsDroppedWithCascadeTakesItsColumns) {
+  const auto before = [](const std::string& copy, const std::string& drop) {
+    return stopped({kPre + copy, kPost + drop});
+  };
+  const std::string fill = "ALTER TABLE users ADD label text; UPDATE users SET label = feeling::text";
+  EXPECT_EQ(before(fill, "DROP TYPE mood CASCADE"), "fill-loses-writes stops check, split, migrate");
+  EXPECT_EQ(before("CREATE TABLE feelings AS SELECT id, feeling::text FROM users", "DROP TYPE mood CASCADE"),
+            "copy-loses-writes stops check, split, migrate");
+  EXPECT_EQ(before("CREATE TABLE faxes AS SELECT id, fax FROM users", "DROP TYPE mood CASCADE"), "ships");
+  EXPECT_THAT(before(fill,
+                     "CREATE TYPE next AS ENUM ('sad', 'ok'); "
+                     "ALTER TABLE users ALTER feeling TYPE next USING feeling::text::next; "
+                     "DROP TYPE mood CASCADE; ALTER TYPE next RENAME TO mood"),
+              Not(HasSubstr("fill-loses-writes")));
+}
+
 TEST(LostWrites, ALateFillMustSpareWhatNewCodeHasWritten) {
   const auto late = [](const std::string& where) {
     return stopped({"ALTER TABLE users ADD telefax text", std::string(kPost) + "UPDATE users SET telefax = fax" + where,
@@ -496,6 +528,15 @@ TEST(Verdict, RowsAreNotOpenedBeforeTheirDrop) {
             "opened-before-drop");
   EXPECT_EQ(stopped({"GRANT SELECT ON badges TO reader", "DROP TABLE badges"}),
             "opened-before-drop stops check, split");
+}
+
+TEST(Verdict, AGrantOnAllTablesOpensOneThatIsDroppedLater) {
+  const std::string grant = "GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader";
+  EXPECT_EQ(stopped({grant, "DROP TABLE badges"}), "opened-before-drop stops check, split");
+  EXPECT_THAT(verdict_on({grant, "DROP TABLE badges"}).objections.at(0).problem, HasSubstr("drops table badges only"));
+  EXPECT_EQ(stopped({"GRANT SELECT ON ALL TABLES IN SCHEMA other TO reader", "DROP TABLE badges"}), "ships");
+  EXPECT_EQ(stopped({grant, std::string(kPost) + "CREATE TABLE scratch (a int); DROP TABLE scratch"}), "ships");
+  EXPECT_EQ(stopped({"DROP TABLE badges", kPost + grant}), "ships");
 }
 
 TEST(Verdict, AStageDoesNotAcceptAnEmptiedTable) {

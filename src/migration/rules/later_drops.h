@@ -5,18 +5,19 @@
 #include <cstddef>
 #include <functional>
 #include <map>
-#include <span>
 #include <string>
 #include <unordered_map>
 
+#include "migration/schema/schema.h"
 #include "migration/sql/analysis.h"
 
 namespace syzygy::migration {
 
 class Drops {
  public:
-  // `migration` is its index in the directory. Call it in ascending order.
-  void note(std::span<const Analysis> analyses, std::size_t migration);
+  // `migration` is its index in the directory. Call both in ascending order.
+  void note(const Action& action, const Schema& before, std::size_t migration);
+  void add(const Drops& later);
 
  private:
   friend class LaterDrops;
@@ -26,6 +27,7 @@ class Drops {
     std::map<std::string, std::size_t> columns;
   };
   std::unordered_map<std::string, Table> tables_;  // by key_of(); without a name: all of a schema's
+  std::map<ObjectName, std::size_t> in_use_;       // the dropped tables that are known to have existed before
 };
 
 // The drops of one migration and of those that follow it.
@@ -34,6 +36,8 @@ class LaterDrops {
   LaterDrops(const Drops& drops, std::size_t migration) : drops_(drops), migration_(migration) {}
 
   [[nodiscard]] bool has_table(const ObjectName& table) const;
+  // The first dropped table of the schema that is known to be in use; nullptr if there is none.
+  [[nodiscard]] const ObjectName* table_in(const std::string& schema) const;
   // The first dropped column that matches; empty if there is none.
   [[nodiscard]] std::string column(const ObjectName& table,
                                    const std::function<bool(const std::string&)>& matches) const;

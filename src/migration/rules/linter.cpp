@@ -149,6 +149,7 @@ class File {
                     .others_have_down = others_have_down,
                     .assume_required = options_.assume_required};
     std::size_t begun = 0;  // statements
+    Drops dropped;
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,
                                 const ClassifiedAction& said) {
       for (; begun <= index; ++begun) {
@@ -159,6 +160,7 @@ class File {
       }
       subject.index = index;
       look(action, outer, said, subject);
+      dropped.note(action, schema_, position);
       if (action.is<op::Commit, op::Rollback>()) done.end_transaction();
     };
     const auto classify_with = [&](const Witness& seen) {
@@ -174,7 +176,7 @@ class File {
       happen(*known_.database, witness);
     }
     known_.triggers.end(analyses_);
-    if (stage != Stage::kPreDeploy) known_.drops.note(analyses_, position);
+    if (stage != Stage::kPreDeploy) known_.drops.add(dropped);
     if (known_.sqlite != nullptr) note_remarks(known_.sqlite->remarks());
     findings_.reserve(findings_.size() + pending_findings_.size());
     tell_what_holds(stage);
@@ -633,8 +635,10 @@ void replay(const Migration& migration, std::size_t position, const LintOptions&
   const std::vector<Analysis> analyses = known.read(options, *statements, migration.schema);
   known.triggers.begin(*statements, analyses, known.of_rules().current_migration());
   known.triggers.end(analyses);
-  if (migration.up.stage != Stage::kPreDeploy) known.drops.note(analyses, position);
   for (const Analysis& analysis : analyses) {
+    if (migration.up.stage != Stage::kPreDeploy) {
+      for (const Action& action : analysis.actions) known.drops.note(action, known.directory, position);
+    }
     known.directory.apply(analysis);
     if (known.database && options.catalogue == nullptr)
       known.database->apply(analysis);  // the catalog has them already

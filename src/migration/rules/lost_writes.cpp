@@ -52,7 +52,14 @@ void CopySource::read_columns(const Action& write, const Subject& subject) {
   if (const auto* const update = same_object(table_, target_) ? write.as<op::Update>() : nullptr) {
     columns_.insert(update->inputs.begin(), update->inputs.end());
     excluded_.insert(assigned_.begin(), assigned_.end());
-    if (is_plain) columns_.merge(references_of(subject.dialect, subject.statement().text).words);
+    const std::string& text = subject.statement().text;
+    if (is_plain) columns_.merge(references_of(subject.dialect, text).words);
+    const auto reads_whole_row = [&](const std::string& code) {
+      const std::string row = references_of(subject.dialect, code).changed_row;
+      return !row.empty() && subject.schema.column(table_, row) == nullptr;
+    };
+    all_columns_ =
+        std::ranges::any_of(is_plain ? std::vector{text} : string_values(subject.dialect, text), reads_whole_row);
     return;
   }
   const std::string query = query_of(write, subject);

@@ -7,7 +7,21 @@
 namespace syzygy::migration {
 namespace {
 
+constexpr const char* kExposed = " only afterwards: until then, rows that were hidden are exposed";
+
+void check_grant_on_all_tables(const std::string& schema, Report& report) {
+  report.add({.message = "grants privileges on all tables of schema " + schema + " before the deployment",
+              .assumed = true,
+              .completion = [schema](const LaterDrops& later) -> std::string {
+                const ObjectName* table = later.table_in(schema);
+                return table == nullptr ? "" : ", and the release drops " + describe(*table) + kExposed;
+              },
+              .needs_stage = true});
+}
+
 void check_opened_before_drop(const Action& action, const Subject& subject, Report& report) {
+  if (action.is<op::Grant>() && action.on.kind == ObjectKind::kTable && action.on.name.empty())
+    return check_grant_on_all_tables(action.on.schema, report);
   const ObjectName& table = action.table();
   if (table.kind != ObjectKind::kTable || table.name.empty() || subject.is_new(table)) return;
   const std::string opening(opening_of_rows(action));
@@ -25,9 +39,7 @@ void check_opened_before_drop(const Action& action, const Subject& subject, Repo
              return left == nullptr || !(*forces ? left->forces_row_security : left->row_security);
            },
        .completion = [table](const LaterDrops& later) -> std::string {
-         if (!later.has_table(table)) return {};
-         return ", and the release drops the table only afterwards: until then, rows that were hidden are "
-                "exposed";
+         return later.has_table(table) ? std::string(", and the release drops the table") + kExposed : "";
        },
        .needs_stage = true});
 }

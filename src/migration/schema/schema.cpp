@@ -90,6 +90,16 @@ std::vector<std::pair<const KnownTable*, const KnownConstraint*>> Schema::foreig
   return found;
 }
 
+std::vector<std::pair<const KnownTable*, const KnownColumn*>> Schema::columns_of_type(const ObjectName& type) const {
+  std::vector<std::pair<const KnownTable*, const KnownColumn*>> found;
+  for (const auto& [key, table] : tables_) {
+    for (const auto& [name, column] : table.columns) {
+      if (same_object(type_named(column.type), type)) found.emplace_back(&table, &column);
+    }
+  }
+  return found;
+}
+
 const KnownTable* Schema::default_partition_of(const ObjectName& name) const {
   const KnownTable* parent = find_table(name);
   const auto found = parent != nullptr ? tables_.find(parent->default_partition) : tables_.end();

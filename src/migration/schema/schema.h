@@ -91,6 +91,9 @@ class Schema {
   // The foreign keys that refer to the table, with their own tables, sorted. Linear in the size of the schema.
   [[nodiscard]] std::vector<std::pair<const KnownTable*, const KnownConstraint*>> foreign_keys_to(
       const ObjectName& table) const;
+  // The columns of this type or of an array of it, with their tables. Linear in the size of the schema.
+  [[nodiscard]] std::vector<std::pair<const KnownTable*, const KnownColumn*>> columns_of_type(
+      const ObjectName& type) const;
   [[nodiscard]] const KnownTable* default_partition_of(const ObjectName& table) const;
   // How many of those partitions have each kind of index or CHECK on the column.
   [[nodiscard]] KnownTable::ColumnUse use_in_partitions(const ObjectName& table, std::string_view column) const;

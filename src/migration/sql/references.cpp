@@ -35,6 +35,9 @@ class ReferenceScanner {
       }
     }
     found_.whole_rows |= std::ranges::any_of(row_names_, [&](const std::string& row) { return bare_.contains(row); });
+    for (const std::string& row : changed_names_) {
+      if (bare_.contains(row)) keep_first(found_.changed_row, row);
+    }
     return std::move(found_);
   }
 
@@ -100,17 +103,30 @@ class ReferenceScanner {
     const bool reserved = tokens_[at_].kind == LexemeKind::kWord && is_reserved_word(tokens_.name(at_));
     ObjectName name = tokens_.qualified_name(at_);
     if (expect == Expect::kTarget) {
+      changed_alias_at_ = alias_position();
+      changed_names_.insert(name.name);
       found_.changed.push_back(std::move(name));
     } else if (tokens_[at_ + 1].kind == LexemeKind::kOpen) {
       note_call(name.name, level.subquery || expect == Expect::kRelation);
     } else if (expect == Expect::kRelation) {
-      alias_at_ = at_ + (tokens_[at_ + 1].is("AS") ? 2 : 1);
+      alias_at_ = alias_position();
       row_names_.insert(name.name);
       found_.read.push_back(std::move(name));
     } else if (!reserved || !name.schema.empty() || dialect_ == Dialect::kSqlite) {
-      if (name.schema.empty() && tokens_[at_ + 1].text != ".")
-        (at_ == alias_at_ ? row_names_ : bare_).insert(name.name);
+      if (name.schema.empty() && tokens_[at_ + 1].text != ".") note_unqualified(name.name);
       found_.words.insert(std::move(name.name));
+    }
+  }
+
+  [[nodiscard]] std::size_t alias_position() const { return at_ + (tokens_[at_ + 1].is("AS") ? 2 : 1); }
+
+  void note_unqualified(const std::string& name) {
+    if (at_ == alias_at_) {
+      row_names_.insert(name);
+    } else if (at_ == changed_alias_at_) {
+      changed_names_.insert(name);
+    } else {
+      bare_.insert(name);
     }
   }
 
@@ -148,6 +164,8 @@ class ReferenceScanner {
       const bool all = before.is("SELECT") || before.is("DISTINCT") || before.text == "." || before.text == ",";
       found_.all_columns |= all;
       found_.whole_rows |= all && !tokens_[at_ - 3].is("EXISTS");
+      if (before.text == "." && tokens_.is_name(at_ - 2) && changed_names_.contains(tokens_.name(at_ - 2)))
+        keep_first(found_.changed_row, tokens_.name(at_ - 2));
     } else if (auto value = string_value(token)) {
       note_string(*value);
     }
@@ -166,9 +184,11 @@ class ReferenceScanner {
   std::size_t at_ = 0;
   std::vector<Level> levels_ = std::vector<Level>(1);
   SqlReferences found_;
-  std::set<std::string> row_names_;  // of the relations that it reads, and their aliases
-  std::set<std::string> bare_;       // the unqualified names in expressions
-  std::size_t alias_at_ = 0;         // the token that would be the alias of the last relation
+  std::set<std::string> row_names_;      // of the relations that it reads, and their aliases
+  std::set<std::string> bare_;           // the unqualified names in expressions
+  std::size_t alias_at_ = 0;             // the token that would be the alias of the last relation
+  std::set<std::string> changed_names_;  // the same two for the relations that it changes
+  std::size_t changed_alias_at_ = std::string::npos;
 };
 
 // Adds the columns on the left sides of the SET list that begins at `i`, and returns the index behind that list.

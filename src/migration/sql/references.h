@@ -22,6 +22,7 @@ struct SqlReferences {
   std::set<std::string> words;               // the other names, which include every column
   bool all_columns = false;                  // SELECT * or t.*
   bool whole_rows = false;                   // that, except in EXISTS; also TABLE t, or a row as a value: to_jsonb(t)
+  std::string changed_row;                   // the name or alias by which it uses a row of `changed` as a value
   std::string clock;         // the first value that is fixed for one statement, such as "now()"; empty: none
   std::string unrepeatable;  // what lets a subquery give another result each time, such as "random()"
 };
