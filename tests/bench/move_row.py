@@ -1,6 +1,6 @@
 """Whole euros become cents in a new column, with copies in both directions: `syzygy split --reverse`, beside no migration and pgroll.
 
-Each tool starts the change under load, in a database of its own. While its triggers are in place, each release's writes are timed inside
+Each tool starts the change under load, on a server of its own. While its triggers are in place, each release's writes are timed inside
 the server, so that no round trip hides their cost. The tool then completes the change without load, since that removes the column which
 the load uses. Its time is that of both parts.
 """
@@ -49,8 +49,10 @@ class Outcome:
 def move(bench: Bench) -> None:
     rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
     names = [NOTHING, SYZYGY, *([PGROLL] if pgroll_peer.install(bench, "move") else [])]
-    with Postgres(bench) as postgres:
-        results = {name: _run(bench, postgres, f"move{number}", name, rows) for number, name in enumerate(names)}
+    results = {}
+    for number, name in enumerate(names):
+        with Postgres(bench) as postgres:  # on a shared server, later tools would reuse the WAL files that the first had to create
+            results[name] = _run(bench, postgres, f"move{number}", name, rows)
     bench.raw["move"] = {name: asdict(outcome) for name, outcome in results.items()}
     _report(bench, f"euros to cents, {rows:,} rows", results)
 
@@ -72,7 +74,6 @@ def _run(bench: Bench, postgres: Postgres, database: str, name: str, rows: int) 
     converted = int(psql(postgres, database, f"SELECT count(*) FROM orders WHERE {tool.final_column} >= id * 100"))
     if name != NOTHING and converted != rows:
         raise Failed(f"{name} converted {converted} of {rows} rows")
-    psql(postgres, "postgres", f"DROP DATABASE {database} WITH (FORCE)")
     return Outcome(took, max(started.waits), writes)
 
 
