@@ -539,6 +539,19 @@ TEST(Verdict, AGrantOnAllTablesOpensOneThatIsDroppedLater) {
   EXPECT_EQ(stopped({"DROP TABLE badges", kPost + grant}), "ships");
 }
 
+TEST(Verdict, ARepeatedGrantOnAllTablesOpensNothing) {
+  const auto objections_after = [](const std::string& earlier) {
+    std::vector<Migration> directory;
+    append_file(directory,
+                "CREATE TABLE badges (a int); GRANT " + earlier + " ON ALL TABLES IN SCHEMA public TO reader");
+    append_file(directory, "GRANT ALL ON ALL TABLES IN SCHEMA public TO reader");
+    append_file(directory, "DROP TABLE badges");
+    return judge_release(directory, {false, true, true}, {}).objections.size();
+  };
+  EXPECT_EQ(objections_after("ALL"), 0U);
+  EXPECT_EQ(objections_after("INSERT"), 1U);
+}
+
 TEST(Verdict, AStageDoesNotAcceptAnEmptiedTable) {
   EXPECT_EQ(stopped({std::string(kPost) + "TRUNCATE badges"}), "truncate stops check");
   EXPECT_EQ(stopped({std::string(kPre) + "DELETE FROM badges"}), "delete-everything stops check");

@@ -1,5 +1,7 @@
 #include "migration/rules/opened_before_drop.h"
 
+#include <algorithm>
+
 #include "migration/rules/later_drops.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
@@ -9,7 +11,19 @@ namespace {
 
 constexpr const char* kExposed = " only afterwards: until then, rows that were hidden are exposed";
 
-void check_grant_on_all_tables(const std::string& schema, Report& report) {
+// Many projects repeat GRANT ON ALL TABLES in each migration, which opens nothing.
+bool is_repeated(const Action& grant, const Privileges& before) {
+  const auto& rights = grant.get<op::Rights>();
+  return std::ranges::all_of(rights.roles, [&](const std::string& role) {
+    const Privileges::Set held = before.held(grant.on, role);
+    const auto is_held = [&](const std::string& privilege) { return held.contains(privilege); };
+    return rights.privileges.empty() ? is_held("select") : std::ranges::all_of(rights.privileges, is_held);
+  });
+}
+
+void check_grant_on_all_tables(const Action& grant, const Subject& subject, Report& report) {
+  if (is_repeated(grant, subject.schema.privileges())) return;
+  const std::string& schema = grant.on.schema;
   report.add({.message = "grants privileges on all tables of schema " + schema + " before the deployment",
               .assumed = true,
               .completion = [schema](const LaterDrops& later) -> std::string {
@@ -21,7 +35,7 @@ void check_grant_on_all_tables(const std::string& schema, Report& report) {
 
 void check_opened_before_drop(const Action& action, const Subject& subject, Report& report) {
   if (action.is<op::Grant>() && action.on.kind == ObjectKind::kTable && action.on.name.empty())
-    return check_grant_on_all_tables(action.on.schema, report);
+    return check_grant_on_all_tables(action, subject, report);
   const ObjectName& table = action.table();
   if (table.kind != ObjectKind::kTable || table.name.empty() || subject.is_new(table)) return;
   const std::string opening(opening_of_rows(action));
