@@ -297,7 +297,7 @@ class MoveBody {
   // Whether the old side of `row` has a value for the column. `computed` is that row after the forward expressions.
   [[nodiscard]] std::string is_present(const Move::NewColumn& column, std::string_view row,
                                        std::string_view computed) const {
-    const std::string has_result = holds_value(field_of(computed, column.name));
+    std::string has_result = holds_value(field_of(computed, column.name));
     if (!move_.source_stays || !edits_source()) return column.not_null ? has_result : "true";
     std::string keys;
     for (const std::string& source : old_) {

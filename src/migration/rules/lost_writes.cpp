@@ -1,6 +1,7 @@
 #include "migration/rules/lost_writes.h"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <utility>
 
@@ -92,7 +93,7 @@ std::string CopySource::dropped(const LaterDrops& later) const {
 
 std::vector<CopySource> other_sources_of(const Action& write, const Subject& subject) {
   constexpr std::size_t kRelationsMax = 200;
-  std::vector<ObjectName> relations;
+  std::deque<ObjectName> relations;
   const auto add = [&](const ObjectName& name) {
     const auto is_it = [&](const ObjectName& one) { return same_object(one, name); };
     if (name.kind == ObjectKind::kTable && relations.size() < kRelationsMax && std::ranges::none_of(relations, is_it))
@@ -103,7 +104,7 @@ std::vector<CopySource> other_sources_of(const Action& write, const Subject& sub
     std::ranges::for_each(references_of(subject.dialect, code).read, add);
   std::vector<CopySource> sources;
   for (std::size_t i = 0; i < relations.size(); ++i) {  // it grows
-    const ObjectName name = relations[i];
+    const ObjectName& name = relations[i];
     if (const auto* const below = subject.schema.read_by(name)) std::ranges::for_each(*below, add);
     if (!is_of_catalogue(name) && !same_object(name, write.object) && !subject.is_new(name))
       sources.emplace_back(name, write, subject);
