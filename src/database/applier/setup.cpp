@@ -95,12 +95,13 @@ Result<std::string> TargetSetup::rebind(std::string_view who, std::string_view r
 }
 
 Result<void> TargetSetup::record_tables(std::string_view who) {
-  SYZYGY_TRY(session_.with_retries<bool>("record the schema's tables", [&]() -> db::Sql<bool> {
+  const auto record = [&]() -> db::Sql<bool> {
     SYZYGY_TRY(db_.begin_write());
     SYZYGY_TRY(ledger_.write_tables(who));
     SYZYGY_TRY(db_.commit());
     return true;
-  }));
+  };
+  SYZYGY_TRY(session_.with_retries<bool>("record the schema's tables", record));
   return {};
 }
 

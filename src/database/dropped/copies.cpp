@@ -37,14 +37,15 @@ std::string description_sql(const Copy& copy) {
 Result<std::string> query_for_application(CopySession& session, std::string_view doing,
                                           const std::vector<std::string>& statements) {
   std::string answer;
-  SYZYGY_TRY(session.write(doing, [&]() -> db::Sql<void> {
+  const auto run_statements = [&]() -> db::Sql<void> {
     SYZYGY_TRY(db::set_request(session.db(), db::request_of(session.options().application)));
     for (const std::string& statement : statements) {
       const auto rows = SYZYGY_TRY(session.db().query(statement));
       if (!rows.empty()) answer = rows.front().front();
     }
     return {};
-  }));
+  };
+  SYZYGY_TRY(session.write(doing, run_statements));
   return answer;
 }
 

@@ -188,14 +188,15 @@ Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColum
   if (!needs_cast(column, type)) return {};
   const std::string name = db::quoted_identifier(column.name);
   std::string misfits;
-  SYZYGY_TRY(session.write("check the values", [&]() -> db::Sql<void> {
+  const auto count_misfits = [&]() -> db::Sql<void> {
     SYZYGY_TRY(session.execute(
         db::as_do_block(fmt::format(kFitBlock, fmt::arg("copy", copy.sql()), fmt::arg("column", name),
                                     fmt::arg("type", type), fmt::arg("type_name", db::quoted_literal(type))))));
     const auto rows = SYZYGY_TRY(session.db().query(db::kBlockResultQuery));
     misfits = rows.front().front();
     return {};
-  }));
+  };
+  SYZYGY_TRY(session.write("check the values", count_misfits));
   if (misfits.empty()) return {};
   const std::size_t count = std::strtoull(misfits.c_str(), nullptr, 10);
   return refusal(
@@ -222,10 +223,11 @@ Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, co
   const bool can_be_skipped = found[1] != "t";
   bool may_skip = false;
   if (can_be_skipped) {
-    SYZYGY_TRY(session.write("turn triggers off", [&]() -> db::Sql<void> {
+    const auto try_skipping = [&]() -> db::Sql<void> {
       may_skip = SYZYGY_TRY(session.attempt({"set local session_replication_role = replica"}));
       return {};
-    }));
+    };
+    SYZYGY_TRY(session.write("turn triggers off", try_skipping));
   }
   if (may_skip) return true;
   const std::string or_grant =

@@ -42,12 +42,13 @@ bool Filler::can_resume() const { return copy_.restore == wanted_; }
 std::string Filler::remaining() const { return fmt::format("kept.ctid >= '({},0)'", wanted_.next_page); }
 
 Result<void> Filler::advance(std::string_view doing, const std::optional<RestoreMark>& mark, const Work& work) {
-  SYZYGY_TRY(session_.write(doing, [&]() -> db::Sql<void> {
+  const auto mark_and_work = [&]() -> db::Sql<void> {
     SYZYGY_TRY(hold_copy(session_, copy_));
     // Before the work, whose locks are then held for less time.
     SYZYGY_TRY(write_mark(session_, copy_, mark, !mark));
     return work();
-  }));
+  };
+  SYZYGY_TRY(session_.write(doing, mark_and_work));
   copy_.restore = mark;
   SYZYGY_KILL_POINT("restore.advanced");
   return {};
@@ -70,13 +71,14 @@ Result<void> Filler::fill(const FillWork& work, const RestoreObserver& observer)
     RestoreMark next = wanted_;
     next.next_page = std::min(end, wanted_.next_page + pages);
     const auto began = db::Steady::now();
-    SYZYGY_TRY(advance("restore a batch of rows", next, [&]() -> db::Sql<void> {
+    const auto fill_batch = [&]() -> db::Sql<void> {
       SYZYGY_TRY(session_.wait_briefly());
       if (work.skips_triggers) SYZYGY_TRY(session_.execute("set local session_replication_role = replica"));
       SYZYGY_TRY(session_.execute(kBatchSettings));
       return session_.execute(
           fmt::format("{} and {} and kept.ctid < '({},0)'", work.statement, remaining(), next.next_page));
-    }));
+    };
+    SYZYGY_TRY(advance("restore a batch of rows", next, fill_batch));
     wanted_ = next;
     pages = next_batch_pages(pages, db::since(began), work.is_in_use ? kBatchTimeInUse : kBatchTimeUnused);
     if (observer.on_batch) observer.on_batch(static_cast<double>(next.next_page) / static_cast<double>(end));

@@ -75,12 +75,13 @@ Result<void> CopySession::write(std::string_view doing, const std::function<db::
 
 Result<db::Rows> CopySession::read(std::string_view doing, const std::string& query) {
   db::Rows rows;
-  SYZYGY_TRY(run(doing, [&]() -> db::Sql<void> {
+  const auto read_rows = [&]() -> db::Sql<void> {
     SYZYGY_TRY(db_->begin_read());
     SYZYGY_TRY(db_->keeping()->prepare());
     rows = SYZYGY_TRY(db_->query(query));
     return db_->end_read(false);
-  }));
+  };
+  SYZYGY_TRY(run(doing, read_rows));
   return rows;
 }
 

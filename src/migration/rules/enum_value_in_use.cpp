@@ -47,10 +47,10 @@ void check_enum_value_in_use(const Action& action, const Subject& subject, Repor
       const TypeUse use = addition->part == *value ? use_of_enum(addition->object, subject) : TypeUse::kNone;
       if (use == TypeUse::kNone) continue;
       // The value may exist already, and a newer server accepts the values of a type that is new itself.
-      return report.add(
-          {.message = "uses the enum value '" + *value + "' in the transaction that adds it, which PostgreSQL refuses",
-           .assumed = use == TypeUse::kPossible || subject.is_new(addition->object) ||
-                      (addition->if_exists && subject.schema.parts_of(addition->object) == nullptr)});
+      return report.add(Report::Entry{
+          .message = "uses the enum value '" + *value + "' in the transaction that adds it, which PostgreSQL refuses",
+          .assumed = use == TypeUse::kPossible || subject.is_new(addition->object) ||
+                     (addition->if_exists && subject.schema.parts_of(addition->object) == nullptr)});
     }
   }
 }

@@ -166,14 +166,15 @@ Result<std::vector<CopyWarning>> foresee_copies(TargetSession& session, const mi
   const StepLosses losses = losses_of(step);
   std::vector<CopyWarning> warnings;
   if (db.keeping() == nullptr || !losses.destroys) return warnings;
-  const auto plan = SYZYGY_TRY(session.with_retries<db::CopyPlan>("plan the copies", [&]() -> db::Sql<db::CopyPlan> {
+  const auto plan_copies = [&]() -> db::Sql<db::CopyPlan> {
     SYZYGY_TRY(db.begin_read());
     SYZYGY_TRY(db.table_locking()->limit_lock_wait(session.options().lock_timeout));
     SYZYGY_TRY(db.keeping()->prepare());
     auto planned = SYZYGY_TRY(db.keeping()->plan_copies(losses.listed, losses.runs_code, ""));
     db.rollback();
     return planned;
-  }));
+  };
+  const auto plan = SYZYGY_TRY(session.with_retries<db::CopyPlan>("plan the copies", plan_copies));
   for (const db::PlannedCopy& copy : plan.copies) {
     const auto obstacle = obstacle_of(copy);
     if (!obstacle && copy.bytes <= session.options().keep.bytes_max) continue;
