@@ -196,8 +196,7 @@ TEST(SecondStepsFormat, HoldsTheSameStepsAsTheFirst) {
            "ALTER TABLE users ADD CHECK (visits > 0), ADD UNIQUE (name);",
            kFillWithoutTriggers,
            "ALTER TABLE logs RENAME TO events;",
-           "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY once ON users (name);\nALTER TABLE users DROP "
-           "fax;",
+           "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY u ON users (name);\nALTER TABLE users DROP fax;",
        }) {
     SCOPED_TRACE(change);
     const std::string text = written(change, StepsFormat::kSecond);
