@@ -12,10 +12,10 @@ generate_sqlite() {
   [ ! -e "$1/.complete" ] || return 0
   say "generating SQLite from Debian's source package"
   # shellcheck disable=SC1091
-  unpack_debian_source "$(. /etc/os-release && echo "$VERSION_CODENAME")" sqlite3 "$1/work"
-  (cd "$1/work/source" && ./configure --quiet --disable-tcl --enable-update-limit && make --silent sqlite3.c) >/dev/null
-  mv "$1"/work/source/sqlite3.{c,h} "$1"
-  rm -rf "$1/work"
+  unpack_debian_source "$(. /etc/os-release && echo "$VERSION_CODENAME")" sqlite3 "$1/unpacked"
+  (cd "$1/unpacked/source" && ./configure --quiet --disable-tcl --enable-update-limit && make --silent sqlite3.c) >/dev/null
+  mv "$1"/unpacked/source/sqlite3.{c,h} "$1"
+  rm -rf "$1/unpacked"
   touch "$1/.complete"
 }
 
