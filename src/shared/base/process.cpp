@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "base/owned_fd.h"
+#include "base/result.h"
 
 namespace syzygy {
 namespace {
