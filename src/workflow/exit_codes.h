@@ -1,4 +1,4 @@
-// exit_codes.h - the exit code for each result. docs/commands.md and `syzygy --help-all` list the same codes.
+// exit_codes.h - the exit code for each result. docs/troubleshooting.md and `syzygy --help-all` list the same codes.
 #pragma once
 
 #include "base/result.h"

@@ -1,4 +1,4 @@
-// liveness.h - a drop that is due runs as soon as a process can apply it (docs/simulation.md, "Properties").
+// liveness.h - a drop that is due runs as soon as a process can apply it (docs/contributing/simulation.md).
 //
 // From the daemon's record it reads only whether a round holds the target, whether a vote is suspended, and when a
 // quorum was completed other than by a vote; tests/round checks these. A violation goes to World::fail().

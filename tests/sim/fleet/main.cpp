@@ -15,7 +15,7 @@ namespace syzygy::fleet {
 namespace {
 
 constexpr std::string_view kHelp =
-    R"(fleet: simulates weeks of continuous delivery against the release gate (docs/simulation.md).
+    R"(fleet: simulates weeks of continuous delivery against the release gate (docs/contributing/simulation.md).
 
   fleet [--weeks N] [--from SEED] [--jobs J]   simulates N weeks (200), one for each seed from SEED (1)
   fleet --seed N                               prints the whole trace of one week

@@ -1,4 +1,4 @@
-// safety.h - what must never happen (docs/simulation.md, "Properties").
+// safety.h - what must never happen (docs/contributing/simulation.md, "Properties").
 //
 // From the daemon's record it reads only which plan holds the target. A violation goes to World::fail().
 #pragma once
