@@ -9,6 +9,7 @@ newest_postgres=18
 checks='
 format        | -          | formatting of C++ and Python
 scripts       | -          | linters and type checker for Python, shell and JavaScript
+consumer      | -          | the C++ client as another project compiles it: with g++ and without a unity build (syntax only)
 tidy-changed  | on request | clang-tidy on the files that differ from SYZYGY_TIDY_BASE
 tidy          | -          | clang-tidy on every file
 analyzer      | -          | the clang static analyzer
@@ -304,6 +305,11 @@ check_gcc() {
   install_test_packages check
   build gcc
   run_tests gcc --label-exclude "^($slow_labels|servers?|python|cpu-bound)\$"
+}
+
+check_consumer() {
+  install_packages build consumer
+  python3 -B tests/package/consumer/syntax.py build/consumer "$jobs"
 }
 
 check_quick() {

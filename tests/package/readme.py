@@ -50,11 +50,12 @@ class ReadmeTest(PackageTest):
         self.assertEqual(output.count("syzygy: 1 applied"), 3, output)
         self.assertEqual(output.count("up    0001 "), 1, output)
 
-        schema, drop = (code_block("docs/recipes.md", name) for name in ("0001_shop", "-- migrations/0002_fax"))
+        schema = code_block("docs/recipes.md", "-- migrations/0001_shop.sql")
+        drop = code_block("docs/recipes.md", "-- migrations/0002_fax.sql")
         output = run(f"""\
             mkdir migrations
             printf %s {shlex.quote(schema)} >migrations/0001_shop.sql
             printf %s {shlex.quote(drop)} >migrations/0002_fax.sql
-            {code_block("docs/recipes.md", "split migrations/0002_fax")}
+            {code_block("docs/recipes.md", "split migrations/0002_fax.sql")}
             cat migrations/0003_*""")
         self.assertRegex(output, "(?s)-- syzygy:stage post_deploy.*ALTER TABLE users DROP COLUMN fax;")

@@ -26,8 +26,8 @@ from tests.package.system import BUILD_SECONDS, ROOT, built
 PARTIES = ("eu-west", "us-east", "ap-south")
 
 
-def documented(containing: str) -> str:
-    return code_block("docs/install.md", containing).replace("https://git.example.com/syzygy.git", Path(ROOT).as_uri())
+def from_here(block: str) -> str:
+    return block.replace("https://git.example.com/syzygy.git", Path(ROOT).as_uri())
 
 
 class FromGitTest(ReadmeTest):
@@ -58,7 +58,7 @@ class ProgramsTest(FromGitTest):
         leftover = Path(system.root, "opt/tools/libexec/syzygy/library-of-an-earlier-version.so")
         leftover.parent.mkdir(parents=True)
         leftover.touch()
-        output = self.shell(documented("git clone").replace("--prefix ~/.local", f"--prefix {prefix}"))
+        output = self.shell(from_here(code_block("docs/install.md", "git clone")).replace("--prefix ~/.local", f"--prefix {prefix}"))
         self.assertIn(f"installed syzygy and syzygyd in {system.root}/opt/tools/bin", output)
         self.assertFalse(leftover.exists())
         self.assertEqual(os.listdir(leftover.parents[1]), ["syzygy"])
@@ -91,7 +91,7 @@ class DjangoTest(FromGitTest):
         self.shell("python manage.py makemigrations shop", PARTY=PARTIES[0])
 
     def test_three_clusters_migrate(self) -> None:
-        self.shell(documented("#subdirectory="))
+        self.shell(from_here(code_block("docs/install.md", "#subdirectory=")))
         http, grpc = self.start_daemon()
         self.create_project(http)
         pipeline = code_block("client/python/README.md", "# before the deployment")
@@ -138,7 +138,7 @@ class FetchContentTest(FromGitTest):
 
     def test_a_project_gets_the_client_and_nothing_else(self) -> None:
         commit = self.shell(f"git -C {shlex.quote(ROOT)} rev-parse HEAD").strip()
-        fetch = documented("FetchContent_Declare").replace("GIT_TAG main", f"GIT_TAG {commit}")
+        fetch = from_here(code_block("docs/install.md", "FetchContent_Declare")).replace("GIT_TAG main", f"GIT_TAG {commit}")
         (self.directory / "CMakeLists.txt").write_text(PARENT.format(fetch=fetch))
         shutil.copy(f"{ROOT}/client/cpp/example/party.cpp", self.directory)
 
