@@ -99,5 +99,5 @@ command_version() {
   sed -i "s/^__version__ = .*/__version__ = \"$1\"/" client/python/syzygy_client/__init__.py
   grep -rlE 'syzygy:[0-9]' deploy | xargs sed -i "s/\bsyzygy:[0-9][0-9.]*/syzygy:$1/"
   sed -i -E "s/^(version|appVersion): .*/\1: $1/" deploy/helm/syzygy/Chart.yaml deploy/helm/syzygyd/Chart.yaml
-  sed -i -E "s/\b(syzygyd?|syzygy[-_]cli)([-_])[0-9]+\.[0-9]+\.[0-9]+([-_.])/\1\2$1\3/g" README.md docs/install.md docs/laptops.md
+  sed -i -E "s/\b(syzygyd?|syzygy[-_]cli)([-_])[0-9]+\.[0-9]+\.[0-9]+([-_.])/\1\2$1\3/g" README.md docs/install.md
 }

@@ -1,1 +1,1 @@
-"""Runs the migration histories of public projects through the syzygy program. docs/testing.md describes the check."""
+"""Runs the migration histories of public projects through the syzygy program. docs/contributing/testing.md describes the check."""

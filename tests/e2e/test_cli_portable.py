@@ -101,7 +101,7 @@ echo 'CREATE TABLE users (id int, name text);' > migrations/0001_users.sql && gi
 """
 
     def blocks(self, title):
-        return code_blocks(sections(page("docs/laptops.md"))[title])
+        return code_blocks(sections(page("docs/install.md"))[title])
 
     def test_what_works(self):
         self.follow([Block("sh", self.PROJECT), *self.blocks("What works")], PORTABLE=os.environ["SYZYGY_PORTABLE"])

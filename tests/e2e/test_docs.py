@@ -28,7 +28,8 @@ OTHERS = set(
 
 def pages() -> Dict[str, str]:
     found = [os.path.join(ROOT, name) for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md", "client/python/README.md")]
-    found.append(os.path.join(ROOT, "src", "coordinator", "round", "PROTOCOL.md"))
+    found += [os.path.join(ROOT, name) for name in ("client/python/CHANGELOG.md", "client/wasm/README.md")]
+    found += glob.glob(os.path.join(ROOT, "src", "**", "*.md"), recursive=True)
     found += glob.glob(os.path.join(ROOT, "docs", "**", "*.md"), recursive=True)
     found += glob.glob(os.path.join(ROOT, "client", "python", "docs", "*.md"))
     texts = {}
@@ -84,7 +85,7 @@ class DocsTest(unittest.TestCase):
 
     def test_the_exit_codes_are_those_of_the_help(self) -> None:
         listed = help_of(os.environ["SYZYGY"]).split("Exit codes:")[1]
-        table = pages()[os.path.join(ROOT, "docs", "commands.md")].split("## Exit codes")[1].split("\n## ")[0]
+        table = pages()[os.path.join(ROOT, "docs", "troubleshooting.md")].split("## Exit codes")[1].split("\n## ")[0]
         in_table = set(re.findall(r"^\| ([0-9]+|128\+n) \|", table, re.MULTILINE))
         in_help = set(re.findall(r"(?:^|[;:\s])([0-9]+|128\+n) ", " " + listed))
         self.assertEqual(in_table, in_help)
@@ -96,10 +97,9 @@ class DocsTest(unittest.TestCase):
         self.assertEqual(Path(REFERENCE).read_text(), generated, "run this test with SYZYGY_REWRITE=1")
         self.assertEqual(all_flags_of_syzygy() - flags_in(generated), set())
 
-    def test_every_exit_code_has_a_troubleshooting_section(self) -> None:
-        listed = re.findall(r"^\| ([0-9]+) \|", Path(ROOT, "docs", "commands.md").read_text(), re.MULTILINE)
-        explained = re.findall(r"^## Exit ([0-9]+):", Path(ROOT, "docs", "troubleshooting.md").read_text(), re.MULTILINE)
-        self.assertEqual(["0", *explained], listed)
+    def test_the_first_part_stays_short(self) -> None:
+        names = ("README.md", "docs/guide.md", "docs/concepts.md", "docs/recipes.md")
+        self.assertLessEqual(sum(len(Path(ROOT, name).read_text().split()) for name in names), 6000)
 
     def test_the_index_lists_every_page(self) -> None:
         docs = Path(ROOT, "docs")

@@ -1,11 +1,11 @@
-"""docs/architecture.md stays short, and every path, type and function that it names exists."""
+"""docs/contributing/architecture.md stays short, and every path, type and function that it names exists."""
 
 import re
 import unittest
 
 from .support.manual import ROOT, page
 
-TEXT = re.sub(r"(?ms)^```.*?^```$", "", page("docs/architecture.md"))
+TEXT = re.sub(r"(?ms)^```.*?^```$", "", page("docs/contributing/architecture.md"))
 PATH = r"(?:src|client|daemon|proto|tests|deploy|packaging)(?:/[\w.]+)*"
 
 
@@ -32,7 +32,7 @@ def is_defined(name, code):
 
 class Architecture(unittest.TestCase):
     def test_it_has_fewer_than_1000_words(self):
-        self.assertLess(len(page("docs/architecture.md").split()), 1000)
+        self.assertLess(len(page("docs/contributing/architecture.md").split()), 1000)
 
     def test_every_path_exists(self):
         paths = re.findall(rf"`({PATH})`", TEXT)

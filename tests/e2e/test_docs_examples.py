@@ -32,7 +32,7 @@ git init -qb main && syzygy init
 echo "CREATE TABLE users (id int, fax text, pager text);" > migrations/0001_users.sql && git add . && git commit -qm "Add users"
 echo "ALTER TABLE users DROP COLUMN fax;" > migrations/0002_fax.sql && git add . && git commit -qm "Drop fax"
 """
-        here = self.follow([Block("sh", merged), *code_blocks(sections(page("docs/history.md"))["Undo or correct a merged migration"])])
+        here = self.follow([Block("sh", merged), *code_blocks(sections(page("docs/undo.md"))["Withdraw or correct a merged migration"])])
         self.assertRegex((here / "migrations/0002_fax.sql").read_text(), "^-- corrects sha256:.* because wrong column\nALTER")
 
 

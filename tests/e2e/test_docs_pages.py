@@ -102,7 +102,7 @@ class Pages(ExampleTest):
         self.locally(examples("README.md", ""), WITH_STEPS)
 
     def test_steps_files(self):
-        self.locally(examples("docs/steps.md", "", "Abandon a half-finished change"), WITH_STEPS)
+        self.locally([*examples("docs/steps.md", ""), *examples("docs/undo.md", "Abandon a half-finished change")], WITH_STEPS)
 
     def test_reading_a_steps_file(self):
         self.locally(examples("docs/steps.md", "Review a steps file"), WITH_STEPS)
@@ -117,18 +117,18 @@ git add . && git commit -qm "Drop fax"
 syzygy migrate --pre-deploy
 psql "$DATABASE_URL" -c 'INSERT INTO users VALUES (1)'
 """
-        withdraw, *_ = examples("docs/history.md", "Undo or correct a merged migration")
+        withdraw, *_ = examples("docs/undo.md", "Withdraw or correct a merged migration")
         refused = [sh('syzygy migrate --pre-deploy || echo "exit code $?"\n'), Block("text", "exit code 65\n")]
         blocks = [sh(START_DAEMON, begun), withdraw, *refused]
-        blocks += [*examples("docs/history.md", "Withdraw the drop of a required column"), sh("syzygy migrate --pre-deploy\n", STOP_DAEMON)]
+        blocks += [*examples("docs/undo.md", "Withdraw the drop of a required column"), sh("syzygy migrate --pre-deploy\n", STOP_DAEMON)]
         self.follow(blocks, DATABASE_URL=self.url, SYZYGY_TARGET="shop", SYZYGY_REGIONS="eu", SYZYGY_REGION="eu")
         self.assertEqual(self.query(self.database, "SELECT attnotnull FROM pg_attribute WHERE attname = 'fax'"), [(True,)])
 
     def rename_and_withdraw(self, project, drop, edit):
         """Follows the page for Prisma and Drizzle, and releases each change. `edit` adapts its blocks to the tool."""
-        set_up, rename, withdraw = (
-            edit(examples("docs/prisma-drizzle.md", title)) for title in ("Set up", "Rename a column", "Withdraw a merged drop")
-        )
+        set_up, rename = (edit(examples("docs/prisma-drizzle.md", title)) for title in ("Set up", "Rename a column"))
+        documented, *_ = examples("docs/undo.md", "Withdraw or correct a merged migration")
+        withdraw = edit([sh(documented.content.replace("cat migrations/0002_fax.sql && ", "").replace("0002", "20260309090000"))])
         commit = "git add . && git commit -qm change\n"
         release = "syzygy migrate --local --pre-deploy && syzygy migrate --local --post-deploy\n"
         blocks = [sh("git init -qb main\n", project), *set_up, sh(commit), *rename, sh(commit, release)]
@@ -178,7 +178,7 @@ END
         self.rename_and_withdraw(project, f"generate 0002_fax '{ORM_DROP}'\n", for_drizzle)
 
     def test_the_container_function(self):
-        function, use = code_blocks(sections(page("docs/install.md"))["macOS and Windows"])
+        function, use = code_blocks(sections(page("docs/install.md"))["Run the other commands in a container"])
         index = "echo 'CREATE INDEX users_email ON users (email);' > 'migrations/0002_an index.sql'\n"
         self.locally([sh(function.content), use, sh("wc -l < ../containers\n"), Block("text", "3\n")], DOCKER + WITH_STEPS + index)
         self.assertEqual(self.query(self.database, "SELECT to_regclass('users_email') IS NOT NULL"), [(True,)])
@@ -249,7 +249,7 @@ until psql "$SUBSCRIBER_URL" -c 'TABLE users' | grep -q new; do sleep 0.1; done
         self.assertEqual(self.query(self.database, "SELECT DISTINCT email FROM users"), [("ada@example.com",)])
 
     def test_json_output(self):
-        self.in_a_region(examples("docs/commands.md", "JSON output"))
+        self.in_a_region(examples("docs/api.md", "JSON output"))
 
     def test_adopting_a_history(self):
         goose = """\
@@ -277,7 +277,7 @@ syzygy init
         traffic = """\
 psql "$DATABASE_URL" -c 'CREATE EXTENSION pg_stat_statements' -c 'SELECT pg_stat_statements_reset()' -c 'SELECT name FROM users WHERE id = 7'
 """
-        self.locally(examples("docs/workload.md", "Export the workload"), traffic)
+        self.locally(examples("docs/verify.md", "Export the workload"), traffic)
 
 
 class WithoutPostgres(ExampleTest):
@@ -289,7 +289,7 @@ class WithoutPostgres(ExampleTest):
         start = sh(START_DAEMON)
         others = "for job in $(jobs -p | tail -n +2); do wait $job; done\n"  # job 1 is the daemon
         once = [sh(others, "grep -cx migrating ../output-1\n", STOP_DAEMON), Block("text", "1\n")]
-        self.follow([start, *examples("docs/exec.md", ""), *once])
+        self.follow([start, *examples("docs/capture.md", "Wrap any other tool"), *once])
 
     def test_django(self):
         blocks = code_blocks(sections(page("client/python/README.md"))["Install and run"])

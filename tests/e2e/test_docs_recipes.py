@@ -53,7 +53,8 @@ class Recipes(ExampleTest):
         parts = sections(page("docs/recipes.md"))
         server = self.enterContext(closing(Postgres()))
         shop = Block("sh", f"syzygy init\n{script_of(parts[''])}syzygy migrate --local\n")
-        self.follow([shop, *code_blocks(parts["Undo a drop"])], DATABASE_URL=server.url, SYZYGY_DIR="migrations")
+        drill = [block for block in code_blocks(sections(page("docs/undo.md"))["Roll back after a drop"]) if block.language]
+        self.follow([shop, *drill], DATABASE_URL=server.url, SYZYGY_DIR="migrations")
         with server.connect("postgres") as connection:
             self.assertEqual(connection.execute("SELECT visits FROM users").fetchall(), [(3,)])
 

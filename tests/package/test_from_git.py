@@ -1,4 +1,4 @@
-"""The commands that docs/install.md gives for a git URL work. Run as root by `./dev check package`.
+"""The commands that the manual gives for a git URL work. Run as root by `./dev check package`.
 
 The URL is that of this checkout, so these tests see the last commit and not the working tree.
 """
@@ -138,7 +138,7 @@ class FetchContentTest(FromGitTest):
 
     def test_a_project_gets_the_client_and_nothing_else(self) -> None:
         commit = self.shell(f"git -C {shlex.quote(ROOT)} rev-parse HEAD").strip()
-        fetch = from_here(code_block("docs/install.md", "FetchContent_Declare")).replace("GIT_TAG main", f"GIT_TAG {commit}")
+        fetch = from_here(code_block("docs/api.md", "FetchContent_Declare")).replace("GIT_TAG main", f"GIT_TAG {commit}")
         (self.directory / "CMakeLists.txt").write_text(PARENT.format(fetch=fetch))
         shutil.copy(f"{ROOT}/client/cpp/example/party.cpp", self.directory)
 

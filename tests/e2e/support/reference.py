@@ -65,7 +65,7 @@ def reference_page(client: str, daemon: str) -> str:
     shared = sorted(option for option, count in counts.items() if count >= SHARED_BY)
     parts = [
         "# Command reference",
-        "This page is generated from `syzygy --help-all` and `syzygyd --help`; do not edit it. Defaults appear in brackets. For examples, see [commands.md](commands.md).",
+        "This page is generated from `syzygy --help-all` and `syzygyd --help`; do not edit it. Defaults appear in brackets. For examples, see [the manual](README.md).",
         "\n".join(f"- [{command.name}](#{command.name.replace(' ', '-')})" for command in commands if command.name.count(" ") == 1),
         "## Shared options",
         _table(shared),

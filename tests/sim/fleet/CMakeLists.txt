@@ -1,4 +1,4 @@
-# Weeks of continuous delivery against the real round code (docs/simulation.md).
+# Weeks of continuous delivery against the real round code (docs/contributing/simulation.md).
 # The operator's advice is compiled in, because syzygy_api would also link the engine and syzygy_round. Both programs share these objects,
 # and each links its own round library.
 set(advice alerts.cpp cause.cpp cause_text.cpp gathering_cause.cpp lock_wait.cpp release_cause.cpp release_status.cpp)
