@@ -105,6 +105,8 @@ jobs:
       matrix:
         machine: [macos-15, windows-2025]
         versions: [{node: 20, python: "3.11"}, {node: 24, python: "3.13"}]
+        include:
+          - {machine: macos-15, versions: {node: 22, python: "3.13", wheel: /usr/bin/python3}}  # Apple's own
     runs-on: ${{ matrix.machine }}
     timeout-minutes: 45
     steps:
@@ -122,7 +124,9 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           name: native-results
-      - name: Both packages print and write what the native program did on Linux
+      - name: Both packages print and write what the native program did on Linux, and PowerShell passes flags on
+        env:
+          SYZYGY_WHEEL_PYTHON: ${{ matrix.versions.wheel }}
         run: python -m tests.wasm.laptop native-results.json
 
   checks:

@@ -1,10 +1,12 @@
 """laptop.py FILE: repeats, with the packages of dist/, the scenarios that `python -m tests.wasm --record FILE` has played on Linux.
 
 For macOS and Windows, which have no native program. Paths are typed as that system's users may type them, and must make no difference.
+SYZYGY_WHEEL_PYTHON names another Python for the wheel.
 """
 
 import json
 import os
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -28,6 +30,11 @@ def main(recording: str) -> int:
     with tempfile.TemporaryDirectory(prefix="syzygy-wasm-") as scratch:
         programs = packages.install(Path(scratch, "installed packages"))
         ignores_case = Path(scratch, "INSTALLED PACKAGES").exists()
+        version = subprocess.check_output([programs["npm"], "--version"], text=True)
+        for shell, output in packages.type_npm_command(Path(scratch, "installed packages"), "--version").items():
+            if output != version:
+                print(f"in {shell}, the manual's command did not pass --version on, and printed {output!r}")
+                differing += 1
         for entry in entries:
             scenario, expected = Scenario(**entry["scenario"]), [Result(**result) for result in entry["results"]]
             for name, program in programs.items():

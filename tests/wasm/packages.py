@@ -1,6 +1,7 @@
 """Installs the npm package and the pure wheel of dist/ as a user would. Also runs on macOS and Windows."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -27,11 +28,20 @@ def programs_in(directory: Path) -> dict[str, str]:
     return {name: shutil.which("syzygy.cmd" if (os.name, name) == ("nt", "npm") else "syzygy", path=path) for name, path in folders.items()}
 
 
+def type_npm_command(directory: Path, arguments: str) -> dict[str, str]:
+    """The output of the manual's command for npm with these arguments, in each of this system's shells."""
+    (command,) = re.findall(r"^\| Node .* \| `(.*) check` \|$", (DIST.parent / "docs/install.md").read_text("utf-8"), re.MULTILINE)
+    return {
+        shell: subprocess.run([shell, "-c", f"{command} {arguments}"], cwd=directory, stdout=subprocess.PIPE, text=True, check=True).stdout
+        for shell in (("powershell", "pwsh") if os.name == "nt" else ("sh",))
+    }
+
+
 def install(directory: Path) -> dict[str, str]:
     directory.mkdir()
     (directory / "package.json").write_text("{}")
     subprocess.run([shutil.which("npm"), "install", "--silent", "--offline", "--no-audit", built(TARBALL)], cwd=directory, check=True)
-    subprocess.run([sys.executable, "-m", "venv", directory / "venv"], check=True)
+    subprocess.run([os.environ.get("SYZYGY_WHEEL_PYTHON") or sys.executable, "-m", "venv", directory / "venv"], check=True)
     pip = [scripts_of(directory) / "python", "-m", "pip", "--disable-pip-version-check"]
     subprocess.run([*pip, "install", "--quiet", built(WHEEL)], check=True)
     programs = programs_in(directory)

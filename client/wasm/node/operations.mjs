@@ -13,11 +13,14 @@ const os = require("node:os");
 const WINDOWS = process.platform === "win32";
 const READ_BYTES_MAX = 1 << 20;
 const RETRY_MILLISECONDS = 5;
+const RENAME_MILLISECONDS_MAX = 5000;
 
 // Elsewhere a path stays bytes, which need not be UTF-8.
 const systemPath = (path) => (WINDOWS ? toWindows(String(path)) : path);
 
 const statusFields = ({ mode, size, dev, ino }) => [mode, size, BigInt.asUintN(64, dev), BigInt.asUintN(64, ino)];
+
+const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MILLISECONDS);
 
 // Another process may have made a shared pipe or terminal non-blocking.
 function blocking(transfer) {
@@ -27,7 +30,20 @@ function blocking(transfer) {
     } catch (error) {
       if (error.code === "EOF") return 0; // of a pipe on Windows
       if (error.code !== "EAGAIN") throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MILLISECONDS);
+      pause();
+    }
+  }
+}
+
+// Windows refuses while a virus scanner has a new file open.
+function rename(from, to) {
+  const deadline = Date.now() + RENAME_MILLISECONDS_MAX;
+  for (;;) {
+    try {
+      return fs.renameSync(from, to);
+    } catch (error) {
+      if (!WINDOWS || !["EPERM", "EACCES", "EBUSY"].includes(error.code) || Date.now() >= deadline) throw error;
+      pause();
     }
   }
 }
@@ -64,7 +80,7 @@ export function createOperations({ words, terminals, show, exit }) {
     mkdir: (path) => fs.mkdirSync(systemPath(path)),
     rmdir: (path) => fs.rmdirSync(systemPath(path)),
     unlink: (path) => fs.unlinkSync(systemPath(path)),
-    rename: (from, to) => fs.renameSync(systemPath(from), systemPath(to)),
+    rename: (from, to) => rename(systemPath(from), systemPath(to)),
     sync_directory(path) {
       if (WINDOWS) return;
       const fd = fs.openSync(path, "r");
@@ -82,7 +98,8 @@ export function createOperations({ words, terminals, show, exit }) {
     is_terminal: (fd) => [Number(terminals[fd])],
     read(fd, size) {
       const buffer = Buffer.allocUnsafe(Math.min(Number(size), READ_BYTES_MAX));
-      return [buffer.subarray(0, blocking(() => fs.readSync(Number(fd), buffer)))];
+      const bytes = buffer.subarray(0, blocking(() => fs.readSync(Number(fd), buffer)));
+      return [terminals[fd] ? Buffer.from(bytes.toString("latin1").replaceAll("\r\n", "\n"), "latin1") : bytes];
     },
     write(fd, bytes) {
       if (terminals[fd]) return show(Number(fd), bytes);

@@ -36,6 +36,7 @@ def _unpack(message: bytes) -> list[bytes]:
 def _engine() -> Engine:
     config = Config()
     config.wasm_exceptions = True
+    config.macos_use_mach_ports = False  # macOS kills Apple's own Python when it sets an exception port
     config.max_wasm_stack = _MODULE_STACK_BYTES
     # wasmtime aborts if this is the smaller of the two, and Config has no property for it.
     _bindings.wasmtime_config_async_stack_size_set(config.ptr(), _THREAD_STACK_BYTES)

@@ -14,6 +14,7 @@ from .paths import absolute_from_windows, as_stored, from_windows, to_windows
 _WINDOWS = os.name == "nt"
 _READ_BYTES_MAX = 1 << 20
 _RETRY_SECONDS = 0.005
+_RENAME_SECONDS_MAX = 5
 
 
 def _system_path(path: bytes | str) -> str:
@@ -89,7 +90,14 @@ class Operations:
         os.unlink(_system_path(path))
 
     def rename(self, old: bytes, new: bytes) -> None:
-        os.replace(_system_path(old), _system_path(new))
+        deadline = time.monotonic() + _RENAME_SECONDS_MAX
+        while True:
+            try:
+                return os.replace(_system_path(old), _system_path(new))
+            except PermissionError:  # on Windows, also while a virus scanner has a new file open
+                if not _WINDOWS or time.monotonic() >= deadline:
+                    raise
+            time.sleep(_RETRY_SECONDS)
 
     def sync_directory(self, path: bytes) -> None:
         if _WINDOWS:
@@ -117,9 +125,8 @@ class Operations:
         return [int(os.isatty(int(fd)))]
 
     def read(self, fd: bytes, size: bytes) -> Sequence[bytes]:
-        if _console(int(fd)):
-            return [sys.stdin.buffer.readline(int(size))]
-        return [os.read(int(fd), min(int(size), _READ_BYTES_MAX))]
+        data = sys.stdin.buffer.readline(int(size)) if _console(int(fd)) else os.read(int(fd), min(int(size), _READ_BYTES_MAX))
+        return [data.replace(b"\r\n", b"\n") if os.isatty(int(fd)) else data]
 
     def write(self, fd: bytes, data: bytes) -> None:
         if _console(int(fd)):
