@@ -291,6 +291,12 @@ class WithoutPostgres(ExampleTest):
         once = [sh(others, "grep -cx migrating ../output-1\n", STOP_DAEMON), Block("text", "1\n")]
         self.follow([start, *examples("docs/capture.md", "Wrap any other tool"), *once])
 
+    def test_a_round_with_curl(self):
+        ready = sh(START_DAEMON, "until curl -sf $SYZYGY_HTTP/readyz; do sleep 0.1; done\n")
+        blocks = examples("docs/api.md", "A round with curl")
+        blocks = [block._replace(content=block.content.replace("127.0.0.1:7410", "$SYZYGY_HTTP")) for block in blocks]
+        self.follow([ready, *blocks, sh(STOP_DAEMON)])
+
     def test_django(self):
         blocks = code_blocks(sections(page("client/python/README.md"))["Install and run"])
         (settings,) = [block.content for block in blocks if block.language == "python"]

@@ -22,7 +22,9 @@ class ManualBlocksTest(unittest.TestCase):
         self.assertGreater(len(found), 10)
         for path, call in found:
             with self.subTest(f"{path.name}: {ast.unparse(call)}"):
-                self.assertTrue(all(isinstance(argument, ast.Constant) for argument in call.args), "pass literals, which this test can read")
+                self.assertTrue(
+                    all(isinstance(argument, ast.Constant) for argument in call.args), "pass literals, which this test can read"
+                )
                 self.assertTrue(code_block(*map(ast.literal_eval, call.args)))
 
 
