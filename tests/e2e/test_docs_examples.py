@@ -4,7 +4,7 @@ import sqlite3
 import unittest
 from contextlib import closing
 
-from .support.manual import Block, ExampleTest, code_blocks, page, sections
+from .support.manual import Block, ExampleTest, as_command, code_blocks, page, sections
 from .support.postgres import Postgres
 
 
@@ -56,6 +56,17 @@ class Guide(ExampleTest):
 
     def test_rolling_back(self):
         self.assertEqual(self.columns_after(self.continued_by("Roll back")), ["id", "name", "full_name"])
+
+    def test_a_required_column_is_shipped_and_rolled_back(self):
+        guide = page("docs/guide.md")
+        recipe = [as_command(block) for block in code_blocks(sections(page("docs/recipes.md"))["Add a required column"])]
+        release = Block("sh", "syzygy check --base main && git add . && git commit -qm plan\npipeline eu v2\n")
+        old_insert = Block("sh", """psql "$DATABASE_URL" -c "INSERT INTO users VALUES (2, 'Bo')"\n""")
+        roll_back = code_blocks(sections(page("docs/recipes.md"))["Roll back"])
+        start, end = code_blocks(guide[: guide.index("## 4. ")]), code_blocks(guide[guide.index("Stop the daemon") :])
+        self.follow([*start, *recipe, release, *roll_back, old_insert, *end], DATABASE_URL=self.server.url)
+        with self.server.connect("postgres") as connection:
+            self.assertEqual(connection.execute("SELECT plan FROM users").fetchall(), [("free",), ("free",)])
 
     def test_a_hotfix(self):
         self.assertEqual(self.columns_after(self.continued_by("Ship a hotfix")), ["id", "name", "full_name", "locked"])

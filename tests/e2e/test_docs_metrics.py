@@ -23,7 +23,7 @@ def table_of(metrics):
     rows = []
     for name, meaning, kind in sorted(re.findall(r"^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)", metrics, re.MULTILINE)):
         labels = sorted(set(re.findall(r'(\w+)="', "".join(re.findall(rf"^{name}{{.*}}", metrics, re.MULTILINE)))))
-        component = "HTTP server" if f'"{name}"' in transport else "daemon"  # Server.MetricsAreTheDocumentedOnes reads this column
+        component = "core" if f'"{name}"' in transport else "daemon"  # Server.MetricsAreTheDocumentedOnes reads this column
         rows.append(f"| `{name}` | {kind} | {component} | {', '.join(f'`{label}`' for label in labels)} | {meaning} |\n")
     return HEADER + "".join(rows)
 

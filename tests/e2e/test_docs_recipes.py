@@ -57,6 +57,9 @@ class Recipes(ExampleTest):
         self.follow([shop, *drill], DATABASE_URL=server.url, SYZYGY_DIR="migrations")
         with server.connect("postgres") as connection:
             self.assertEqual(connection.execute("SELECT visits FROM users").fetchall(), [(3,)])
+            # The manual's reset leaves none of the dropped values behind.
+            connection.execute(code_blocks(sections(page("docs/history.md"))["Reset a schema"])[0].content)
+            self.assertEqual(connection.execute("SELECT nspname FROM pg_namespace WHERE nspname LIKE 'syzygy%'").fetchall(), [])
 
     def ship(self, url, introduction, recipe):
         here, env = self.empty_directory(DATABASE_URL=url, SYZYGY_DIR="migrations")
