@@ -198,6 +198,7 @@ struct SplitRequest {
   std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
   std::vector<std::string> answers;            // [LINE=]STAGE
   std::vector<std::string> reverses;           // [TABLE.]COLUMN = EXPRESSION
+  std::vector<std::string> fills;              // [[TABLE.]COLUMN=]MODE
 };
 
 struct CheckOptions {

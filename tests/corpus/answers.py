@@ -8,6 +8,8 @@ from itertools import pairwise
 STAGES = ("post_deploy", "pre_deploy")
 SWITCHES = ("--bridge-renames", "--allow-triggers", "--allow-published")
 IGNORE_ADVICE = re.compile(r"-- syzygy:ignore(-file)? ([a-z][a-z-]+) because")
+# A stage answers these rules, or nothing does, so no comment names them in the listing.
+COUNTED_RULES = frozenset({"broken-trigger", "recreated-table", "rejecting-trigger"})
 # Such a comment answers no question, but accepts that a release breaks.
 ACCEPTS_BREAK = re.compile(r"(?i)if no running code is affected")
 
@@ -54,6 +56,8 @@ class Answers:
         for name in dict.fromkeys(re.findall(r"--default (\S+)=(?:EXPRESSION|VALUE)", refusal)):
             if not any(flag.startswith(f"--default={name}=") for flag in self.flags):
                 flags.append(f"--default={name}={value_for(name.split('.')[-1])}")
+        if "--fill " in refusal and "--fill=follow" not in self.flags:
+            flags.append("--fill=follow")
         if flags:
             return [flags]
         if "--stage" in refusal and "--stage" not in self.flags:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any
 
-from .answers import STAGES, Answers
+from .answers import COUNTED_RULES, STAGES, Answers
 from .catalogue import read_catalogue
 from .checkout import Checkout
 from .contract import Contract
@@ -62,6 +62,7 @@ class Release:
     quick: bool  # compare no schemas, and run no stages after a decision
     shipment: Shipment = field(default_factory=Shipment)
     verdict: dict[str, Any] = field(default_factory=dict)  # of the last check
+    counted: set[str] = field(default_factory=set)  # the COUNTED_RULES that any check has reported
 
     def ship(self) -> Shipment:
         try:
@@ -70,6 +71,7 @@ class Release:
             is_applied = answers is not None and self._try(answers, is_split=bool(problems) and not answers.stage)
         finally:
             self.checkout.restore()
+        self.shipment.questions = sorted({*self.shipment.questions, *self.counted})
         if not is_applied:
             self._migrate(self.database)
         return self.shipment
@@ -77,6 +79,7 @@ class Release:
     def _check(self) -> list[str]:
         """The messages of its problems."""
         self.verdict = self.syzygy.run("check", "--base", "HEAD", "--output", "json", codes=(0, REFUSED)).json()
+        self.counted |= {problem["rule"] for problem in self.verdict.get("problems", ())} & COUNTED_RULES
         return [problem["message"] for problem in ([self.verdict["error"]] if "error" in self.verdict else self.verdict["problems"])]
 
     def _migrate(self, database: Database, *flags: str) -> None:

@@ -138,7 +138,7 @@ class FillWithoutTriggers(OrdinaryTest):
         ):
             with self.subTest(change):
                 project = self.started(base=TOUCHED)
-                self.split(project, change)
+                self.split(project, change, "--fill", "follow")
                 self.ends(0, project.run(*LOCAL, "--pre-deploy"))
                 project.sql("UPDATE orders SET note = 'new' WHERE id = 2")
                 self.ends(0, project.run(*LOCAL))
@@ -153,7 +153,7 @@ class FillWithoutTriggers(OrdinaryTest):
             with self.subTest(change):
                 project = self.started(base=base)
                 (project.root / SOURCE).write_text(change)
-                self.ends(65, project.run("split", SOURCE, "--allow-triggers"), "disabled for all sessions")
+                self.ends(65, project.run("split", SOURCE, "--allow-triggers", "--fill", "follow"), "disabled for all sessions")
 
 
 class UnvalidatedCheck(OrdinaryTest):

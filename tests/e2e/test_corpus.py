@@ -87,6 +87,10 @@ class ListTest(unittest.TestCase):
 
 
 class AnswersTest(unittest.TestCase):
+    def test_a_column_follows_an_input_that_stays(self) -> None:
+        (answers,) = Answers().with_flags("Pass one of:\n  --fill b=follow: inserts\n  --fill b=once: inserts", str)
+        self.assertEqual((answers.flags, answers.questions), (("--fill=follow",), ["--fill"]))
+
     def test_comments_go_above_the_named_lines_of_the_original(self) -> None:
         first = "db/2.sql:2:1: copies. If so, add above the statement: -- syzygy:ignore one-way-copy because REASON"
         second = "db/2.steps:9:1: drops.\nAdd -- syzygy:ignore late-drop because REASON above db/2.sql:4, and split again"

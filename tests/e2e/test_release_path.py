@@ -124,7 +124,7 @@ class ReleasePath(CliTest):
         shop.release("v2", "v1", m0002_contact=CONTACT)
         self.git("v2", "checkout", "-b", "v2")
         self.assertEqual(shop.run("", "v2", "check").code, 65)
-        self.syzygy("", "v2", "split", "migrations/0002_contact.sql", "--bridge-renames")
+        self.syzygy("", "v2", "split", "migrations/0002_contact.sql", "--bridge-renames", "--fill", "follow")
         self.commit("v2")
         self.syzygy("", "v2", "check")
 

@@ -285,6 +285,7 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
     options.unclear = random() % 2 == 0 ? Stage::kPreDeploy : Stage::kPostDeploy;
     options.bridge_renames = random() % 2 == 0;
     options.defaults = {{"", "'1'"}};
+    options.fills[""] = FillMode::kFollow;
     options.earlier = {migrations->data(), migrations->size() - 1};
     const auto split = split_migration(migrations->back(), before, options);
     if (!split || split->parts.empty()) continue;  // refused with its reason, or as it should be

@@ -31,6 +31,7 @@ std::vector<std::string> files_of(const std::string& before, const std::string& 
   Migration migration;
   migration.up.text = change;
   options.bridge_renames = true;
+  options.fills.try_emplace("", FillMode::kFollow);
   const auto split = split_migration(migration, schema_after(before), options);
   if (!split) return {split.error().reason + " " + split.error().message};
   std::vector<std::string> files;

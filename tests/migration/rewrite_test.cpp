@@ -335,8 +335,10 @@ TEST(Split, RefusesWhatOpensOrLosesSomethingBetweenTheHalves) {
     const auto split = split_migration(migration_of(text), Schema(), {});
     EXPECT_EQ(split ? "" : split.error().reason, "SPLIT_REFUSED") << text;
   }
+  SplitOptions following;
+  following.fills[""] = FillMode::kFollow;
   EXPECT_TRUE(split_migration(migration_of("ALTER TABLE t ADD b text; UPDATE t SET b = c; ALTER TABLE t DROP a"),
-                              Schema(), {}));
+                              Schema(), following));
 }
 
 TEST(Split, AForeignKeyUnderDefaultNullIsValidatedApart) {
@@ -536,6 +538,7 @@ TEST(Split, AChangeOfTypeThatBuildsIndexesUsesACopy) {
 // Empty if the change is split.
 std::string refusal_after(const std::string& earlier, const std::string& change, SplitOptions options = {}) {
   options.bridge_renames = true;
+  options.fills.try_emplace("", FillMode::kFollow);
   const auto split =
       split_last({"CREATE TABLE t (id int, v int); CREATE TABLE u (id int, v int, w int);", earlier, change}, options);
   return split ? "" : split.error().message;

@@ -195,7 +195,7 @@ TEST(Rules, ThatSayNewCodeBreaksDataIsLostOrItCannotWorkShowHow) {
                        rule->group == HazardGroup::kLosesData;
     if (!shows || of_ours.contains(rule->id)) continue;
     EXPECT_TRUE(std::ranges::any_of(rule->fires, [](const Example& example) {
-      return !example.seen.empty() || !example.refused_as.empty();
+      return !example.seen.empty() || !example.refused_as.empty() || !example.breaks.empty();
     })) << rule->id;
   }
 }

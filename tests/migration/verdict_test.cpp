@@ -65,6 +65,83 @@ std::string said(const std::vector<std::string>& files, const VerdictOptions& op
   return text.empty() ? "ships" : text;
 }
 
+// The rule's objections to a release that follows the migration `earlier`. None of them may stop `migrate`.
+std::string objections_of(std::string_view rule, const std::string& earlier, const std::vector<std::string>& files) {
+  std::vector<Migration> directory;
+  append_file(directory, kShop + earlier);
+  for (const std::string& text : files) append_file(directory, text);
+  std::vector<bool> pending(directory.size(), true);
+  pending.front() = false;
+  std::string problems;
+  for (const Objection& one : judge_release(directory, pending, {}).objections) {
+    if (one.rule != rule) continue;
+    EXPECT_FALSE(one.stops_migrate) << one.problem;
+    problems += one.problem + "\n";
+  }
+  return problems;
+}
+
+std::string vet_function(const std::string& body) {
+  return "CREATE OR REPLACE FUNCTION vet() RETURNS trigger LANGUAGE plpgsql AS $f$ BEGIN " + body +
+         " RETURN NEW; END $f$;";
+}
+
+constexpr const char* kVetTrigger = "CREATE TRIGGER vet BEFORE INSERT ON users FOR EACH ROW EXECUTE FUNCTION vet();";
+
+TEST(Verdict, ATriggerThatCanRaiseIsAConstraint) {
+  const auto asked = [](const std::string& earlier, const std::string& change) {
+    return !objections_of("rejecting-trigger", earlier, {change}).empty();
+  };
+  for (const char* body : {"RAISE EXCEPTION 'no';", "IF NEW.age < 0 THEN raise 'no'; END IF;", "RAISE check_violation;",
+                           "RAISE USING MESSAGE = 'no';", "ASSERT NEW.age > 0;"}) {
+    EXPECT_TRUE(asked("", vet_function(body) + kVetTrigger)) << body;
+    EXPECT_TRUE(asked(vet_function(body), "DO $$ BEGIN " + std::string(kVetTrigger) + " END $$")) << body;
+    EXPECT_TRUE(asked(vet_function("") + kVetTrigger, vet_function(body))) << body;
+    EXPECT_FALSE(asked(vet_function(body), kPost + std::string(kVetTrigger))) << body;
+    EXPECT_FALSE(asked(vet_function("") + kVetTrigger + "DROP TRIGGER vet ON users;", vet_function(body))) << body;
+  }
+  const std::string helper = "CREATE FUNCTION deny() RETURNS void LANGUAGE plpgsql AS 'BEGIN ASSERT false; END';";
+  EXPECT_TRUE(asked(helper, vet_function("PERFORM deny();") + kVetTrigger));
+  for (const char* body : {"RAISE WARNING 'then raise exception';", "NEW.fax := 'begin assert';", "-- RAISE 'no';\n"})
+    EXPECT_FALSE(asked("", vet_function(body) + kVetTrigger)) << body;
+}
+
+TEST(Verdict, ATriggerFunctionMayNotNameAColumnThatIsGone) {
+  const std::string stamps = vet_function("NEW.fax := '';") + kVetTrigger;
+  const std::string drop = "ALTER TABLE users DROP fax;";
+  const auto breaks = [](const std::string& earlier, const std::vector<std::string>& files) {
+    return !objections_of("broken-trigger", earlier, files).empty();
+  };
+  EXPECT_TRUE(breaks(stamps, {drop}));
+  EXPECT_TRUE(breaks(stamps, {kPost + std::string(kRename)}));
+  EXPECT_TRUE(breaks(stamps + "ALTER TABLE users RENAME TO people;", {"ALTER TABLE people DROP fax"}));
+  for (const char* body : {"INSERT INTO teams (id, name) VALUES (1, '');", "UPDATE teams t SET id = 1, name = '';"})
+    EXPECT_TRUE(breaks(vet_function(body) + kVetTrigger, {"ALTER TABLE teams DROP name CASCADE"})) << body;
+
+  EXPECT_FALSE(breaks(stamps, {kPost + drop + vet_function("")}));
+  EXPECT_FALSE(breaks(stamps, {drop, vet_function("")}));
+  EXPECT_FALSE(breaks(stamps, {kPost + drop + "ALTER TABLE users ADD fax int"}));
+  EXPECT_FALSE(breaks(stamps + "DROP FUNCTION vet CASCADE;", {drop}));
+  EXPECT_FALSE(breaks(stamps + "DROP TABLE users; CREATE TABLE users (fax text);", {drop}));
+  EXPECT_FALSE(breaks(stamps + "ALTER TABLE teams ADD fax text;", {"ALTER TABLE teams DROP fax"}));
+}
+
+TEST(Verdict, ATableThatIsCreatedAgainNeedsTheColumnsOfBothReleases) {
+  const auto problem = [](const std::vector<std::string>& files) {
+    return objections_of("recreated-table", "CREATE TABLE tags (id int NOT NULL, name text);", files);
+  };
+  const std::string drop = "DROP TABLE IF EXISTS tags;";
+  const std::string wider = "CREATE TABLE tags (id int NOT NULL, name text, color text);";
+  EXPECT_THAT(problem({drop + wider}), HasSubstr("new code lacks color"));
+  EXPECT_THAT(problem({kPost + drop + wider}), HasSubstr("new code lacks color"));
+  EXPECT_THAT(problem({kPost + drop, kPost + wider}), HasSubstr("new code lacks color"));
+  EXPECT_THAT(problem({kPost + drop + "CREATE TABLE tags (name text)"}), HasSubstr("lack the required id"));
+  EXPECT_THAT(problem({kPre + std::string("ALTER TABLE tags RENAME TO old; CREATE TABLE tags (id int)")}),
+              HasSubstr("old code then lacks name"));
+  EXPECT_EQ(problem({kPost + drop + "CREATE TABLE tags (name text, id int)"}), "");
+  EXPECT_EQ(problem({drop}), "");
+}
+
 TEST(Verdict, OrdinaryMigrationsShip) {
   for (const char* sql : {
            "CREATE TABLE posts (author int NOT NULL REFERENCES users); CREATE UNIQUE INDEX ON posts (author)",

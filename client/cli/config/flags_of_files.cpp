@@ -119,6 +119,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
       ->type_name("TEXT:{post_deploy,pre_deploy}");
   flags->each("--reverse", args.reverses,
               "Copy new code's writes back to an old column during the deployment: [TABLE.]COLUMN = EXPRESSION");
+  flags->each("--fill", args.fills,
+              "How long a new column depends on an input that stays: [[TABLE.]COLUMN=]follow, once or existing");
   flags->yes("--bridge-renames", args.bridge_renames,
              "Keep both names working until the post-deploy migration drops the old one");
   flags->yes("--allow-triggers", args.allow_triggers,

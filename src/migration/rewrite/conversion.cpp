@@ -60,9 +60,20 @@ TypeGroup group_of_literal(std::string_view written) {
   return offset ? TypeGroup::kNeutral : TypeGroup::kLiteral;
 }
 
+bool is_statement_time(std::string_view kind, const JsonValue& node) {
+  if (kind == "SQLValueFunction") {
+    const std::string_view value = postgres::view(node, "op");
+    return value.contains("TIMESTAMP") || value.contains("DATE");
+  }
+  const JsonValue& names = list(node, "funcname");
+  return kind == "FuncCall" && postgres::is_builtin(names) &&
+         is_one_of(postgres::view_of(names.back()), {"now", "statement_timestamp", "transaction_timestamp"});
+}
+
 class ConversionAnalyzer {
  public:
-  ConversionAnalyzer(const Schema& schema, const ObjectName& table) : schema_(schema), table_(table) {}
+  ConversionAnalyzer(const Schema& schema, const ObjectName& table, ClockUse clock)
+      : schema_(schema), table_(table), clock_(clock) {}
 
   Conversion analyze(const JsonValue& expression, std::string_view type) {
     cast(infer(expression), group_of(type));
@@ -129,6 +140,10 @@ class ConversionAnalyzer {
     if (wrapper.empty()) return kNeutral;
     const JsonValue& node = wrapper.front();
     const std::string_view kind = node.key();
+    if (clock_ == ClockUse::kAccepted && is_statement_time(kind, node)) {
+      result_.varies = true;
+      return kNeutral;  // as in a default, the writer's TimeZone applies
+    }
     if (kind == "ColumnRef") return column(node);
     if (kind == "A_Const") return constant(node);
     if (kind == "FuncCall") return call(node);
@@ -260,13 +275,14 @@ class ConversionAnalyzer {
 
   const Schema& schema_;
   const ObjectName& table_;
+  ClockUse clock_;
   Conversion result_;
 };
 
 }  // namespace
 
 Conversion analyze_conversion(const Schema& schema, const ObjectName& table, std::string_view expression,
-                              std::string_view type) {
+                              std::string_view type, ClockUse clock) {
   const auto tree = parse_postgres("SELECT " + std::string(expression));
   if (!tree || list(child(tree->root(), "SelectStmt"), "targetList").size() != 1) {
     Conversion unreadable;
@@ -275,7 +291,7 @@ Conversion analyze_conversion(const Schema& schema, const ObjectName& table, std
     return unreadable;
   }
   const JsonValue& target = child(list(child(tree->root(), "SelectStmt"), "targetList").front(), "ResTarget");
-  return ConversionAnalyzer(schema, table).analyze(child(target, "val"), type);
+  return ConversionAnalyzer(schema, table, clock).analyze(child(target, "val"), type);
 }
 
 std::string same_value(std::string_view copy, std::string_view value) {

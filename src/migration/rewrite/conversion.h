@@ -4,6 +4,7 @@
 // would. That gives the same result only if the expression depends on nothing but the row. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,10 +24,13 @@ struct Conversion {
   std::vector<std::string> functions;  // user-defined ones; only the database can confirm that they are IMMUTABLE
 };
 
+// Whether the caller accepts now() and its kin, which are fixed for a statement. They still set Conversion::varies.
+enum class ClockUse : std::uint8_t { kRefused, kAccepted };
+
 // Analyses assigning `expression`, over a row of `table`, to a column of `type` (spelled as in op::ColumnType).
 // Whatever is not known to be safe is a problem.
 Conversion analyze_conversion(const Schema& schema, const ObjectName& table, std::string_view expression,
-                              std::string_view type);
+                              std::string_view type, ClockUse clock = ClockUse::kRefused);
 
 // Conditions that hold where a copy is correct. They compare text, because json and other types have no equality
 // operator, and they are never NULL.

@@ -47,6 +47,7 @@ void find_missing_steps(const std::vector<Migration>& migrations, const StageRul
     }
     SplitOptions split;
     split.stages = stages;
+    split.fills = {{"", FillMode::kFollow}};  // every answer has a recipe
     split.earlier = {migrations.data(), index};
     if (!split_has_recipe(migrations[index], schema, split)) continue;
     missing.insert(index);

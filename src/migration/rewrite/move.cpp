@@ -21,7 +21,8 @@ namespace {
 // The helper column holds the state of each row:
 //   NULL  not converted, because the backfill has not reached it or the conversion has failed
 //   'c'   the new columns equal their expressions
-//   'w'   the new side was written last; the backfill, the verification and the repair skip the row
+//   'w'   the new side was written last, or has outlasted an input; the backfill, the verification and the repair skip
+//         the row
 // Within one write, it carries what the first trigger has found to the last one:
 //   'd'   its default: the INSERT does not name it, unlike one that copies the result of SELECT *
 //   'e'   the UPDATE names it, and so does not show its release by the columns that it names
@@ -131,13 +132,13 @@ class MoveBody {
         bridge_(bridge),
         new_(names_of_side(move.to)),
         old_(names_of_side(move.from)),
-        staying_(move.shared),
+        staying_(move.follows_shared ? move.shared : std::vector<std::string>{}),
         state_("NEW." + bridge.column),
         old_state_("OLD." + bridge.column) {
     if (move.source_stays) staying_.insert(staying_.end(), old_.begin(), old_.end());
   }
 
-  // Whether both releases may write one of the inputs.
+  // Whether both releases may write an input that is followed.
   [[nodiscard]] bool has_staying_input() const { return !staying_.empty(); }
 
   [[nodiscard]] std::string declarations() const {
@@ -448,7 +449,7 @@ class MoveBody {
     return fmt::format(
         R"(  IF {state} = 'n' THEN
 {reverse}    IF NOT {reversed_differs} THEN {state} := 'w'; RETURN NEW; END IF;
-{kept}  ELSIF {state} = 'x' OR {state} IN ('c', 'w') AND NOT {changed} THEN
+{kept}{outlasts}  ELSIF {state} = 'x' OR {state} IN ('c', 'w') AND NOT {changed} THEN
     RETURN NEW;
   END IF;
 )",
@@ -456,7 +457,16 @@ class MoveBody {
         fmt::arg("reversed_differs", rows_differ("NEW", kReverseRow, old_)),
         fmt::arg("kept",
                  edits_source() ? fmt::format("  ELSIF {0} = 'k' THEN\n    {0} := 'w'; RETURN NEW;\n", state_) : ""),
-        fmt::arg("changed", changed(inputs)));
+        fmt::arg("outlasts", move_.follows_shared ? "" : outlast_shared()), fmt::arg("changed", changed(inputs)));
+  }
+
+  // It includes 'f', because a trigger of the table may have changed such an input since the sides agreed.
+  [[nodiscard]] std::string outlast_shared() const {
+    return fmt::format(R"(  ELSIF TG_OP = 'UPDATE' AND {0} IN ('c', 'w', 'f') AND NOT {1} THEN
+    {0} := CASE WHEN {0} = 'w' OR {2} THEN 'w' ELSE 'c' END;
+    RETURN NEW;
+)",
+                       state_, changed(old_), changed(move_.shared));
   }
 
   // Old code must not fail on a row that has no new value. Verification finds the row, and the migration stops.
@@ -502,7 +512,7 @@ class MoveBody {
   const Bridge& bridge_;
   std::vector<std::string> new_;
   std::vector<std::string> old_;
-  std::vector<std::string> staying_;  // the inputs that are not dropped
+  std::vector<std::string> staying_;  // the inputs that are followed, and not dropped
   std::string state_;
   std::string old_state_;
 };
@@ -533,10 +543,12 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
   std::string is_current;
   for (const Move::NewColumn& column : move.to) {
     assignments += ", " + field_name(column.name) + " = " + column.forward;
+    if (column.conversion.varies) continue;  // the clock has moved on
     append_item(is_current, " AND ", same_value(field_name(column.name), "(" + column.forward + ")::" + column.type));
   }
   // A CHECK also sees the row that an upsert only proposes.
-  bridge.condition = fmt::format("{0} IS NOT NULL AND ({0} IN ('w', 'x') OR {1})", bridge.column, is_current);
+  bridge.condition = fmt::format("{0} IS NOT NULL AND ({0} IN ('w', 'x') OR {1})", bridge.column,
+                                 is_current.empty() ? "true" : is_current);
   bridge.backfill = bridge.column + " = 'c'" + assignments;
   bridge.repair = fmt::format("UPDATE {} SET {} = 'f'{} WHERE NOT ({});", bridge.table, bridge.column, assignments,
                               bridge.condition);

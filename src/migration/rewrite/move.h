@@ -40,6 +40,7 @@ struct Move {
   std::vector<OldColumn> from;
   std::vector<std::string> shared;  // the other inputs of the new columns, which stay and are never assigned
   bool source_stays = false;        // the columns in `from` are not dropped, so new code may write them too
+  bool follows_shared = true;       // a change of one of `shared` alone computes the new columns again
 };
 
 // Completes a bridge that has its names, its helper column and its last trigger.

@@ -14,6 +14,7 @@
 
 #include "base/plan.h"
 #include "migration/plan/footprint.h"
+#include "migration/rewrite/fill_answers.h"
 #include "migration/rewrite/purpose.h"
 #include "migration/source/step_work.h"
 #include "migration/source/steps_file.h"
@@ -93,6 +94,7 @@ struct Piece {
   std::string drops;
   std::vector<std::string> bridged;        // if it ends a bridge: the columns that the triggers read or write
   std::optional<std::size_t> opens_until;  // it opens a table's rows, and must commit with this statement, its drop
+  FillAnswers fills;                       // as in SplitPart
 
   // Set by the splitter.
   std::size_t statement = 0;

@@ -77,8 +77,9 @@ std::string refusals_after(Error refusal, SplitOptions options, const SplitAttem
 }  // namespace
 
 bool assume_flag(const Error& refusal, SplitOptions& options) {
-  if (refusal.reason == "SPLIT_DEFAULT_NEEDED")
-    return options.defaults.emplace(metadata_of(refusal, "table") + "." + metadata_of(refusal, "column"), "''").second;
+  const std::string column = metadata_of(refusal, "table") + "." + metadata_of(refusal, "column");
+  if (refusal.reason == "SPLIT_DEFAULT_NEEDED") return options.defaults.emplace(column, "''").second;
+  if (refusal.reason == "SPLIT_FILL_NEEDED") return options.fills.emplace(column, FillMode::kFollow).second;
   const std::string flag = metadata_of(refusal, "flag");
   if (flag == "--bridge-renames") return !std::exchange(options.bridge_renames, true);
   if (flag == "--allow-published") return !std::exchange(options.allow_published, true);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 #include "migration/rewrite/bridged_tables.h"
@@ -29,6 +30,29 @@ std::vector<std::size_t> renames_used_by(const std::vector<Piece>& pieces, const
   return ends;
 }
 
+bool drops_bridged_column(const Piece& piece, const Piece& end) {
+  return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
+    return action.is<op::DropColumn>() && same_object(action.object, end.subject().object) &&
+           std::ranges::count(end.bridged, action.part) > 0;
+  });
+}
+
+// The last piece that stops filling a new column from a dropped one, if the piece replaces a trigger function that
+// uses such a column. The old definition fails after the drop, and the new one would meet outdated values before it.
+std::optional<std::size_t> move_used_by(const SplitDraft& draft, const Piece& piece) {
+  if (piece.analysis.actions.size() > 1 || !piece.text.empty() || !replaces(piece.subject()) ||
+      !redefines_trigger_function(draft, piece.subject()))
+    return std::nullopt;
+  for (std::size_t i = draft.pieces.size(); i-- > 0;) {
+    const Piece& end = draft.pieces[i];
+    if (!end.is(Piece::Role::kEndsBridge) || !end.subject().is<op::AddColumn>()) continue;
+    const auto drops_input = [&](const Piece& other) { return drops_bridged_column(other, end); };
+    if (has_any_name(piece.sql, end.bridged, kRoutineBodyDepth) && std::ranges::any_of(draft.pieces, drops_input))
+      return i;
+  }
+  return std::nullopt;
+}
+
 // BEGIN ATOMIC and RETURN bind to the columns and tables that have the names at the time.
 bool has_bound_body(const std::string& routine) {
   const auto tree = parse_postgres(routine);
@@ -53,15 +77,17 @@ bool needs_end_of_rename(const SplitDraft& draft, const Piece& routine, const Ac
   return needs_key || uses_row_type || has_any_name(routine.sql, kNeedTable, kRoutineBodyDepth);
 }
 
-// Returns the note. As a part of the same step, the routine shares the rename's transaction.
+// Returns the note. As a part of the same step, the routine shares the transaction that ends the bridge.
 std::string wait_for_end(const SplitDraft& draft, Piece& routine, const Piece& end) {
   routine.pin_to(end.stage);
   routine.command = end.command;
   routine.step = end.step;
-  return draft.place(routine.statement) + ": " + describe(routine.subject().object) + " uses the name " +
-         new_name_of(end.subject()) +
-         ", so it is replaced when the rename ends, after the deployment; until then, its current definition serves "
-         "both releases";
+  const std::string why = end.subject().is<op::Rename>() ? " uses the name " + new_name_of(end.subject()) +
+                                                               ", so it is replaced when the rename ends"
+                                                         : " uses a value that moves to column " + end.bridged.back() +
+                                                               ", so it is replaced when the old one is dropped";
+  return draft.place(routine.statement) + ": " + describe(routine.subject().object) + why +
+         ", after the deployment; until then, its current definition serves both releases";
 }
 
 // Old code may call the routine at once, so it must not meet a copy that is still being filled.
@@ -88,6 +114,15 @@ std::vector<std::string> place_routines_with_renames(SplitDraft& draft) {
   std::vector<std::string> notes;
   for (std::size_t i = 0; i < pieces.size(); ++i) {
     const std::vector<std::size_t> ends = renames_used_by(pieces, pieces[i]);
+    const auto wait_for = [&](std::size_t end) {
+      notes.push_back(wait_for_end(draft, pieces[i], pieces[end]));
+      behind[end].push_back(i);
+      moved[i] = true;
+    };
+    if (const auto end = move_used_by(draft, pieces[i])) {
+      wait_for(ends.empty() ? *end : std::max(*end, ends.back()));
+      continue;
+    }
     if (ends.empty()) continue;
     const Action& routine = pieces[i].subject();
     // Its current definition serves until then.
@@ -97,10 +132,7 @@ std::vector<std::string> place_routines_with_renames(SplitDraft& draft) {
       return needs_end_of_rename(draft, pieces[i], pieces[end].subject());
     };
     if (std::ranges::any_of(ends, is_needed)) {
-      if (!can_move) continue;
-      notes.push_back(wait_for_end(draft, pieces[i], pieces[ends.back()]));
-      behind[ends.back()].push_back(i);
-      moved[i] = true;
+      if (can_move) wait_for(ends.back());
       continue;
     }
     follow_copies(pieces, i, ends);

@@ -8,8 +8,10 @@
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/pieces/moved_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
+#include "migration/rules/messages.h"
 #include "migration/schema/types.h"
 #include "migration/sql/keywords.h"
+#include "migration/sql/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -88,6 +90,28 @@ bool spans_stages(const Context& context, const ClassifiedStatement& classified)
          has(Verdict::kPostDeploy) && command_count(context.statement) == context.analysis.actions.size();
 }
 
+// A trigger that can raise is a constraint, which the author may leave until old code is gone. The trigger and the
+// function that it replaces then stay until that time too.
+bool belongs_to_late_trigger(const Context& context) {
+  const Action& own = context.analysis.actions.front();
+  for (std::size_t i = context.index; i < context.migration.size(); ++i) {
+    const Statement& statement = context.statements[i];
+    const auto answer = context.options.answers.find(statement.place.line);
+    if (answer == context.options.answers.end() || !answer->second.places || answer->second.stage != Stage::kPostDeploy)
+      continue;
+    const auto takes_it_along = [&](const Action& action) {
+      if (i == context.index) return action.is<op::CreateTrigger>() || is_trigger_function(action);
+      if (!action.is<op::CreateTrigger>()) return false;
+      if (drops(own, ObjectKind::kTrigger))
+        return own.object.name == action.object.name && same_object(own.on, action.on);
+      return is_trigger_function(own) && context.initial.exists(own.object) &&
+             function_of_trigger(statement.text, action.object.name) == own.object.name;
+    };
+    if (std::ranges::any_of(context.migration[i].actions, takes_it_along)) return true;
+  }
+  return false;
+}
+
 // The piece of a statement that no recipe changes.
 Result<Piece> whole_statement(const Context& context, const ClassifiedStatement& classified) {
   const Action& first = context.analysis.actions.front();
@@ -108,6 +132,10 @@ Result<Piece> whole_statement(const Context& context, const ClassifiedStatement&
     same.stage = is_free_key ? stage_of_unique(context, classified.actions.front()) : Stage::kPostDeploy;
   } else if (first.is<op::Insert>() && classified.actions.front().use == Use::kInUse) {
     same.stage = context.unclear.value_or(same.stage);  // with the other changes to rows
+  }
+  if (!context.options.organize && belongs_to_late_trigger(context)) {
+    same.stage = Stage::kPostDeploy;
+    same.staging = Piece::Staging::kMarked;
   }
   // When reverted on its own, it must leave the column as old code needs it.
   const Added* added =

@@ -441,6 +441,7 @@ class Splitter {
       file.part.purposes = purposes_of(file);
       file.part.kind = draft_.pieces[file.pieces.front()].kind;
       file.part.work = draft_.pieces[file.pieces.front()].work;
+      for (const std::size_t index : file.pieces) file.part.fills.merge(draft_.pieces[index].fills);
     }
   }
 
@@ -491,7 +492,9 @@ bool is_refused_for_its_down(const Error& refusal, Migration migration, const Sc
   if (refusal.reason == "SPLIT_DOWN" || !has_down_statements(migration)) return false;
   migration.down.reset();
   const auto without = split_statements_of(migration, before, options);
-  return without || (without.error().reason == "SPLIT_STAGE_NEEDED" && without.error().reason != refusal.reason);
+  if (without) return true;
+  const std::string& reason = without.error().reason;
+  return (reason == "SPLIT_STAGE_NEEDED" || reason == "SPLIT_FILL_NEEDED") && reason != refusal.reason;
 }
 
 // nullptr if it can be split.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "migration/rewrite/fill_answers.h"
 #include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
@@ -64,6 +65,7 @@ struct SplitOptions {
   bool keeps_single_step = false;                  // a migration that needs no change becomes one part, not none
   std::vector<Reverse> reverses = {};
   std::vector<Reverse> proposed_reverses = {};  // a note offers them where a copy has no way back
+  FillAnswers fills = {};
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {
@@ -84,6 +86,7 @@ struct SplitPart {
   bool answered = false;  // one of SplitOptions::answers names its stage, which the file records
   StepKind kind = no_transaction ? StepKind::kNoTransaction : StepKind::kTransaction;
   TypedStatement work = {};  // what a kBackfill or a kVerify part runs
+  FillAnswers fills = {};    // the answers that it rests on, by "table.column"
 };
 
 // SQL of the result, and the author's statement that it comes from.
@@ -103,8 +106,8 @@ struct SplitResult {
 
 // `before`: the schema as replay_with_attachments() of the migrations before this one leaves it. Errors
 // (kFailedPrecondition, metadata "file", "line"): reasons SPLIT_DEFAULT_NEEDED (metadata "table", "column"),
-// SPLIT_STAGE_NEEDED, SPLIT_REFUSED (the message holds the recipe; metadata "flag" if one overcomes it), SPLIT_ORDER,
-// SPLIT_NOT_UNDERSTOOD, SPLIT_DOWN.
+// SPLIT_FILL_NEEDED (the same), SPLIT_STAGE_NEEDED, SPLIT_REFUSED (the message holds the recipe; metadata "flag" if one
+// overcomes it), SPLIT_ORDER, SPLIT_NOT_UNDERSTOOD, SPLIT_DOWN.
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options);
 
 }  // namespace syzygy::migration

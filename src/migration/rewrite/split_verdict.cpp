@@ -54,9 +54,10 @@ std::string fix_for_question(const Objection& objection, const SplitSource& sour
     return (answer != objection.stage ? stays : "") + if_not(objection.alternative) + "If so, " +
            ignore_advice(objection);
   }
-  const std::string change = objection.rule == kLateUnique.id && source.is_movable_key
-                                 ? "make sure that old code writes no duplicates, and pass " + flag + "pre_deploy"
-                                 : objection.alternative;
+  std::string change = objection.alternative;
+  if (objection.rule == kLateUnique.id && source.is_movable_key)
+    change = "make sure that old code writes no duplicates, and pass " + flag + "pre_deploy";
+  if (objection.rule == kRejectingTrigger.id) change = "pass " + flag + "post_deploy";
   return if_not(change) + "If so, pass " + flag + stage;
 }
 

@@ -20,5 +20,6 @@ syzygy_library(syzygy_migration_rules enabled_rules.cpp ignore.cpp linter.cpp st
   change_type.cpp late_addition.cpp late_swap.cpp late_type_change.cpp late_unique_drop.cpp stale_copy.cpp stale_fill.cpp type_family.cpp verdict.cpp
   late_check_drop.cpp broad_cleanup.cpp changed_key_action.cpp half_widened_key.cpp sqlite_remarks.cpp
   copy_loses_writes.cpp dropped_table_blocks_deletes.cpp fill_loses_writes.cpp late_default_drop.cpp later_drops.cpp lost_writes.cpp
-  new_key_blocks_deletes.cpp one_way_copy.cpp trigger_reads_copy.cpp opened_before_drop.cpp overwritten_writes.cpp step_origins.cpp trigger_code.cpp waivers.cpp)
+  new_key_blocks_deletes.cpp one_way_copy.cpp trigger_reads_copy.cpp opened_before_drop.cpp overwritten_writes.cpp step_origins.cpp trigger_code.cpp waivers.cpp
+  broken_trigger.cpp installed_triggers.cpp recreated_table.cpp rejecting_trigger.cpp)
 target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage)

@@ -118,5 +118,8 @@ extern const Rule kSerialKey;
 extern const Rule kTimestampWithoutZone;
 extern const Rule kUnnamedConstraint;
 extern const Rule kVarcharLimit;
+extern const Rule kBrokenTrigger;
+extern const Rule kRecreatedTable;
+extern const Rule kRejectingTrigger;
 
 }  // namespace syzygy::migration

@@ -44,6 +44,7 @@ bool Forwarding::carries(const std::string& column) const {
 
 void TriggerCode::begin(std::span<const Statement> statements, std::span<const Analysis> analyses,
                         std::size_t migration) {
+  installed_.apply(statements, analyses, migration);
   for (std::size_t i = 0; i < analyses.size(); ++i) {
     for (const Action& action : analyses[i].actions) {
       if (action.is<op::CreateRoutine>()) functions_[action.object.name] = statements[i].text;

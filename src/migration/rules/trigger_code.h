@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "migration/rules/installed_triggers.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
@@ -46,6 +47,7 @@ class TriggerCode {
   [[nodiscard]] std::vector<EarlyTrigger> triggers_before_copies(std::size_t since) const;
   // The statement that last defined a function or procedure of that name; empty if there is none.
   [[nodiscard]] std::string definition_of(const std::string& routine) const;
+  [[nodiscard]] const InstalledTriggers& installed() const { return installed_; }
 
  private:
   struct Trigger {
@@ -61,6 +63,7 @@ class TriggerCode {
     std::size_t since = 0;
   };
 
+  InstalledTriggers installed_;
   std::vector<Copy> copies_;
   std::map<std::string, std::string> functions_;                            // their definitions, by name
   std::unordered_map<std::string, std::map<std::string, Trigger>> tables_;  // by key_of(), then by name

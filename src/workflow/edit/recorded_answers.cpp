@@ -72,6 +72,22 @@ SplitRequest with_recorded_answers(SplitRequest given, migration::Dialect dialec
   return given;
 }
 
+void add_recorded_fills(const migration::Migration& migration, migration::FillAnswers& given) {
+  if (!migration.steps_file) return;
+  const auto recorded = migration::read_fill_answers(recorded_values(*migration.steps_file, "--fill"));
+  for (const auto& [name, mode] : recorded.value_or(migration::FillAnswers{})) {
+    const std::size_t dot = name.find('.');
+    if (!migration::fill_answer(given, name.substr(0, dot), name.substr(dot + 1))) given.emplace(name, mode);
+  }
+}
+
+bool has_unasked_fills(const migration::Migration& migration) {
+  if (!has_current_steps(migration) || !recorded_values(*migration.steps_file, "--fill").empty()) return false;
+  return std::ranges::any_of(migration.steps_file->steps, [](const migration::GeneratedStep& step) {
+    return step.up.text.contains("_syzygy_state");
+  });
+}
+
 Result<void> check_recorded_reverses(const migration::Migration& migration, migration::SplitOptions options) {
   if (!migration.steps_file || !options.reverses.empty()) return {};
   const migration::StepsFile& file = *migration.steps_file;

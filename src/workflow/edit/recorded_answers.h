@@ -17,6 +17,13 @@ SplitRequest with_recorded_answers(SplitRequest given, migration::Dialect dialec
                                    std::span<const migration::Migration> written,
                                    const migration::Migration& migration);
 
+// Adds the recorded --fill of each column that `given` does not answer. What a column means outlasts an edit.
+void add_recorded_fills(const migration::Migration& migration, migration::FillAnswers& given);
+
+// Whether its steps are current, and compute a column without recording a --fill. Before that flag existed, they
+// followed every input.
+bool has_unasked_fills(const migration::Migration& migration);
+
 // Refuses to drop a recorded --reverse silently. It is not reused, because an edit may have made it wrong.
 Result<void> check_recorded_reverses(const migration::Migration& migration, migration::SplitOptions options);
 

@@ -16,6 +16,7 @@
 #include "migration/rewrite/split_verdict.h"
 #include "migration/rewrite/steps_binding.h"
 #include "migration/rewrite/steps_layout.h"
+#include "migration/source/steps.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis_cache.h"
 #include "migration/sql/keywords.h"
@@ -55,6 +56,7 @@ Result<migration::SplitOptions> split_options_of(const Config& config, const Spl
   options.stages = config.stages;
   SYZYGY_TRY(migration::read_answers(args.answers, options));
   options.reverses = SYZYGY_TRY(migration::read_reverses(args.reverses));
+  options.fills = SYZYGY_TRY(migration::read_fill_answers(args.fills));
   for (const std::string& given : args.bridging_defaults) {
     // COLUMN=EXPRESSION or "A Column"=EXPRESSION. In a bare expression, an = does not follow a plain name.
     const bool quoted = given.starts_with('"') && given.find("\"=") != std::string::npos;
@@ -90,6 +92,15 @@ std::string answers_of(const migration::SplitOptions& options) {
     flags += " --default " + for_shell(column.empty() ? expression : name + "=" + expression);
   }
   for (const migration::Reverse& reverse : options.reverses) flags += " --reverse " + for_shell(assignment_of(reverse));
+  return flags;
+}
+
+// Each names its column, so that it cannot answer for one that an edit adds.
+std::string fill_flags_of(const migration::SplitResult& split) {
+  std::string flags;
+  for (const migration::SplitPart& part : split.parts) {
+    for (const auto& [column, mode] : part.fills) flags += " " + migration::fill_flag(column, mode);
+  }
   return flags;
 }
 
@@ -185,6 +196,9 @@ class Splits {
     auto schema = SYZYGY_TRY(from_plan(schema_before(context_, migrations, *migration)));
     auto options = SYZYGY_TRY(from_plan(options_for(migrations, *migration)));
     SYZYGY_TRY(from_plan(check_recorded_reverses(*migration, options)));
+    add_recorded_fills(*migration, options.fills);
+    keeps_following_ = options.fills.empty() && !is_stale_ && has_unasked_fills(*migration);
+    if (keeps_following_) options.fills.emplace("", migration::FillMode::kFollow);
     binding_.reset();
     options.writes_steps = writes_steps_;
     options.effects = std::move(schema.effects);
@@ -245,7 +259,9 @@ class Splits {
 
   // Current steps are written again only for new answers, or to check them against a database. Reports if they stay.
   [[nodiscard]] bool keeps_steps(const migration::Migration& migration) const {
-    if (!has_current_steps(migration) || !answers_of(options_).empty() || !args_.answers.empty()) return false;
+    if (!has_current_steps(migration) || !answers_of(options_).empty() || !args_.answers.empty() ||
+        !args_.fills.empty())
+      return false;
     const migration::StepsFile& file = *migration.steps_file;
     const bool checks = !config_.database.empty();
     if (checks && file.answers.empty()) return false;
@@ -320,8 +336,8 @@ class Splits {
       migration::SplitOptions options) const {
     options.bridge_renames = options.bridge_renames && records_bridge(migration, options.dialect);
     const auto steps_format = static_cast<migration::StepsFormat>(config_.steps_format);
-    auto file =
-        SYZYGY_TRY(migration::lay_out_steps(listing_, format, migration, split, answers_of(options), steps_format));
+    const std::string answers = answers_of(options) + (keeps_following_ ? "" : fill_flags_of(split));
+    auto file = SYZYGY_TRY(migration::lay_out_steps(listing_, format, migration, split, answers, steps_format));
     const auto old = migration.steps_file ? migration.steps_file->binding : std::nullopt;
     if (!is_stale_ && (old ? with_binding(file.bytes, *old) : file.bytes) == file.was)
       return std::vector<migration::LaidFile>{};
@@ -342,6 +358,8 @@ class Splits {
   void report(const Draft& draft, const fs::path& file, const std::string& path) const {
     for (const std::string& note : draft.split.notes) context_.reporter.info("note: " + note);
     for (const std::string& note : draft.verdict.notes) context_.reporter.warn(note);
+    if (!args_.fills.empty() && !args_.file.empty() && fill_flags_of(draft.split).empty())
+      context_.reporter.info("note: " + path + ": --fill is not used, because split has no question about an input");
     if (draft.split.parts.empty()) {
       context_.reporter.info(path + ": nothing to split: " + draft.split.why_not);
     } else if (draft.files.empty()) {
@@ -374,6 +392,7 @@ class Splits {
   bool writes_steps_ = false;  // instead of migrations
   // Of the current migration.
   bool is_stale_ = false;
+  bool keeps_following_ = false;                            // see has_unasked_fills()
   mutable std::optional<migration::StepsBinding> binding_;  // costs a replay, so it is computed on first use
 };
 

@@ -84,13 +84,13 @@ def _commands(text: str, statement: slice, draft: Draft) -> Iterator[Advice]:
 def _flags(text: str, statement: slice, draft: Draft) -> Iterator[Advice]:
     if draft.split is None:
         return
-    found = re.findall(rf"""(?<![\w-])(--[a-z][a-z-]+)(?: ((?:\d+=)?{_STAGE}|'?\S+=EXPRESSION'?))?""", text)
+    found = re.findall(rf"""(?<![\w-])(--[a-z][a-z-]+)(?: ((?:\d+=)?{_STAGE}|'?\S+=(?:EXPRESSION|follow|once|existing)'?))?""", text)
     for flag, value in found:
         if flag == _NEEDS_SERVER or (flag == "--stage" and not value):
             continue
         argument = value.strip("'").replace("EXPRESSION", _value_for(value.strip("'").split("=")[0], draft.sql))
         flags = (*draft.split, flag, *filter(None, [argument]))
-        yield Advice(f"{flag} {value}".strip(), (replace(draft, split=flags),), waives=flag == "--stage", answers=True)
+        yield Advice(f"{flag} {value}".strip(), (replace(draft, split=flags),), waives=flag in ("--stage", "--fill"), answers=True)
 
 
 def _value_for(column: str, sql: str) -> str:

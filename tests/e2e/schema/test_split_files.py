@@ -17,6 +17,7 @@ RENAME = "ALTER TABLE items RENAME code TO sku;"
 FILL = "ALTER TABLE items ADD twice bigint; UPDATE items SET twice = qty * 2;"
 ENUM = """CREATE TYPE mood_new AS ENUM ('sad'); ALTER TABLE items ALTER mood TYPE mood_new USING mood::text::mood_new;
 ALTER TYPE mood RENAME TO mood_old; ALTER TYPE mood_new RENAME TO mood; DROP TYPE mood_old;"""
+FOLLOW = ("--fill", "follow")
 LATE = ("--stage", "post_deploy")
 REQUIRED = "ALTER TABLE items ALTER note SET NOT NULL;"
 
@@ -41,7 +42,7 @@ class SplitFilesTest(SchemaCase):
             ("ALTER TABLE items ALTER qty TYPE numeric, ALTER qty SET NOT NULL;", LATE, [1]),
             (KEY, (), []),
             (RENAME + "ALTER TABLE items ADD CONSTRAINT one UNIQUE (sku);", LATE, [2]),
-            (FILL, (), [0]),
+            (FILL, FOLLOW, [0]),
             ("ALTER TABLE items RENAME TO goods; ALTER TABLE goods ADD CHECK (qty < 9);", ("--stage", "pre_deploy"), [1]),
         ):
             with self.subTest(change):
@@ -63,7 +64,7 @@ class SplitFilesTest(SchemaCase):
         self.assertRegex(self.rows()[-1], "writes column qty first")
 
     def test_no_drift_between_the_stages(self):
-        for change, flags in ((RENAME, ()), (FILL, ()), ("ALTER TABLE items ALTER qty TYPE numeric;", LATE)):
+        for change, flags in ((RENAME, ()), (FILL, FOLLOW), ("ALTER TABLE items ALTER qty TYPE numeric;", LATE)):
             with self.subTest(change):
                 self.setUp()
                 self.split(change, *flags)

@@ -66,7 +66,8 @@ def prepare_release(workspace: Workspace, case: Case, database: str, trace: Trac
 def answer(split: Ended, flags: list[str], offers: list[list[str]], preferred_stage: str) -> list[str]:
     """The next flag that a refusal asks for, if any. The waiver comes last."""
     stage = next((stage for stage in (preferred_stage, *_STAGES) if f"--stage {stage}" in split.err), preferred_stage)
-    asked = (flag for flag in (["--allow-triggers"], *offers, ["--stage", stage]) if flag[0] in split.err and flag[0] not in flags)
+    known = (["--allow-triggers"], ["--fill", "follow"], *offers, ["--stage", stage])
+    asked = (flag for flag in known if flag[0] in split.err and flag[0] not in flags)
     return next(asked, []) if split.code == REFUSED else []
 
 

@@ -14,6 +14,7 @@ REFUSED = 65
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY, qty int, code text);\n"
 ROWS = "INSERT INTO items VALUES (1, 10, 'a'), (2, 20, 'b');\n"
 WIDEN = "ALTER TABLE items ALTER COLUMN qty TYPE bigint;\n"
+FOLLOW = ("--fill", "follow")
 LATE = ("--stage", "post_deploy")
 RENAME = "ALTER TABLE items RENAME COLUMN code TO sku;\n"
 SET_NOT_NULL = "ALTER TABLE items ALTER COLUMN qty SET NOT NULL;\n"
@@ -73,7 +74,10 @@ class SplitFilesTest(CliTest):
         return [file for file in sorted(self.dir.glob("*.sql"))[1:] if f"-- syzygy:stage {stage}" in file.read_text()]
 
     def try_split(self, *options: str) -> Ended:
-        return syzygy("split", str(self.dir / "0002_change.sql"), *options)
+        """Unless `options` answer the question about an input that stays, the column follows it."""
+        command = ("split", str(self.dir / "0002_change.sql"), *options)
+        done = syzygy(*command)
+        return syzygy(*command, *FOLLOW) if "--fill " in done.err and "--fill" not in options else done
 
     def split(self, change: str, *options: str, base: str = ITEMS + ROWS) -> None:
         """Applies `base` as migration 0001 and splits `change` as migration 0002."""

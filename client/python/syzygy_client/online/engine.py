@@ -106,7 +106,7 @@ def _read(directory: str, name: str) -> str:
 
 def _with_own_flags(text: str) -> str:
     """As ``syzygysplit`` takes them."""
-    text = re.sub(r"--(stage(?= \d+=)|default) ", r"--flag=--\1=", text)
+    text = re.sub(r"--(stage(?= \d+=)|default|fill) ", r"--flag=--\1=", text)
     return text.replace("--allow-triggers", "--flag=--allow-triggers")
 
 

@@ -130,6 +130,15 @@ bool can_derive(const Context& context, const Action& action, const Fill& fill, 
   return conversion.problem.empty() && !input_changes && !input_is_new;
 }
 
+// The clock may date a change of an input that is dropped, as when is_deleted becomes deleted_at.
+Conversion conversion_of(const Context& context, const Added& added, const std::string& value) {
+  const ObjectName& table = added.action.object;
+  Conversion conversion = analyze_conversion(context.schema, table, value, added.column().type);
+  const auto is_dropped = [&](const std::string& input) { return context.is_dropped_later(table, input); };
+  if (!conversion.varies || std::ranges::none_of(conversion.columns, is_dropped)) return conversion;
+  return analyze_conversion(context.schema, table, value, added.column().type, ClockUse::kAccepted);
+}
+
 // `is_whole`: the fill is the author's statement as it is written.
 Replacement derive_fill(const Context& context, const Action& action, const Fill& fill, const Conversion& conversion,
                         bool is_whole) {
@@ -139,7 +148,7 @@ Replacement derive_fill(const Context& context, const Action& action, const Fill
   if (!derived) {
     const bool asks_for_flag = derived.error().metadata.contains("flag");
     const bool uses_stage = is_whole ? context.unclear == Stage::kPostDeploy : context.unclear || !asks_for_flag;
-    if (uses_stage) return std::nullopt;
+    if (uses_stage && derived.error().reason != "SPLIT_FILL_NEEDED") return std::nullopt;
     return derived;
   }
   const std::string& name = columns_of(action).front();
@@ -196,7 +205,7 @@ Replacement fill_column(const Context& context, const Action& action, const Upda
     const bool changes_nothing = !is_alone && has_plain_default(added->action) && is_as_added(context, *added);
     return changes_nothing ? std::optional(Pieces{}) : std::nullopt;
   }
-  const Conversion conversion = analyze_conversion(context.schema, action.object, fill->value, added->column().type);
+  const Conversion conversion = conversion_of(context, *added, fill->value);
   if (conversion.columns.empty() && !conversion.has_subquery) {
     if (!context.staged || !fill->is_plain || !added->starts_null() || !(first || restricted)) return std::nullopt;
     return fill_with_constant(context, action, fill->value, is_alone ? "" : update.with_only({&assignment, 1}));

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/join.h"
@@ -16,8 +18,9 @@ namespace syzygy::migration::recipes {
 namespace {
 
 // The helper column holds the state of each row: NULL, not computed yet; 'c', the column equals its expression; 'w',
-// the application has written something else. Within one write, 'n' says that the statement names the column, and
-// 'e' that it names the helper too, as one does that writes back the result of SELECT *.
+// the application has written something else; 'k', it keeps a computed value although the expression has changed.
+// Within one write, 'n' says that the statement names the column, and 'e' that it names the helper too, as one does
+// that writes back the result of SELECT *.
 struct Derivation {
   std::string column;  // these four as SQL
   std::string state;
@@ -25,8 +28,14 @@ struct Derivation {
   std::string value;                   // over NEW
   std::vector<std::string> dropped;    // the inputs that the release drops, which only old code writes
   std::vector<std::string> witnesses;  // those among them that are NULL unless old code has inserted the row
+  std::vector<std::string> staying;    // the other inputs
+  FillMode mode = FillMode::kFollow;   // for those
+  bool reads_clock = false;
   bool not_null = false;
   bool has_default = false;
+
+  // Whether a computed value may come to differ from the expression.
+  [[nodiscard]] bool keeps_values() const { return mode != FillMode::kFollow || reads_clock; }
 };
 
 std::string changed_inputs(const std::vector<std::string>& inputs, std::string_view connective) {
@@ -50,6 +59,7 @@ std::string note_named_column(const Derivation& derivation, const Bridge& bridge
 }
 
 std::string decide_on_insert(const Derivation& derivation) {
+  if (derivation.mode == FillMode::kExisting) return "    syzygy_follows := false;\n";
   const std::string is_null = "NEW." + derivation.column + " IS NOT DISTINCT FROM NULL";
   std::string sql;
   if (!derivation.dropped.empty()) {
@@ -64,11 +74,19 @@ std::string decide_on_insert(const Derivation& derivation) {
   return sql + ";\n";
 }
 
+// Whether an UPDATE that changes no dropped input, and does not name the column, computes it.
+std::string is_due(const Derivation& derivation) {
+  const std::string state = "OLD." + derivation.state;
+  if (!derivation.keeps_values()) return state + " IS DISTINCT FROM 'w'";
+  if (derivation.mode != FillMode::kFollow || derivation.staying.empty()) return state + " IS NULL";
+  return fmt::format("({0} IS NULL OR {0} <> 'w' AND ({1}))", state, changed_inputs(derivation.staying, " OR "));
+}
+
 std::string decide_on_update(const Derivation& derivation) {
-  std::string sql = fmt::format(
-      "    syzygy_follows := NOT {0}\n      AND (NEW.{1} IS DISTINCT FROM 'n' AND OLD.{1} IS DISTINCT FROM 'w'{2});\n",
-      differs_sql("NEW." + derivation.column, "OLD." + derivation.column), derivation.state,
-      derivation.dropped.empty() ? "" : " OR " + changed_inputs(derivation.dropped, " OR "));
+  std::string sql = fmt::format("    syzygy_follows := NOT {0}\n      AND (NEW.{1} IS DISTINCT FROM 'n' AND {3}{2});\n",
+                                differs_sql("NEW." + derivation.column, "OLD." + derivation.column), derivation.state,
+                                derivation.dropped.empty() ? "" : " OR " + changed_inputs(derivation.dropped, " OR "),
+                                is_due(derivation));
   if (derivation.dropped.size() < 2) return sql;
   const std::string inputs = fmt::format("{}", fmt::join(derivation.dropped, ", "));
   return sql + reject_write_sql(fmt::format("syzygy_follows AND OLD.{} = 'w' AND NOT ({})", derivation.state,
@@ -82,6 +100,11 @@ std::string decide_on_update(const Derivation& derivation) {
 // Old code must not fail on a row that has no value. Verification finds the row, and the migration stops.
 std::string compute_column(const Derivation& derivation, const Conversion& conversion) {
   const std::string column = "NEW." + derivation.column;
+  std::string otherwise = derivation.not_null ? "WHEN syzygy_follows THEN NULL " : "";
+  if (derivation.keeps_values()) {
+    otherwise += fmt::format("WHEN OLD.{} IN ('c', 'k') AND NOT {} THEN 'k' ", derivation.state,
+                             differs_sql(column, "OLD." + derivation.column));
+  }
   const std::string statements = fmt::format(
       R"(    syzygy_value := {value};
     IF syzygy_follows THEN {column} := {assigned}; END IF;
@@ -89,8 +112,7 @@ std::string compute_column(const Derivation& derivation, const Conversion& conve
 )",
       fmt::arg("value", derivation.value), fmt::arg("column", column), fmt::arg("state", derivation.state),
       fmt::arg("assigned", derivation.not_null ? "coalesce(syzygy_value, " + column + ")" : "syzygy_value"),
-      fmt::arg("same", same_value(column, "syzygy_value")),
-      fmt::arg("otherwise", derivation.not_null ? "WHEN syzygy_follows THEN NULL " : ""));
+      fmt::arg("same", same_value(column, "syzygy_value")), fmt::arg("otherwise", otherwise));
   const std::string reset = derivation.not_null ? "" : "    IF syzygy_follows THEN " + column + " := NULL; END IF;\n";
   return with_handler(conversion, statements,
                       reset + "    NEW." + derivation.state + " := CASE WHEN NOT syzygy_follows THEN 'w' END;\n");
@@ -110,7 +132,7 @@ std::string decide_whether_to_follow(const Derivation& derivation, const Bridge&
 
 // Also notes where the result differs from that of the UPDATE.
 Derivation derivation_of(const Context& context, const Added& added, const std::string& helper,
-                         const std::string& value, const Conversion& conversion) {
+                         const std::string& value, const Conversion& conversion, const StayingInputs& staying) {
   const ObjectName& table = added.action.object;
   const std::string& name = added.action.part;
   Derivation derivation{.column = field_name(name),
@@ -119,24 +141,33 @@ Derivation derivation_of(const Context& context, const Added& added, const std::
                         .value = over_new_row(value, conversion, sql_name(table.name)),
                         .dropped = {},
                         .witnesses = {},
+                        .staying = {},
+                        .mode = staying.mode,
+                        .reads_clock = conversion.varies,
                         .not_null = added.column().not_null,
                         .has_default = !added.expression.empty()};
-  std::vector<std::string> staying;
   for (const std::string& input : conversion.columns) {
-    if (!context.is_dropped_later(table, input)) {
-      staying.push_back(input);
+    if (std::ranges::count(staying.names, input) > 0) {
+      derivation.staying.push_back(field_name(input));
       continue;
     }
     derivation.dropped.push_back(field_name(input));
     const KnownColumn* known = context.schema.column(table, input);
     if (known != nullptr && !known->has_default) derivation.witnesses.push_back(field_name(input));
   }
-  if (!staying.empty()) {
+  if (!staying.names.empty() && staying.mode == FillMode::kFollow) {
     context.note(fmt::format("once new code has written column {} of a row, old code's changes to {} do not reach it",
-                             name, fmt::join(staying, ", ")));
+                             name, fmt::join(staying.names, ", ")));
   }
-  if (derivation.has_default) note_replaced_default(context, name);
+  if (derivation.has_default && staying.mode != FillMode::kExisting) note_replaced_default(context, name);
   return derivation;
+}
+
+std::string is_computed(const Derivation& derivation, const Bridge& bridge, const std::string& value) {
+  if (derivation.reads_clock) return bridge.column + " IS NOT NULL";
+  return fmt::format("{0} IS NOT NULL AND ({0} {1} OR {2})", bridge.column,
+                     derivation.keeps_values() ? "IN ('w', 'k')" : "= 'w'",
+                     same_value(derivation.column, "(" + value + ")::" + derivation.type));
 }
 
 bool keeps_default(const Context& context, const Added& added) {
@@ -202,6 +233,32 @@ void note_replaced_default(const Context& context, const std::string& column) {
                   column));
 }
 
+Result<StayingInputs> ask_about_inputs(const Context& context, const ComputedColumn& column,
+                                       std::vector<std::string> staying, bool has_others) {
+  if (staying.empty()) return StayingInputs{};
+  const Action& added = column.added->action;
+  const std::string& table = added.object.name;
+  const std::optional<FillMode> mode = fill_answer(context.options.fills, table, added.part);
+  const bool needs_inserts = has_others || column.required;
+  if (mode && (mode != FillMode::kExisting || !needs_inserts))
+    return StayingInputs{std::move(staying), *mode, {{table + "." + added.part, *mode}}};
+
+  const std::string inputs = join_text(staying, ", ");
+  const auto offer = [&](FillMode one, const std::string& effect) {
+    return "\n  " + fill_flag(added.part, one) + ": " + effect;
+  };
+  std::string question = fmt::format("fills {} from {}, which the release keeps. ", part_of(added), inputs);
+  if (mode) {
+    question += "Filling only the existing rows would leave old code's inserts without a value, but the column ";
+    question += has_others ? "replaces another one. " : "becomes NOT NULL. ";
+  }
+  question += "Until the post-deploy stage, which writes should compute it? Pass one of:";
+  question += offer(FillMode::kFollow, "inserts, and every change of " + inputs + "; even new code's overwrites it");
+  question += offer(FillMode::kOnce, "inserts that omit it; misses old code's changes of " + inputs);
+  if (!needs_inserts) question += offer(FillMode::kExisting, "none, only existing rows; misses old code's inserts too");
+  return context.refuse("SPLIT_FILL_NEEDED", question, {{"table", table}, {"column", added.part}});
+}
+
 Pieces computing_pieces(const Context& context, const Action& action, const Preconditions& preconditions,
                         const std::string& guard, Bridge bridge, const Computing& computing) {
   // One scan verifies the values and proves a later SET NOT NULL.
@@ -228,6 +285,7 @@ Pieces computing_pieces(const Context& context, const Action& action, const Prec
 
   Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, verification, finish);
   pieces.front().purpose = computing.start;
+  pieces.front().fills = computing.answer;
   pieces[kBackfillPiece].acts_as = context.analysis_of(action);  // later statements may read the filled column
   pieces[kBackfillPiece].undo = obstacle_in(action);
   Piece& last = pieces.back();
@@ -252,14 +310,20 @@ Pieces computing_pieces(const Context& context, const Action& action, const Prec
 Replacement derive_column(const Context& context, const Action& action, const std::string& value,
                           const Conversion& conversion) {
   const std::string& name = columns_of(action).front();
-  const ComputedColumn computed = computed_column(context, action, name);
+  ComputedColumn computed = computed_column(context, action, name);
   const Added& added = *computed.added;
   const Preconditions preconditions = computing_preconditions(context, action, name, conversion);
   const std::string& helper = preconditions.helper;
   auto guard = SYZYGY_TRY(guard_for(context, preconditions, "fills column " + name + " of " + describe(action.object),
                                     "Pass --stage post_deploy to fill the column only after the deployment"));
 
-  const Derivation derivation = derivation_of(context, added, helper, value, conversion);
+  std::vector<std::string> kept;
+  std::ranges::copy_if(conversion.columns, std::back_inserter(kept),
+                       [&](const std::string& input) { return !context.is_dropped_later(action.object, input); });
+  const auto staying = SYZYGY_TRY(ask_about_inputs(context, computed, kept, kept.size() < conversion.columns.size()));
+  if (staying.mode == FillMode::kExisting) computed.signal.clear();  // no insert is computed
+
+  const Derivation derivation = derivation_of(context, added, helper, value, conversion, staying);
   const bool marks_omission = !computed.signal.empty();
   const std::string& column = derivation.column;
   Bridge bridge = bridge_for(context, action, name, helper, "\"char\"");
@@ -270,8 +334,7 @@ Replacement derive_column(const Context& context, const Action& action, const st
   bridge.declarations = "  syzygy_follows boolean;\n  syzygy_value " + derivation.type + ";\n";
   bridge.body = decide_whether_to_follow(derivation, bridge, marks_omission) + compute_column(derivation, conversion);
   bridge.backfill = bridge.column + " = 'c', " + column + " = " + value;
-  bridge.condition = bridge.column + " IS NOT NULL AND (" + bridge.column + " = 'w' OR " +
-                     same_value(column, "(" + value + ")::" + derivation.type) + ")";
+  bridge.condition = is_computed(derivation, bridge, value);
   const std::string keep_values = "UPDATE " + bridge.table + " SET " + column + " = " + column;
   bridge.repair = fmt::format(
       "{0} WHERE {1} IS NULL AND {2}; UPDATE {3} SET {4} WHERE NOT ({5});", keep_values, bridge.column,
@@ -284,7 +347,8 @@ Replacement derive_column(const Context& context, const Action& action, const st
                           {.columns = {computed},
                            .start = column_purpose("compute", "compute {} on every write", action.object, name),
                            .stop = column_purpose("stop_computing", "stop computing {}", action.object, name),
-                           .after_revert = keep_values});
+                           .after_revert = keep_values,
+                           .answer = staying.answer});
 }
 
 }  // namespace syzygy::migration::recipes

@@ -27,11 +27,22 @@ Preconditions computing_preconditions(const Context& context, const Action& acti
                                       const Conversion& conversion);
 void note_replaced_default(const Context& context, const std::string& column);
 
+// The inputs of a new column that either release may write, and whether the column depends on them.
+struct StayingInputs {
+  std::vector<std::string> names;
+  FillMode mode = FillMode::kFollow;
+  FillAnswers answer = {};  // empty if there was no question
+};
+// Asks the author unless there are no such inputs. `has_others`: the column has inputs that it always follows.
+Result<StayingInputs> ask_about_inputs(const Context& context, const ComputedColumn& column,
+                                       std::vector<std::string> staying, bool has_others);
+
 struct Computing {
   std::vector<ComputedColumn> columns;
   Purpose start;
   Purpose stop;
   std::string after_revert;  // gives each row a state, once the down migration has restored the bridge
+  FillAnswers answer;
 };
 // The whole life cycle of the bridge. `action` is an UPDATE of those columns.
 Pieces computing_pieces(const Context& context, const Action& action, const Preconditions& preconditions,

@@ -119,7 +119,7 @@ Move::NewColumn new_column_of(const Context& context, const ComputedColumn& comp
   return {.name = name,
           .type = type_sql(context.schema.stored_as(added.column().type)),
           .forward = forward,
-          .conversion = analyze_conversion(context.schema, table, forward, added.column().type),
+          .conversion = analyze_conversion(context.schema, table, forward, added.column().type, ClockUse::kAccepted),
           .initial = added.expression,
           .final_default = std::move(final_default),
           .not_null = added.column().not_null,
@@ -296,7 +296,7 @@ void note_move(const Context& context, const ObjectName& table, const Move& move
                       columns, column.name));
     }
   }
-  if (!move.shared.empty()) {
+  if (!move.shared.empty() && move.follows_shared) {
     context.note(fmt::format("a write of either release that changes {} without naming {} computes that again",
                              fmt::join(move.shared, ", "), columns));
   }
@@ -313,7 +313,7 @@ Replacement move_pieces(const Context& context, const Action& action, const Move
   for (const std::string& name : group.columns) columns.push_back(computed_column(context, action, name));
   MoveBuilder builder(context, group);
   SYZYGY_TRY(builder.build(columns));
-  const Move& move = builder.move();
+  Move move = builder.move();
 
   const std::string& name = move.to.front().name;
   const std::string old_columns = join_text(move.from, ", ", &Move::OldColumn::name);
@@ -330,6 +330,13 @@ Replacement move_pieces(const Context& context, const Action& action, const Move
   // Any other obstacle also stops a copy in one direction, whose recipe knows the alternatives.
   if (!guard && is_inferred && !needs_one_way) return std::nullopt;
   if (!guard) return std::unexpected(guard.error());
+  const auto reads_shared = [&](const Move::NewColumn& column) {
+    return std::ranges::find_first_of(column.conversion.columns, move.shared) != column.conversion.columns.end();
+  };
+  const auto asked = move.shared.empty() ? 0 : std::ranges::find_if(move.to, reads_shared) - move.to.begin();
+  const auto staying =
+      SYZYGY_TRY(ask_about_inputs(context, columns[static_cast<std::size_t>(asked)], move.shared, true));
+  move.follows_shared = staying.mode == FillMode::kFollow;
   note_move(context, action.object, move);
 
   Action fills_all = action;
@@ -339,7 +346,8 @@ Replacement move_pieces(const Context& context, const Action& action, const Move
   Computing computing{.columns = std::move(columns),
                       .start = column_purpose("sync", "start copying between {}", action.object, name),
                       .stop = column_purpose("stop_syncing", "stop copying between {}", action.object, name),
-                      .after_revert = copy_back_sql(bridge)};
+                      .after_revert = copy_back_sql(bridge),
+                      .answer = staying.answer};
   for (Purpose* purpose : {&computing.start, &computing.stop}) {
     for (const Move::NewColumn& other : std::span(move.to).subspan(1)) purpose->phrase += ", " + other.name;
     purpose->phrase += " and " + old_columns;

@@ -3,12 +3,19 @@
 import random
 from dataclasses import dataclass
 
-from ..tables import literal
+from ..tables import literal, quote
 from .shapes import SHAPES, Column, Shape, Value
 
 _PARTITIONS = """ PARTITION BY LIST (part);
 CREATE TABLE items_0 PARTITION OF items FOR VALUES IN (0);
 CREATE TABLE items_1 PARTITION OF items FOR VALUES IN (1)"""
+
+
+def _see(columns: tuple[Column, ...]) -> str:
+    seen = ", ".join(column.read.replace(column.name, "NEW." + quote(column.name.strip('"'))) for column in columns)
+    return (
+        f"CREATE OR REPLACE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.seen := concat({seen}); RETURN NEW; END $$;\n"
+    )
 
 
 @dataclass(frozen=True)
@@ -22,7 +29,7 @@ class Case:
     adds_with_default: bool  # ADD COLUMN has the default and NOT NULL, instead of later statements
     separate_updates: bool
     partitioned: bool
-    has_trigger: bool  # of the table's own, which copies the old columns to `seen`
+    has_trigger: bool  # of the table's own, which copies the old columns to `seen`, and the new ones once those are dropped
     copies_back: bool = True
 
     @property
@@ -32,7 +39,13 @@ class Case:
     @property
     def flags(self) -> list[str]:
         reverses = [word for reverse in self.shape.reverses if self.copies_back for word in ("--reverse", reverse)]
-        return reverses + ["--allow-triggers"] * self.has_trigger
+        return reverses + ["--allow-triggers"] * self.has_trigger + self._fill
+
+    @property
+    def _fill(self) -> list[str]:
+        """A reverse for an input that stays is an answer too."""
+        answer = "follow" if self.shape.source_stays and not self.copies_back else self.shape.fill
+        return ["--fill", answer] if answer else []
 
     @property
     def setup(self) -> str:
@@ -40,8 +53,7 @@ class Case:
         sql = f"CREATE TABLE items (id int, part int DEFAULT 0, memo int, seen text{columns}, PRIMARY KEY (id, part))"
         sql += f"{_PARTITIONS if self.partitioned else ''};\n"
         if self.has_trigger:
-            seen = ", ".join(column.read.replace(column.name, f"NEW.{column.name}") for column in self.shape.old)
-            sql += f"CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.seen := concat({seen}); RETURN NEW; END $$;\n"
+            sql += _see(self.shape.old)
             sql += "CREATE TRIGGER see BEFORE INSERT OR UPDATE ON items FOR EACH ROW EXECUTE FUNCTION see();\n"
         return sql
 
@@ -59,6 +71,7 @@ class Case:
             alter = f"ALTER TABLE items ALTER COLUMN {column.name} SET"
             sql += f"{alter} NOT NULL;\n" * self.required
             sql += f"{alter} DEFAULT {literal(column.stored(self.new_default))};\n" * (self.new_default is not None)
+        sql += _see(new) * (self.has_trigger and not self.shape.source_stays)
         return sql + "".join(f"ALTER TABLE items DROP COLUMN {column.name};\n" for column in self.shape.old if not column.key)
 
     def _definition(self, column: Column, default: Value) -> str:

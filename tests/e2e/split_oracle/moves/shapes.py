@@ -36,6 +36,7 @@ class Shape:
     values: tuple[tuple[str, ...], ...]
     reverses: tuple[str, ...] = ()  # without any, `split` must find the way back
     types: str = ""  # that the migration creates first
+    fill: str = ""  # the answer about an input that stays
 
     @property
     def source_stays(self) -> bool:
@@ -82,6 +83,22 @@ SHAPES = (
         (Column("display", "text", forward="CASE WHEN hidden THEN 'gone' WHEN NOT hidden THEN 'shown' END"),),
         _single("shown", "gone"),
         ("items.hidden = items.display = 'gone'",),
+    ),
+    # The model knows neither the other input nor the time, so these values do not depend on them.
+    *(
+        Shape(
+            f"flag_{kind}",
+            (Column("hidden", "bool", lambda parts: "false" if parts[0] == "shown" else "true"),),
+            (Column("display", "text", forward=f"CASE WHEN hidden AND {holds} THEN 'gone' WHEN NOT hidden THEN 'shown' END"),),
+            _single("shown", "gone"),
+            ("hidden = display = 'gone'",),
+            fill=fill,
+        )
+        for kind, holds, fill in (
+            ("follow", "coalesce(memo, 0) >= 0", "follow"),
+            ("once", "coalesce(memo, 0) >= 0", "once"),
+            ("clock", "now() > 'epoch'", ""),
+        )
     ),
     Shape(
         "divide",

@@ -82,18 +82,13 @@ class Trial:
         self._work([old], [old, new])  # the rollback
         self._work([old, new], [old, new], 2 * _WRITES_PER_PHASE)
         self._write_both_sides()
-        self._remove_own_trigger()
+        self._triggers_run = False  # `seen` is about to come from the new columns
         for step in post_deploy:
             self._apply(step)
             self._work([new], [new], 3)
         names = "SELECT tgname FROM pg_trigger UNION SELECT proname FROM pg_proc UNION SELECT attname FROM pg_attribute"
         if left := query(self._database.client, f"SELECT * FROM ({names}) AS names (name) WHERE name ~ 'syzygy_'"):
             raise Violation("a helper remains", str(left))
-
-    def _remove_own_trigger(self) -> None:
-        """It reads the columns that are about to be dropped."""
-        query(self._database.client, "DROP FUNCTION IF EXISTS see CASCADE")
-        self._triggers_run = False
 
     def _apply(self, file: File) -> None:
         self._trace(f"==== {file.name}")
