@@ -11,6 +11,36 @@ from .staged import REMOVE, STAGES
 from .test_online import NOTE, RENAME, SIZE, OnlineTest
 
 COPY = 'migrations.RunPython(lambda apps, _: apps.get_model("shop", "Order").objects.filter(size=None).update(size=models.functions.Length("note")))'
+BY_SIZE = 'migrations.AddIndex("Order", models.Index(fields=["size"], name="by_size"))'
+# Three releases of a model that goes from pounds to grams, as the manual advises. weigh() assigns a weight, and reads() returns it in grams.
+CRATE = """from django.db.models import *
+class Crate(Model):
+    label = TextField(null=True)
+    {fields}
+    def weigh(self, pounds):
+        {assignment}
+    def reads(self):
+        return {reading}
+"""
+POUNDS, GRAMS = "pounds = IntegerField(null=True)", "grams = IntegerField(null=True)"
+CRATES = [
+    CRATE.format(fields=POUNDS, assignment="self.pounds = pounds", reading="self.pounds * 454"),
+    CRATE.format(fields=f"{POUNDS}; {GRAMS}", assignment="self.pounds, self.grams = pounds, pounds * 454", reading="self.pounds * 454"),
+    CRATE.format(fields=GRAMS, assignment="self.grams = pounds * 454", reading="self.grams"),
+]
+TO_GRAMS = 'migrations.RunPython(lambda apps, _: apps.get_model("shop", "Crate").objects.update(grams=models.F("pounds") * 454), migrations.RunPython.noop)'
+# Sets the weights it is given, then edits and saves every row.
+WEIGH = """
+from shop.models import Crate
+for key, pounds in {weights}.items():
+    crate = Crate.objects.filter(id=key).first() or Crate(id=key)
+    crate.weigh(pounds)
+    crate.save()
+    assert Crate.objects.get(id=key).reads() == pounds * 454
+for crate in Crate.objects.all():
+    crate.label = "edited"
+    crate.save()
+"""
 PRE, POST = 'stage = "pre_deploy"', 'stage = "post_deploy"'
 ID = "id = BigAutoField(primary_key=True)"
 LONG = "handle with care"
@@ -44,7 +74,7 @@ class StaleCopyTest(DataLossTest):
         self.shop.step("0002_size", SIZE, "0001_initial")
         self.shop.step("0003_copy", COPY, "0002_size", more=PRE)
 
-    def test_every_command_asks_until_the_copy_follows_the_deployment(self):
+    def test_every_command_asks(self):
         question = "removes field order.note, which shop.0003_copy may copy before the deployment. What old code writes"
         self.models("size = IntegerField(null=True)")
         self.assertIn(question, self.manage("makemigrations", "-n", "remove"))
@@ -54,11 +84,18 @@ class StaleCopyTest(DataLossTest):
         self.assertIn(question, self.manage("migrate", "--pre-deploy", code=65))
         self.assertEqual(self.shop.recorded(), ["0001_initial"])
 
+    def test_a_post_deploy_copy_of_the_same_release_is_a_warning_in_every_region(self):
         self.shop.step("0003_copy", COPY, "0002_size", more=POST)
-        self.manage("migrate", "--pre-deploy")
-        self.execute(f"INSERT INTO shop_order (id, note) VALUES (0, '{LONG}')")
+        self.shop.step("0004_remove", REMOVE, "0003_copy")
+        question = "which shop.0003_copy may copy after the deployment"
+        self.assertRegex(self.manage("check"), f"W107.*{question}")
+        self.assertRegex(self.manage("syzygylint", "--no-cache", "--unapplied", code=1), f"error: .*{question}")
+        for _region in range(2):
+            self.assertRegex(self.manage("migrate", "--pre-deploy"), f"warning: .*{question}")
         self.manage("migrate")
-        self.assertEqual(self.shop.query("SELECT size FROM shop_order WHERE id = 0"), [(len(LONG),)])
+        self.shop.step("0005_index", BY_SIZE, "0004_remove")
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.query("SELECT to_regclass('syzygy_begun_removals')"), [(None,)])
 
     def test_a_comment_with_a_reason_or_the_setting_accepts_the_loss(self):
         self.shop.step("0004_remove", REMOVE, "0003_copy", more="# syzygy:ignore-file stale-copy")
@@ -73,9 +110,116 @@ class StaleCopyTest(DataLossTest):
     def test_a_release_that_has_begun_and_a_first_deployment_are_not_refused(self):
         self.shop.step("0004_remove", REMOVE, "0003_copy")
         self.manage("migrate", "shop", "0003")
-        self.assertIn("no issues", self.manage("check"))
-        self.manage("migrate", "--pre-deploy")
+        self.assertIn("W107", self.manage("check"))
+        self.assertIn("warning: shop.0004_remove needs a decision", self.manage("migrate", "--pre-deploy"))
         self.manage("migrate", "--pre-deploy", SHOP_DATABASE=str(self.directory / "new.sqlite"), SYZYGY_TARGET="")
+
+
+class ReplacementTest(DataLossTest):
+    QUESTION = "removes field order.note, and the same release adds field order.remark, which may take its place"
+
+    def setUp(self):
+        super().setUp()
+        self.models("remark = TextField(null=True, help_text='For the carrier')")
+
+    def test_without_input_the_migrations_are_written_and_only_the_linter_objects(self):
+        said = self.manage("makemigrations", "--noinput", "-n", "change")
+        self.assertRegex(said, f"warning: .*{self.QUESTION}")
+        self.assertRegex(self.manage("check"), f"W107.*{self.QUESTION}")
+        self.assertRegex(self.manage("check", SHOP_DATABASE="absent"), f"W106.*{self.QUESTION}")
+        self.assertRegex(self.manage("migrate", "--pre-deploy"), f"warning: .*{self.QUESTION}")
+        self.assertIn(f"error: {self.QUESTION}", self.manage("lintmigrations", "--no-cache", code=1))
+        path = self.directory / "0003_change.py"
+        path.write_text(path.read_text() + re.search(r"# syzygy:ignore-file .*", said)[0] + "\n")
+        self.assertNotIn("unused-ignore", self.manage("lintmigrations", "--no-cache"))
+
+    def test_the_prompt_quits_or_records_the_reason(self):
+        self.assertIn(self.QUESTION, self.manage("makemigrations", answers="3\n", code=3))
+        self.assertEqual(self.files(), [])
+        self.assertNotIn("warning", self.manage("makemigrations", "-n", "change", answers="2\nthe notes are unused\n"))
+        self.assertIn("# syzygy:ignore-file dropped-data because the notes are unused\n", (self.directory / "0003_change.py").read_text())
+        self.manage("lintmigrations", "--no-cache", "--unapplied")
+        self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
+
+    def test_separate_runs_and_an_update_belong_to_the_release(self):
+        self.shop.step("0002_size", SIZE, "0001_initial")
+        self.shop.step("0003_nothing", "", "0002_size", more=POST)
+        self.models("size = IntegerField(null=True)")
+        self.assertIn("adds field order.size", self.manage("makemigrations", "--noinput", "--update"))
+        self.manage("lintmigrations", "--no-cache", code=1)
+
+
+class RecipeTest(DataLossTest):
+    def test_two_releases_lose_no_write_and_need_no_comment(self):
+        ledger = {}
+
+        def write(release, *keys):
+            weights = {key: sum(ledger.values()) + key for key in keys}
+            self.shop.write("shop/models.py", CRATES[release])
+            self.manage("shell", "-c", WEIGH.format(weights=weights))
+            ledger.update(weights)
+
+        def develop(release, name):
+            self.shop.write("shop/models.py", CRATES[release] + f"class Order(Model):\n    {ID}\n    {NOTE}\n")
+            self.assertNotIn("warning", self.manage("makemigrations", "--noinput", "-n", name))
+
+        def start():
+            self.assertIn("no issues", self.manage("check"))
+            self.manage("lintmigrations", "--no-cache", "--unapplied")
+            self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
+
+        develop(0, "crate")
+        self.manage("migrate")
+        write(0, 1, 2, 3, 4, 5)
+        develop(1, "grams")
+        self.shop.step("0004_copy", TO_GRAMS, "0003_grams", more=POST)
+        start()
+        write(1, 2, 3, 6)
+        write(0, 3, 7)
+
+        self.shop.step("0005_remove", 'migrations.RemoveField("Crate", "pounds")', "0004_copy")
+        self.assertIn("which shop.0004_copy may copy after the deployment", self.manage("migrate", "--pre-deploy", code=65))
+        (self.directory / "0005_remove.py").unlink()
+        self.manage("migrate")
+
+        develop(2, "remove")
+        start()
+        write(2, 4, 5, 8)
+        write(1, 5, 9)
+        self.manage("migrate")
+        self.assertEqual(dict(self.shop.query("SELECT id, grams FROM shop_crate")), {key: pounds * 454 for key, pounds in ledger.items()})
+
+    def test_a_copy_that_triggers_carry_needs_no_comment(self):
+        remark = 'migrations.AddField("Order", "remark", models.TextField(null=True))'
+        self.converted(f'{remark}, migrations.RunSQL("UPDATE shop_order SET remark = note", ""), {REMOVE}')
+        self.assertIn("no issues", self.manage("check"))
+        self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
+
+
+class UniqueKeyTest(DataLossTest):
+    UPSERT = "from shop.models import *; Order.objects.bulk_create([Order(note='1')], ignore_conflicts=True)"
+
+    def setUp(self):
+        super().setUp()
+        self.models(NOTE, "class Meta: constraints = [UniqueConstraint(fields=['note'], name='one_note')]")
+
+    def test_the_key_can_come_before_the_deployment(self):
+        self.assertNotIn("warning", self.manage("makemigrations", answers="3\n"))
+        self.assertIn("no issues", self.manage("check"))
+        self.manage("lintmigrations", "--no-cache", "--unapplied")
+        self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
+        self.manage("shell", "-c", self.UPSERT)
+        self.assertEqual(self.shop.query("SELECT count(*) FROM shop_order WHERE note = '1'"), [(1,)])
+
+    def test_otherwise_it_comes_after_it(self):
+        self.assertIn("makes order (note) unique only after the deployment", self.manage("makemigrations", "--noinput"))
+        self.manage("lintmigrations", "--no-cache", "--unapplied", code=1)
+        for name in self.files():
+            (self.directory / name).unlink()
+        self.assertNotIn("warning", self.manage("makemigrations", answers="2\n"))
+        self.manage("lintmigrations", "--no-cache", "--unapplied")
+        self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
+        self.assertEqual(self.indexes(), {})
 
 
 class TruncationTest(DataLossTest):

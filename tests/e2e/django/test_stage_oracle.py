@@ -163,7 +163,7 @@ class OracleTest(unittest.TestCase):
             rows = f"SELECT * FROM shop_{table} ORDER BY id"
             self.assertEqual(ours.query(rows), theirs.query(rows))
 
-        findings = json.loads(self.manage(ours, "syzygylint", "--output", "json"))["findings"]
+        findings = json.loads(self.manage(ours, "syzygylint", "--output", "json", "--severity", "unexplained-drop=off"))["findings"]
         breaks = [one for one in findings if one["group"].startswith("breaks") and one["severity"] != "note"]
         self.assertEqual([(one["rule"], "shop_widen" in one["message"]) for one in breaks], [("prepared-result-type", True)])
 
@@ -240,7 +240,7 @@ class OracleTest(unittest.TestCase):
         old = self.serve(shop, "v1", "number=1")
 
         shop.write("shop/models.py", HEAD + "    level = IntegerField(default=3)\n")
-        self.manage(shop, "makemigrations", answers="1\n0\n")
+        self.manage(shop, "makemigrations", answers="1\n0\n2\nthe numbers are unused\n")
         self.manage(shop, "check")
         self.manage(shop, "lintmigrations", "--unapplied")
         self.assertEqual([one.wait() for one in shop.together("--pre-deploy", "--release", "v2").values()], [0, 0, 0], shop.said())

@@ -34,13 +34,28 @@ INSTEAD: Dict[str, str] = {
     "drop-column": f"{_AFTER} Before it, AlterField to null=True, or a db_default=…, lets new code leave the column out.",
     "drop-not-null-column": "Before the deployment AlterField to null=True, or give it a db_default=…, so that new code can leave the column out; RemoveField after it.",
     "drop-table": _AFTER,
+    "drop-unique": _AFTER,
+    "dropped-data": "If the data may be needed again, set SYZYGY_KEEP_DROPPED on PostgreSQL, which keeps a copy, or take a backup first.",
+    "dropped-table-blocks-deletes": "Before the deployment, AlterField its foreign keys to db_constraint=False.",
+    "late-addition": "Move the operation to a pre-deploy migration.",
+    "replaced-column": "To keep the values, use RenameField or AlterField instead of RemoveField and AddField.",
+    "generated-column": "Add an ordinary field with null=True, set it in the code, and backfill old rows in batches (RunPython, atomic = False).",
     "rename-column": 'Keep the column: RenameField together with db_column="old name" (in SeparateDatabaseAndState, or one AlterField). Nothing changes in the database.',
     "rename-table": 'Keep the table: db_table = "old name" in the Meta of the renamed model. No table changes, unless the model has a many-to-many relation without a through model.',
-    "rename-content-type": "No stage avoids this. Keep the model's name, and change only its verbose_name or add an alias in Python; or stop the old release and run migrate without --pre-deploy.",
+    "rename-content-type": (
+        "No stage avoids this. Keep the model's name and app, or stop the old release and run migrate without --pre-deploy. After a "
+        "state-only change, also update its ContentType row."
+    ),
     "stale-copy": (
         "Ship a release that writes both fields and copies post-deploy, and remove the old field in a later one. Or, on PostgreSQL, add, "
         "UPDATE and remove in one migration, and run syzygysplit with --reverse."
     ),
+    "copy-loses-writes": "Ship the copy in an earlier release whose code writes both fields, and finish that release's post-deploy stage first.",
+    "unexplained-drop": (
+        "For a rename, change only the name, so that makemigrations detects it. To move the values, write both places and copy "
+        "post-deploy, and remove the source in a later release."
+    ),
+    "late-unique": "If new code needs the key, ship the key one release earlier, or generate the migration again and choose pre-deploy at the prompt.",
     "new-unique": "Run it after the deployment, when all code satisfies it. To build the index earlier, use RunSQL with CREATE UNIQUE INDEX CONCURRENTLY, atomic = False.",
     "unique-scan": (
         "atomic = False, RunSQL with CREATE UNIQUE INDEX CONCURRENTLY and ALTER TABLE … ADD CONSTRAINT … UNIQUE USING INDEX, and AlterField or AddConstraint as its "
@@ -111,6 +126,9 @@ OWN: Dict[str, Rule] = {
 LOSSES: Dict[str, Rule] = {
     "rename-content-type": Rule("loses data", "error", "Each release finds a content type by its own name for the model, and creates one if that fails.", ""),
     "stale-copy": Rule("loses data", "error", "Old code keeps writing to the source until the deployment is over.", ""),
+    "copy-loses-writes": Rule("loses data", "error", "New code runs before a post-deploy copy does.", ""),
+    "unexplained-drop": Rule("loses data", "error", "A drop passes only if nothing may copy its values or take their place.", ""),
+    "late-unique": Rule("breaks new code", "error", "bulk_create() with update_conflicts or ignore_conflicts needs the key.", ""),
 }  # fmt: skip
 
 MIGRATION_LINTER: Dict[str, Tuple[str, ...]] = {  # what django-migration-linter calls them

@@ -24,7 +24,7 @@ from ..run_python import look_at
 from ..stages.config import enabled, is_third_party
 from ..stages.findings import review_in
 from ..stages.inference import Inference, Origin
-from ..stages.losses import every_loss
+from ..stages.losses import Loss, of_release, of_unknown_releases
 from ..stages.verdict import Kind
 from .advice import INSTEAD, LOSSES, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
 from .locks import locked_by
@@ -103,8 +103,12 @@ class Project:
             self._judge_operations(report, {key: stages[key] for key in wanted})
         for key in wanted:
             self._look_at_python(report, key, written[key])
-        self._look_for_losses(report, wanted)
+        losses = [(one, one.answer_in(self.source(one.key))) for one in self._losses(wanted)]
+        for ignore in (answer for _, answer in losses if answer):
+            ignore.used = True
         self._ignore(report, wanted)
+        for loss, answer in losses:
+            self._add_loss(report, loss, answer)
         strict = self.options.get("warnings_as_errors")
         strictly = {rule for name in strict or [] for rule in rules_of(name)}
         for finding in report.findings:
@@ -217,7 +221,7 @@ class Project:
         line: int = 0,
         sql: str = "",
         hashed: str = "",
-    ) -> None:
+    ) -> Finding:
         known = known or OWN.get(rule) or Rule("cannot work", "error", "", "")
         severity, source = self.levels.get(rule, known.severity), self.source(key)
         place = source.place(operation)
@@ -230,12 +234,13 @@ class Project:
             (one.rule, one.message, one.migration, one.line) == (rule, message, finding.migration, finding.line) for one in report.findings
         ):
             report.findings.append(finding)
+        return finding
 
     def _ask(
         self, report: Report, wanted: Set[Key], files: Dict[Key, _File], written: Dict[Key, Written], stages: Dict[Key, str], directory: str
     ) -> None:
         keys = {one.name: key for key, one in files.items()}
-        ours = {*OWN, *LOSSES, "no-way-back"} - {"stage-ambiguous", "stale-copy"}
+        ours = {*OWN, *LOSSES, "no-way-back"} - {"stage-ambiguous", "stale-copy", "copy-loses-writes", "late-unique"}
         severities = [*NOT_OF_DJANGO, *(f"{rule}={level}" for rule, level in self.levels.items() if rule not in ours)]
         names = [files[key].name for key in wanted if written[key].parts]
         if not names:
@@ -363,13 +368,24 @@ class Project:
                     report, key, "sql-unknown", f"its SQL cannot be generated: {why}", number, hashed=f"its SQL cannot be told: {why}"
                 )
 
-    def _look_for_losses(self, report: Report, wanted: Set[Key]) -> None:
+    @property
+    def _is_release(self) -> bool:
         """Only the migrations of a branch, or the unapplied ones, are known to ship together. Others may have shipped long ago."""
-        is_release = bool(self.options.get("git_commit_id") or self.options.get("unapplied_migrations"))
-        for loss in every_loss(self.inference, wanted, is_release) if self.inference else ():
-            if is_release or loss.is_evident:
-                rule = LOSSES[loss.rule]._replace(severity="error" if is_release else "warning")
-                self._add(report, loss.key, loss.rule, loss.why, loss.operation, rule)
+        return bool(self.options.get("git_commit_id") or self.options.get("unapplied_migrations"))
+
+    def _losses(self, wanted: Set[Key]) -> List[Loss]:
+        if self.inference is None:
+            return []
+        if self.options.get("git_commit_id"):  # a branch's squashed migration repeats earlier releases
+            wanted = {key for key in wanted if not self.loader.graph.nodes[key].replaces}
+        return of_release(self.inference, wanted) if self._is_release else of_unknown_releases(self.inference, wanted)
+
+    def _add_loss(self, report: Report, loss: Loss, answer: Optional[Ignore]) -> None:
+        is_new = self._is_release or self.source(loss.key).ships_with
+        finding = self._add(
+            report, loss.key, loss.rule, loss.why, loss.operation, LOSSES[loss.rule]._replace(severity="error" if is_new else "warning")
+        )
+        finding.safe, finding.ignored = loss.hint(), answer.because if answer else None
 
     def _ignore(self, report: Report, wanted: Set[Key]) -> None:
         for key in wanted:

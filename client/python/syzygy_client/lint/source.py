@@ -2,6 +2,8 @@
 
 ``# syzygy:ignore create-index because the table has 40 rows`` applies to the operation, function or line that it is in or above. ``#
 syzygy:ignore-file …`` applies to the whole file. As in SQL files, a comment without a reason has no effect.
+
+``# syzygy:ships-with shop.0007_remark``, which ``makemigrations`` writes, names another migration of the same release.
 """
 
 import ast
@@ -12,6 +14,7 @@ import sys
 import tokenize
 from typing import Any, List, NamedTuple, Optional, Tuple
 
+_SHIPS_WITH = re.compile(r"(?m)^\s*#\s*syzygy:ships-with (\w+)\.(\S+)")
 _IGNORE = re.compile(r"#\s*syzygy:ignore(-file)?\b\s*(.*)")
 
 
@@ -37,6 +40,7 @@ class Source:
         text = _read(path)
         self.lines = text.splitlines()
         self.ignores = list(_ignores(text)) if "syzygy:ignore" in text else []
+        self.ships_with: List[Tuple[str, str]] = _SHIPS_WITH.findall(text)
         self._operations, self._whole = _operations(text, type(migration).__name__)
         if len(self._operations) != len(migration.operations):  # the list is computed, so the positions are unknown
             self._operations = []
@@ -44,6 +48,10 @@ class Source:
     def place(self, operation: int) -> Place:
         """-1: the migration as a whole."""
         return self._operations[operation] if 0 <= operation < len(self._operations) else self._whole
+
+    def covers(self, ignore: Ignore, operation: int) -> bool:
+        place = self.place(operation)
+        return ignore.whole or place.line <= ignore.about <= place.end
 
     def text(self, line: int) -> str:
         return self.lines[line - 1] if 0 < line <= len(self.lines) else ""

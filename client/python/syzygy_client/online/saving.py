@@ -36,6 +36,16 @@ def add_dependencies(path: str, keys: Sequence[Tuple[str, str]]) -> None:
     _edit(path, lambda source: _with_dependencies(source, keys))
 
 
+def add_comments(path: str, comments: Sequence[str]) -> None:
+    """Above the migration's class."""
+
+    def with_comments(source: str) -> str:
+        lines, line = source.split("\n"), _class_of(source).lineno - 1
+        return "\n".join([*lines[:line], *(f"# {text}" for text in comments), *lines[line:]])
+
+    _edit(path, with_comments)
+
+
 def _edit(path: str, change: Callable[[str], str]) -> None:
     with open(path, encoding="utf-8") as file:
         source, ending = file.read(), file.newlines

@@ -4,7 +4,8 @@ The entry points are ``planning`` for ``migrate``, ``writing`` for ``makemigrati
 
 - ``inference`` decides the stage of a migration, from ``config``, ``operations``, ``fields`` and ``sql``.
 - ``findings`` decides whether it can ship in that stage, from ``reviewer`` and ``constraints``. ``removals`` advises on one refusal.
-- ``split`` writes migrations that can, from ``halves``, ``renames``, ``footprints`` and ``waiting``.
+- ``losses`` asks what no stage answers, from ``drops``, ``history`` and ``data_code``. ``asking`` prompts for the answers.
+- ``split`` writes migrations that can ship, from ``halves``, ``renames``, ``footprints`` and ``waiting``.
 
 This module does not import Django, so that ``settings.py`` can import :class:`Stage`.
 """

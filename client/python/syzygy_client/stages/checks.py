@@ -1,7 +1,7 @@
 """The system check that reports migrations that cannot ship. ``manage.py check --tag migrations`` runs it alone. It needs SYZYGY_STAGES.
 
 Migrations from before ``makemigrations`` wrote stages are only required to have one: they are probably applied. The database is queried only
-if a recent pre-deploy migration depends on a post-deploy one, may lose data, or has stale steps.
+if a recent migration depends on a post-deploy one, may lose data, adds a unique key, or has stale steps.
 """
 
 from contextlib import contextmanager
@@ -21,8 +21,9 @@ from ..online.migration import verify
 from ..online.steps_file import StepsError
 from .config import ACCEPTED, AFTER, Key, enabled, is_third_party
 from .findings import review_each
+from .history import history_of
 from .inference import GENERATED, QUESTION, Inference, remedy
-from .losses import losses, possible_losses
+from .losses import LATE_COPY, losses, of_unknown_releases, unanswered
 from .verdict import Kind
 from .waiting import deferred
 
@@ -159,19 +160,21 @@ def _losing_data(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckM
     by_app: Dict[str, List[Key]] = {}
     for migration in inference.ordered:
         by_app.setdefault(migration.app_label, []).append((migration.app_label, migration.name))
-    possible = possible_losses(inference, own.intersection(key for keys in by_app.values() for key in keys[-RECENT_MIGRATIONS:]))
-    applied = applied_in(inference.connection) if possible else set()
+    recent = own.intersection(key for keys in by_app.values() for key in keys[-RECENT_MIGRATIONS:])
+    applied = applied_in(inference.connection) if recent & history_of(inference).questionable else set()
     in_use = {app for app, _ in applied}
     for loss in losses(inference, set(inference.graph.nodes) - applied) if applied else ():
         if loss.key in own:
+            is_error = loss.refuses and loss.rule != LATE_COPY  # that one only has to wait, so it must not stop other commands
+            level, number = (checks.Error, "E106") if is_error else (checks.Warning, "W107")
             hint = f"{loss.hint()} On a development database, run migrate."
-            yield checks.Error(f"This migration loses data: it {loss.why}.", hint, ".".join(loss.key), "syzygy_client.E106")
-    for loss in possible:
-        if loss.is_evident and loss.key[0] not in in_use:
-            hint = f'{loss.hint()} Once every database has applied it, set {AFTER}["{loss.key[0]}"] = "{loss.key[1].partition("_")[0]}".'
-            yield checks.Warning(
-                f"This migration loses data if old code is running: it {loss.why}.", hint, ".".join(loss.key), "syzygy_client.W106"
-            )
+            yield level(f"This migration {loss.summary()}.", hint, ".".join(loss.key), f"syzygy_client.{number}")
+    for loss in unanswered(inference, of_unknown_releases(inference, {key for key in recent if key[0] not in in_use})):
+        hint = f'{loss.hint()} Once every database has applied it, set {AFTER}["{loss.key[0]}"] = "{loss.key[1].partition("_")[0]}".'
+        message = (
+            f"This migration loses data if old code is running: it {loss.why}." if loss.is_evident else f"This migration {loss.summary()}."
+        )
+        yield checks.Warning(message, hint, ".".join(loss.key), "syzygy_client.W106")
 
 
 def applied_in(connection: Any) -> Set[Key]:

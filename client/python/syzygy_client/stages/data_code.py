@@ -1,58 +1,93 @@
-"""What the source of a RunPython or RunSQL operation reveals about the data that it may read. No code is executed."""
+"""What the source of an operation reveals about the data that it may read. No code is executed."""
 
+import enum
 import functools
 import inspect
 import re
 from types import CodeType
-from typing import Any, FrozenSet, Iterator, NamedTuple, Optional, Set
+from typing import AbstractSet, Any, FrozenSet, Iterable, Iterator, List, NamedTuple, Optional, Set
 
 from django.db import migrations
 
 from ..forecast import scripts
-from ..statements import statements
-from .operations import is_empty_function
+from ..statements import statement_texts, statements
+from .operations import NO_EFFECT, is_empty_function
 
 _CHANGES_ROWS = re.compile(r"(?i)(?:INSERT|UPDATE|MERGE|WITH|SELECT|DO|CALL)\b|CREATE (?:\w+ )?TABLE .*\bAS \(?(?:SELECT|WITH|TABLE)\b")
 _SIMPLE_WRITE = re.compile(r"(?i)(?:INSERT|UPDATE)\b(?!.*\b(?:SELECT|FROM|TABLE)\b)")
+_ASSIGNMENT = re.compile(r'(?i)(?:\bSET |, ?)"?(\w+)"? ?=')
+_CLASS_NAME = re.compile(r"\b[A-Z][a-z]\w*")
+_KNOWN_PACKAGES = ("django", "syzygy", "syzygy_client")
 
 
-class Source(NamedTuple):
-    """A column or a table that a migration drops. All names are in lower case."""
+class Reach(enum.Enum):
+    """What code may read besides what it names."""
 
-    label: str  # for example "field order.note"
-    tables: FrozenSet[str]  # the names of its model and its table
-    columns: FrozenSet[str]  # the names of its field and its column; empty for a whole table
+    NOTHING = enum.auto()
+    APP = enum.auto()
+    EVERYTHING = enum.auto()
 
 
 class DataCode(NamedTuple):
-    """An operation that may write rows."""
+    """An operation or a statement that may write rows. All names are in lower case."""
 
     words: FrozenSet[str]
-    is_transparent: bool  # it reads only what it names
+    reach: Reach
+    classes: FrozenSet[str] = frozenset()  # capitalised words of Python code: the model Country is not the field country
 
-    def names(self, source: Source, with_table: bool = False) -> bool:
-        wanted = [source.columns, source.tables] if with_table else [source.columns or source.tables]
-        return all(not names.isdisjoint(self.words) for names in wanted if names)
+    def names_table(self, names: AbstractSet[str]) -> bool:
+        return not names.isdisjoint(self.words | self.classes)
 
-    def may_read(self, source: Source) -> bool:
-        return not self.is_transparent or self.names(source)
+    def names_column(self, names: AbstractSet[str]) -> bool:
+        return not names.isdisjoint(self.words)
 
 
-def data_code(operation: Any) -> Optional[DataCode]:
-    """None if the operation is of another kind, or writes no rows."""
-    if isinstance(operation, migrations.RunPython) and not is_empty_function(operation.code):
+def writes_rows(operation: Any) -> bool:
+    return any(map(code_of_sql, sql_texts(operation))) or (isinstance(operation, migrations.RunPython) and bool(code_of_python(operation)))
+
+
+def sql_texts(operation: Any) -> List[str]:
+    """The statements of a RunSQL, as they are written."""
+    return [text for sql in scripts(operation.sql) for text in statement_texts(sql)] if isinstance(operation, migrations.RunSQL) else []
+
+
+def code_of_python(operation: Any) -> Optional[DataCode]:
+    """For RunPython, and for a custom operation that extends none of Django's. Otherwise None."""
+    if isinstance(operation, migrations.RunPython):
         function = operation.code
         while isinstance(function, functools.partial):
             function = function.func
-        texts = [*_texts_in(function, set()), repr(getattr(operation.code, "args", "")), repr(getattr(operation.code, "keywords", ""))]
-        return DataCode(_words(" ".join(texts)), False)
-    if isinstance(operation, migrations.RunSQL):
-        written = scripts(operation.sql)
-        writes = [one for sql in written for one in statements(sql) if _CHANGES_ROWS.match(one)]
-        if writes:
-            has_body = any(one[:2].upper() == "DO" for one in writes)
-            return DataCode(_words(" ".join(written if has_body else writes)), all(map(_SIMPLE_WRITE.match, writes)))
-    return None
+        arguments = [getattr(operation.code, "args", ""), getattr(operation.code, "keywords", "")]
+        return None if is_empty_function(operation.code) else _of_function(function, arguments)
+    kinds = [kind for kind in type(operation).__mro__ if kind not in (migrations.operations.base.Operation, object)]
+    if any(kind.__module__.partition(".")[0] in _KNOWN_PACKAGES or kind.__name__ in NO_EFFECT for kind in kinds):
+        return None
+    function = type(operation).database_forwards
+    return None if is_empty_function(function) else _of_function(function, vars(operation).values())
+
+
+def code_of_sql(text: str) -> Optional[DataCode]:
+    """For one statement. None if it writes no rows."""
+    statement = " ".join(statements(text))
+    if not _CHANGES_ROWS.match(statement):
+        return None
+    if re.match(r"(?i)(?:DO|CALL|SELECT)\b", statement):
+        return DataCode(_words(text), Reach.EVERYTHING)
+    if not _SIMPLE_WRITE.match(statement):
+        return DataCode(_words(statement), Reach.APP)
+    assigned = assigned_by(statement)
+    if not assigned and statement.upper().startswith("INSERT"):
+        return DataCode(frozenset(), Reach.NOTHING)
+    return DataCode(_words(statement).difference(assigned if len(assigned) == 1 else ()), Reach.NOTHING)  # a sole target goes nowhere else
+
+
+def assigned_by(statement: str) -> List[str]:
+    return [name.lower() for name in _ASSIGNMENT.findall(statement)]
+
+
+def _of_function(function: Any, arguments: Iterable[Any]) -> DataCode:
+    text = " ".join([*_texts_in(function, set()), *map(repr, arguments)])
+    return DataCode(_words(_CLASS_NAME.sub(" ", text)), Reach.APP, _words(" ".join(_CLASS_NAME.findall(text))))
 
 
 def _words(text: str) -> FrozenSet[str]:

@@ -59,7 +59,7 @@ class Finding(NamedTuple):
                 "--pre-deploy."
             )
         if self.breaks:
-            fix = self.advice or INSTEAD.get(self.rule, "Move the operation to a pre-deploy migration.")
+            fix = self.advice or INSTEAD[self.rule]
             return f"{fix} To accept it, add this comment to the migration: # syzygy:ignore-file {self.rule} because REASON"
         if self.origin is Origin.MAKEMIGRATIONS:
             return f"If its stage is still right, delete the line that sets {GENERATED}."
@@ -211,9 +211,6 @@ def _needs_whole_release(finding: Finding, migration: Any) -> bool:
 
 def has_ignore_comment(migration: Any, operation: int, rule: str) -> bool:
     source = Source(migration)
-    place = source.place(operation)
     return any(
-        ignore.because and (ignore.whole or place.line <= ignore.about <= place.end) and rule in rules_of(name)
-        for ignore in source.ignores
-        for name in ignore.rules
+        ignore.because and source.covers(ignore, operation) and rule in rules_of(name) for ignore in source.ignores for name in ignore.rules
     )

@@ -2,7 +2,7 @@
 
 import datetime
 import uuid
-from typing import Any, Callable, List, NamedTuple
+from typing import Any, Callable, List, NamedTuple, Sequence
 
 import django
 from django.db import migrations
@@ -57,10 +57,14 @@ def can_bridge(app: str, operation: Any, state: Any) -> bool:
 class Halves:
     """For the operations of one run of ``makemigrations``, in order. The caller advances the reviewer.
 
-    With `online`, the pieces may be ones that work only with online steps.
+    With `online`, the pieces may be ones that work only with online steps. `early_keys` are the operations whose unique keys the
+    author wants before the deployment.
     """
 
-    def __init__(self, reviewer: Reviewer, connection: Any, ask_default: AskDefault, online: bool = False) -> None:
+    def __init__(
+        self, reviewer: Reviewer, connection: Any, ask_default: AskDefault, online: bool = False, early_keys: Sequence[Any] = ()
+    ) -> None:
+        self._early_keys = early_keys
         self._reviewer, self._connection, self._ask_default, self._online = reviewer, connection, ask_default, online
 
     def of(self, app: str, operation: Any) -> List[Piece]:
@@ -68,9 +72,14 @@ class Halves:
         model = self._reviewer.state.models.get(key)
         in_use = model is not None and key not in self._reviewer.new_models and has_table(model.options)
         unknown_before = len(self._reviewer.unknown)
-        whole = Piece(operation, combine(self._reviewer.verdicts(app, operation)))
+        verdicts = self._reviewer.verdicts(app, operation)
+        whole = Piece(operation, combine(verdicts))
         if len(self._reviewer.unknown) > unknown_before:
             return [whole]
+        if operation in self._early_keys and all(
+            one.rule == "new-unique" or one.kind in (Kind.PRE_DEPLOY, Kind.EITHER) for one in verdicts
+        ):
+            return [Piece(operation, pre(whole.verdict.why, "late-addition"))]
         if self._online and self._only_renames_column(app, model, whole):
             why = f"renames the column of {key[1]}.{operation.name}"
             return [Piece(operation, pre(why, "late-addition")), Piece(Finish(operation), post(why, "drop-column"))]

@@ -15,7 +15,7 @@ from ..lint.advice import INSTEAD
 from ..lint.program import Failed
 from ..lint.sql import flat
 from .config import OVERRIDE, Config, Key, is_third_party, parse_stage
-from .data_code import data_code
+from .data_code import writes_rows
 from .operations import Judge
 from .sql import judge_sql, sql_of
 from .verdict import EITHER, Kind, Verdict, ambiguous, combine, given, pre
@@ -63,7 +63,7 @@ def keeping_names(verdicts: Sequence[Verdict]) -> str:
 def remedy(migration: Any, verdict: Verdict) -> str:
     """What to do about an ambiguous migration."""
     entry = f'"{migration}": "pre_deploy" (or "post_deploy") to {OVERRIDE}'
-    effects = _EFFECTS_OF_STAGES if any(data_code(one) for _, one in flat(migration.operations)) else ""
+    effects = _EFFECTS_OF_STAGES if any(writes_rows(one) for _, one in flat(migration.operations)) else ""
     if is_third_party(migration.app_label):
         return f"Add {entry}.{effects}"
     column = f"{INSTEAD[verdict.rule]} Otherwise: " if verdict.rule == "add-not-null-column" else ""  # either stage breaks a release

@@ -1,70 +1,116 @@
-"""Finds the migrations that lose writes if old code runs between the stages. No stage accepts that; only an ignore comment or a setting does.
+"""The questions about a release that no stage answers: drops, content types, and unique keys that new code may need too early.
 
-These findings never change a stage, so they do not affect plan hashes.
+They never change a stage, so they do not affect plan hashes. ``migrate`` refuses the few that are marked, and warns about the others.
 """
 
 import re
-from typing import AbstractSet, Any, Dict, FrozenSet, Iterable, Iterator, List, NamedTuple, Optional, Set, Tuple
+from typing import AbstractSet, Any, Iterable, Iterator, List, NamedTuple, Optional, Set, Tuple
 
 from django.apps import apps
 from django.db import migrations
 
-from ..forecast import scripts
 from ..lint.advice import INSTEAD
-from ..lint.sql import flat
-from ..online.copies import copied_back
-from ..statements import statements
+from ..lint.source import Ignore, Source
 from .config import ACCEPTED, Key, is_third_party
-from .data_code import DataCode, Source, data_code
-from .findings import has_ignore_comment
-from .inference import Inference
-from .operations import has_table, model_of, replay
+from .data_code import Reach
+from .drops import Doubt, Release, doubt_about, names
+from .history import Change, History, Place, Relabel, Run, history_of
+from .inference import Inference, Origin
 from .verdict import Kind
 
+UNEXPLAINED = "unexplained-drop"
 STALE_COPY = "stale-copy"
+LATE_COPY = "copy-loses-writes"
 CONTENT_TYPE = "rename-content-type"
+LATE_KEY = "late-unique"
+LISTED_MAX = 3
 
-_NAME = r'(?:(?:\w+|"[^"]+")\.)?(\w+|"[^"]+")'
-_DROPPED_COLUMN = re.compile(rf"(?i)(?:^|, ?)DROP (?!CONSTRAINT\b)(?:COLUMN )?(?:IF EXISTS )?{_NAME}")
+# By rule: the name in the ignore comment that answers it, and what that comment claims.
+ANSWERS = {
+    UNEXPLAINED: ("dropped-data", "its values may go"),
+    STALE_COPY: (STALE_COPY, "nothing writes it during the rollout, or the two are unrelated"),
+    LATE_COPY: (LATE_COPY, "nothing writes the source or the target during the rollout"),
+    CONTENT_TYPE: (CONTENT_TYPE, "nothing uses its content type"),
+    LATE_KEY: (LATE_KEY, "new code works without the key"),
+}
+_ABOUT_COPIES = {STALE_COPY, LATE_COPY, "fill-loses-writes", "one-way-copy", "overwritten-writes"}
+_ABOUT_DROPS = {*_ABOUT_COPIES, UNEXPLAINED, "dropped-data", "replaced-column"}
 
 
 class Loss(NamedTuple):
-    key: Key  # the migration that drops or renames
+    key: Key  # the migration that drops, renames or adds the key
     operation: int
     rule: str
     why: str  # continues "it ..."
-    cause: Key  # the data migration, or else the same as `key`
-    is_evident: bool  # False if the data migration does not name what is dropped
+    causes: Tuple[Key, ...] = ()  # the migrations that may copy or replace what is dropped
+    refuses: bool = False  # migrate --pre-deploy stops
+    has_late_copy: bool = False  # a post-deploy migration of the release names what is dropped
+    is_evident: bool = False  # from the names alone, in whichever releases the migrations ship
+    name: str = ""  # of what is dropped
+    others: Tuple[int, ...] = ()  # the operations of the migration's other drops that are in question
+
+    def summary(self) -> str:
+        return f"{'loses data' if self.refuses else 'needs a decision'}: it {self.why}"
 
     def hint(self) -> str:
         name = ".".join(self.key)
         if is_third_party(self.key[0]):
             return f'Stop the old release and run migrate without --pre-deploy. To accept the loss instead, set {ACCEPTED} = ["{name}"].'
-        return f"{INSTEAD[self.rule]} To accept the loss, add this comment to {name}: # syzygy:ignore-file {self.rule} because REASON"
+        return f"{INSTEAD[self.rule]} If {ANSWERS[self.rule][1]}, add this comment to {name}: # {self.comment('REASON')}"
+
+    def comment(self, reason: str) -> str:
+        return f"syzygy:ignore-file {ANSWERS[self.rule][0]} because {f'{self.name}: ' if self.others else ''}{reason}"
+
+    def answer_in(self, source: Source) -> Optional[Ignore]:
+        """A comment that covers several drops must name this one, unless it is about stale-copy, which never required that."""
+        rules = _ABOUT_DROPS if self.name else {self.rule}
+        if self.rule == LATE_COPY and self.refuses:  # the target is at risk, whatever becomes of the source
+            rules = _ABOUT_COPIES
+
+        def is_specific(ignore: Ignore) -> bool:
+            is_shared = STALE_COPY not in ignore.rules and any(source.covers(ignore, other) for other in self.others)
+            return not is_shared or bool(re.search(rf"(?i)\b{re.escape(self.name)}\b", ignore.because))
+
+        found = (one for one in source.ignores if one.because and rules.intersection(one.rules) and source.covers(one, self.operation))
+        return next(filter(is_specific, found), None)
 
 
-class _Run(NamedTuple):
-    """One operation that writes rows."""
-
-    key: Key
-    code: DataCode
-    is_early: bool
+def losses(inference: Inference, pending: AbstractSet[Key]) -> List[Loss]:
+    """The open questions, if `pending` is one release."""
+    return unanswered(inference, of_release(inference, pending))
 
 
-def losses(inference: Inference, pending: AbstractSet[Key], early: Optional[AbstractSet[Key]] = None) -> List[Loss]:
-    """The losses that are not accepted, if `pending` is one release. `early` is its pre-deploy part, by default according to the stages."""
-    return _unaccepted(inference, _Search(inference, pending, early, is_release=True).losses(pending))
+def of_release(
+    inference: Inference, pending: AbstractSet[Key], early: Optional[AbstractSet[Key]] = None, begun: AbstractSet[Key] = frozenset()
+) -> List[Loss]:
+    """Includes the questions that a comment answers. `early` is the pre-deploy part, by default according to the stages.
+
+    `begun`: the removals that are known to ship with their post-deploy copies.
+    """
+    keys = _judged(inference, pending)
+    if not keys:
+        return []
+    history, release = history_of(inference), _release(inference, pending, early)
+    return [
+        *_of_drops(history, release, keys, begun),
+        *_of_labels(inference, history, release, keys, early),
+        *_of_keys(inference, history, release, keys),
+    ]
 
 
-def possible_losses(inference: Inference, keys: AbstractSet[Key]) -> List[Loss]:
-    """The same for these migrations, where it is not known which of the earlier ones belong to their release."""
-    return _unaccepted(inference, every_loss(inference, keys, is_release=False))
+def of_unknown_releases(inference: Inference, keys: AbstractSet[Key]) -> List[Loss]:
+    """For migrations that may have shipped long ago: what is evident, and what ``makemigrations`` has asked without getting an answer."""
+    history, found = history_of(inference), []
+    for key in sorted(_judged(inference, keys) & history.questionable):
+        companions = Source(inference.graph.nodes[key]).ships_with
+        release = _release(inference, {key, *companions}.intersection(inference.graph.nodes), None)
+        asked = [*_of_drops(history, release, {key}, {key}), *_of_labels(inference, history, release, {key}, None)]
+        found += [one for one in asked if companions or one.is_evident]
+    return found
 
 
-def every_loss(inference: Inference, keys: AbstractSet[Key], is_release: bool) -> List[Loss]:
-    """For the linter, which applies ignore comments itself."""
-    found = _Search(inference, keys if is_release else set(inference.graph.nodes), None, is_release).losses(keys)
-    return [one for one in found if ".".join(one.key) not in inference.config.accepted]
+def unanswered(inference: Inference, found: Iterable[Loss]) -> List[Loss]:
+    return [one for one in found if not one.answer_in(Source(inference.graph.nodes[one.key]))]
 
 
 def renames_in(operation: Any) -> List[Any]:
@@ -73,13 +119,90 @@ def renames_in(operation: Any) -> List[Any]:
     return [one for one in candidates if isinstance(one, migrations.RenameModel) and one.old_name_lower != one.new_name_lower]
 
 
-def _unaccepted(inference: Inference, found: Iterable[Loss]) -> List[Loss]:
-    return [
-        one
-        for one in found
-        if ".".join(one.key) not in inference.config.accepted
-        and not has_ignore_comment(inference.graph.nodes[one.key], one.operation, one.rule)
-    ]
+def _judged(inference: Inference, keys: AbstractSet[Key]) -> Set[Key]:
+    return {key for key in keys if not inference.config.is_historical(key) and ".".join(key) not in inference.config.accepted}
+
+
+def _release(inference: Inference, keys: AbstractSet[Key], early: Optional[AbstractSet[Key]]) -> Release:
+    def is_early(key: Key) -> bool:
+        if inference.config.is_historical(key):
+            return False
+        return key in early if early is not None and key in keys else inference.verdict(key).kind is Kind.PRE_DEPLOY
+
+    return Release(inference.graph, {key for key in keys if not inference.config.is_historical(key)}, is_early)
+
+
+def _of_drops(history: History, release: Release, keys: AbstractSet[Key], begun: AbstractSet[Key]) -> List[Loss]:
+    found: List[Loss] = []
+    for drop in history.drops:
+        if drop.at.key in keys and (doubt := doubt_about(drop, release, history)):
+            loss = _explained(drop, doubt, release, drop.at.key in begun)
+            if loss.refuses or not (drop.stored.parent and release.has(drop.stored.parent.dropped)):  # else its table is asked about
+                found.append(loss)
+    return [one._replace(others=tuple(it.operation for it in found if it.key == one.key and it is not one)) for one in found]
+
+
+def _explained(drop: Change, doubt: Doubt, release: Release, is_begun: bool) -> Loss:
+    places = [run.at for run in doubt.copies] + [one.at for one in doubt.replacements]
+    causes = tuple(dict.fromkeys(at.key for at in places if release.has(at)))
+    loss = Loss(drop.at.key, drop.at.operation, UNEXPLAINED, "", causes, name=re.split("[ .]", drop.label)[-1])
+    does = f"{'erases values of' if drop.erases else 'removes'} {drop.label}"
+    early = [run for run in doubt.copies if release.is_early(run.at.key)]
+    certain = [run for run in early if _stops_migrate(run, drop, release)]
+    named = [run for run in doubt.copies if names(run, drop.stored)]
+    late = [run for run in named if run not in early]
+    waiting = [] if is_begun or drop.erases else [run for run in late if _is_overtaken(run.at, drop.at, release)]
+    loss = loss._replace(has_late_copy=bool(late))
+    if certain or (not waiting and len(late) < len(named)):
+        run = max(reversed(certain or early), key=named.__contains__)
+        why = f"{does}, which {_name(run.at)} may copy before the deployment. What old code writes there after that copy is lost"
+        return loss._replace(rule=STALE_COPY, why=why, refuses=bool(certain), is_evident=run in named and not drop.erases)
+    if late:
+        why = (
+            f"{does}, which {_name((waiting or late)[-1].at)} may copy after the deployment. New code lacks those values until "
+            "then, and the copy may overwrite its writes"
+        )
+        return loss._replace(rule=LATE_COPY, why=why, refuses=bool(waiting))
+    reasons = [f"adds {_listed(one.label for one in doubt.replacements)}, which may take its place"] if doubt.replacements else []
+    reasons += [f"runs {_listed(_name(run.at) for run in doubt.copies)}, which may copy it"] if doubt.copies else []
+    return loss._replace(why=f"{does}, and the same release {', and '.join(reasons)}")
+
+
+def _stops_migrate(run: Run, drop: Change, release: Release) -> bool:
+    """For pre-deploy code. This must not grow: an upgrade of the client must not stop a release that is merged."""
+    if drop.erases or drop.in_block or not release.has(run.at) or not isinstance(run.operation, (migrations.RunPython, migrations.RunSQL)):
+        return False
+    is_plausible = names(run, drop.stored) or (run.at.key[0] == drop.at.key[0] and run.code.reach is not Reach.NOTHING)
+    return is_plausible and run.at.key in release.graph.forwards_plan(drop.at.key)
+
+
+def _is_overtaken(copy: Place, drop: Place, release: Release) -> bool:
+    """Whether an earlier release has shipped the pending copy: every pre-deploy migration before it is applied."""
+    return copy.key != drop.key and not any(key in release.keys and release.is_early(key) for key in release.graph.forwards_plan(copy.key))
+
+
+def _of_labels(
+    inference: Inference, history: History, release: Release, keys: AbstractSet[Key], early: Optional[AbstractSet[Key]]
+) -> Iterator[Loss]:
+    """Each release looks up the content type by its own label for the model, and creates one if that is missing."""
+    for one in history.relabels:
+        if one.at.key in keys and one.created_by not in release.keys and _uses_content_types():
+            is_late = inference.verdict(one.at.key).kind is Kind.POST_DEPLOY or (early is not None and one.at.key not in early)
+            yield Loss(one.at.key, one.at.operation, CONTENT_TYPE, _effect_of(one, is_late), refuses=not one.is_move, is_evident=True)
+
+
+def _effect_of(relabel: Relabel, is_late: bool) -> str:
+    does = (
+        f"moves the table of {'.'.join(relabel.old)} to {'.'.join(relabel.new)}," if relabel.is_move else f"renames model {relabel.old[1]}"
+    )
+    if not relabel.renames_content_type:
+        return f"{does} but not its content type: new code creates another, and loses all existing generic relations and permissions"
+    if is_late:
+        return f"{does} after the deployment: new code first creates another content type, and loses all existing generic relations and permissions"
+    return (
+        f"{does} and its content type: old code then creates a second one, no longer finds the model's generic relations and object "
+        "permissions, and writes new ones that new code never finds"
+    )
 
 
 def _uses_content_types() -> bool:
@@ -91,141 +214,19 @@ def _uses_content_types() -> bool:
     )
 
 
-class _Search:
-    """One pass over the history. With `is_release`, old code does not know what the pending migrations create."""
-
-    def __init__(self, inference: Inference, pending: AbstractSet[Key], early: Optional[AbstractSet[Key]], is_release: bool) -> None:
-        self._inference, self._early, self._is_release = inference, early, is_release
-        self._pending = {key for key in pending if not inference.config.is_historical(key)}
-        self._state = inference.empty_state()
-        self._runs: List[_Run] = []
-        self._new: Set[Tuple[str, ...]] = set()  # models as (app, model), and fields as (app, model, field)
-
-    def losses(self, judged: AbstractSet[Key]) -> Iterator[Loss]:
-        for migration in self._inference.ordered if self._pending & judged else ():
-            key = (migration.app_label, migration.name)
-            if not self._is_release:
-                self._new.clear()
-            for number, operation in enumerate(migration.operations):
-                if key in self._pending:
-                    yield from self._of_renames(key, number, operation) if key in judged else ()
-                    for _, inner in flat([operation]):
-                        self._note_code(key, inner)
-                        yield from self._of_removal(key, number, inner) if key in judged else ()
-                    for inner in (operation, *getattr(operation, "database_operations", ())):
-                        self._note_new(key[0], inner)
-                replay(self._state, key[0], operation)
-
-    def _is_early(self, key: Key) -> bool:
-        return key in self._early if self._early is not None else self._inference.verdict(key).kind is Kind.PRE_DEPLOY
-
-    def _note_code(self, key: Key, operation: Any) -> None:
-        if code := data_code(operation):
-            self._runs.append(_Run(key, code, self._is_early(key)))
-
-    def _note_new(self, app: str, operation: Any) -> None:
-        model = (app, model_of(operation) or "")
-        if isinstance(operation, migrations.CreateModel):
-            self._new.add(model)
-        elif isinstance(operation, migrations.AddField):
-            self._new.add((*model, operation.name_lower))
-        elif isinstance(operation, migrations.RenameModel):
-            self._new = {(app, operation.new_name_lower, *one[2:]) if one[:2] == model else one for one in self._new}
-        elif isinstance(operation, migrations.RenameField):
-            self._new = {(*model, operation.new_name_lower) if one == (*model, operation.old_name_lower) else one for one in self._new}
-
-    def _of_renames(self, key: Key, number: int, operation: Any) -> Iterator[Loss]:
-        """Each release looks up the content type by its own name for the model, and creates one if that is missing."""
-        for one in renames_in(operation):
-            if (key[0], one.old_name_lower) in self._new or not _uses_content_types():
-                continue
-            if one is not operation:
-                effect = "but not its content type: new code creates another, and loses all existing generic relations and permissions"
-            elif self._inference.verdict(key).kind is Kind.POST_DEPLOY or (self._early is not None and key not in self._early):
-                effect = "after the deployment: new code first creates another content type, and loses all existing generic relations and permissions"
-            else:
-                effect = (
-                    "and its content type: old code then creates a second one, no longer finds the model's generic relations and object "
-                    "permissions, and writes new ones that new code never finds"
-                )
-            yield Loss(key, number, CONTENT_TYPE, f"renames model {one.old_name_lower} {effect}", key, True)
-
-    def _of_removal(self, key: Key, number: int, operation: Any) -> Iterator[Loss]:
-        sources = list(self._dropped_by(key[0], operation)) if any(run.is_early for run in self._runs) else []
-        before = set(self._inference.graph.forwards_plan(key)) if sources else set()
-        runs = [run for run in self._runs if run.key in before]
-        for source in sources:
-            stale = [run for run in runs if _is_stale(run, key[0], source) and not self._is_kept_current(run, source)]
-            if stale:
-                run = max(reversed(stale), key=lambda one: one.code.names(source))
-                why = (
-                    f"removes {source.label}, which {'.'.join(run.key)} may copy before the deployment. What old code writes there "
-                    "after that copy is lost"
-                )
-                yield Loss(key, number, STALE_COPY, why, run.key, run.code.names(source))
-
-    def _is_kept_current(self, run: _Run, source: Source) -> bool:
-        """By the triggers of its online steps."""
-        copied = copied_back(self._inference.graph.nodes[run.key])
-        return any(table in source.tables and column in source.columns for table, column in copied)
-
-    def _dropped_by(self, app: str, operation: Any) -> Iterator[Source]:
-        """What old code may write, and the operation drops."""
-        if isinstance(operation, migrations.RunSQL):
-            yield from self._dropped_by_sql(operation)
-        elif isinstance(operation, (migrations.RemoveField, migrations.DeleteModel)):
-            model = self._state.models.get((app, model_of(operation)))
-            if model is not None and has_table(model.options):
-                yield from self._source(model, operation.name if isinstance(operation, migrations.RemoveField) else "")
-
-    def _source(self, model: Any, name: str) -> Iterator[Source]:
-        """`name` is that of a field, or empty for the whole model."""
-        own, field = (model.app_label, model.name_lower), model.fields.get(name)
-        if own in self._new or (*own, name.lower()) in self._new or getattr(field, "generated", False):
-            return
-        label = f"field {model.name_lower}.{name}" if name else f"model {model.name_lower}"
-        yield Source(label, frozenset([model.name_lower, _table_of(model)]), _names_of(name, field))
-
-    def _dropped_by_sql(self, operation: Any) -> Iterator[Source]:
-        models: Dict[str, Any] = {_table_of(one): one for one in self._state.models.values() if has_table(one.options)}
-        for table, name in _drops(one for sql in scripts(operation.sql) for one in statements(sql)):
-            model = models.get(table)
-            fields = [one for one, field in model.fields.items() if name in _names_of(one, field)] if model else []
-            if model and (fields or not name):
-                yield from self._source(model, fields[0] if fields else "")
-            else:  # it has left the state earlier, or was never in it
-                tables = frozenset([table, table.rpartition("_")[2]])
-                yield Source(f"column {table}.{name}" if name else f"table {table}", tables, frozenset([name] if name else []))
+def _of_keys(inference: Inference, history: History, release: Release, keys: AbstractSet[Key]) -> Iterator[Loss]:
+    """Unlike the other questions, a stage that the author has chosen answers this one."""
+    for (key, operation, _), table, label in history.unique_keys:
+        if key in keys and not is_third_party(key[0]) and inference.verdict(key).kind is Kind.POST_DEPLOY:
+            if inference.origin(key) is not Origin.AUTHOR and not release.has(table.added):
+                why = f"makes {label} unique only after the deployment. Until then, an upsert on that key fails, and duplicates get in"
+                yield Loss(key, operation, LATE_KEY, why)
 
 
-def _is_stale(run: _Run, app: str, source: Source) -> bool:
-    """A data migration of another app counts only if it names the source. A second copy does not help: it cannot tell which release wrote last."""
-    reads = run.code.may_read(source) if run.key[0] == app else run.code.names(source, with_table=True)
-    return run.is_early and reads
+def _name(at: Place) -> str:
+    return ".".join(at.key)
 
 
-def _table_of(model: Any) -> str:
-    return _plain(str(model.options.get("db_table") or f"{model.app_label}_{model.name_lower}").rpartition(".")[2])
-
-
-def _names_of(name: str, field: Any) -> FrozenSet[str]:
-    """The names of a field and its column. `field` may be None."""
-    names = (name, getattr(field, "db_column", None), f"{name}_id" if getattr(field, "is_relation", False) else None)
-    return frozenset(one.lower() for one in names if one)
-
-
-def _drops(parts: Iterable[str]) -> Iterator[Tuple[str, str]]:
-    """The tables and columns that these statements drop, apart from tables that they create. The column is empty for a whole table."""
-    created: Set[str] = set()
-    for statement in parts:
-        if found := re.match(rf"(?i)CREATE (?:\w+ )?TABLE (?:IF NOT EXISTS )?{_NAME}", statement):
-            created.add(_plain(found[1]))
-        elif found := re.match(r"(?i)DROP TABLE (?:IF EXISTS )?(.*)", statement):
-            tables = map(_plain, re.findall(rf"(?:^|, ?){_NAME}", found[1]))
-            yield from ((table, "") for table in tables if table not in created)
-        elif found := re.match(rf"(?i)ALTER TABLE (?:IF EXISTS |ONLY )*{_NAME} (.*)", statement):
-            yield from ((_plain(found[1]), _plain(name)) for name in _DROPPED_COLUMN.findall(found[2]))
-
-
-def _plain(name: str) -> str:
-    return name.strip('"').lower()
+def _listed(items: Iterable[str]) -> str:
+    distinct = list(dict.fromkeys(items))
+    return ", ".join(distinct[:LISTED_MAX]) + (f" and {len(distinct) - LISTED_MAX} more" if len(distinct) > LISTED_MAX else "")

@@ -22,10 +22,11 @@ from ..errors import SyzygyError
 from ..first_deployment import application_tables, applied_by_siblings
 from ..kept import keeping
 from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
+from .begun import begun_removals, record_removals
 from .config import OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
 from .findings import Finding, review_release
 from .inference import Inference, Origin, remedy
-from .losses import CONTENT_TYPE, Loss, losses, renames_in
+from .losses import CONTENT_TYPE, Loss, losses, of_release, renames_in, unanswered
 from .removals import is_kept, removal_recipes
 from .sql import EXIT_NO_PLAN
 from .verdict import Kind, Verdict, pre
@@ -90,7 +91,7 @@ def guessed_steps(connection: Any, plan: DjangoPlan) -> List[str]:
 
 def _detaching(inference: Inference, loader: Any, keys: Set[Key]) -> List[Loss]:
     unapplied = set(loader.graph.nodes) - set(loader.applied_migrations)
-    return [one for one in losses(inference, unapplied) if one.key in keys and one.rule == CONTENT_TYPE]
+    return [one for one in losses(inference, unapplied) if one.key in keys and one.rule == CONTENT_TYPE and one.refuses]
 
 
 def refuse_guesses(connection: Any, plan: DjangoPlan, why: str) -> NoReturn:
@@ -135,6 +136,7 @@ def pre_deploy_executor(
     class PreDeployExecutor(keeping(base, warn)):  # type: ignore[misc]
         unused: Optional[_Unused] = None
         deferred: Set[Key] = set()  # by a first deployment
+        begun: Optional[Set[Key]] = None  # the removals that ship with their post-deploy copies, once the release is judged
 
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
             plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
@@ -143,14 +145,21 @@ def pre_deploy_executor(
             unused = PreDeployExecutor.unused or _unused(self.loader, self.connection)
             inference, is_first = Inference(self.loader, self.connection), PreDeployExecutor.unused is None
             if not unused.database:
-                plan = _pre_deploy_plan(inference, self.loader, plan, unused, warn if is_first else None)
+                plan, asked = _pre_deploy_plan(inference, self.loader, plan, unused, warn if is_first else None)
+                if warn and is_first:
+                    PreDeployExecutor.begun = {one.key for one in asked if one.has_late_copy}
             elif warn and is_first:
                 PreDeployExecutor.deferred = _deferred_at_first(inference, [migration for migration, _ in plan], lacked, warn)
             elif not warn and not is_first:  # the process that applies a first deployment may have deferred the rest
                 with suppress(AmbiguousPlan):
-                    plan = plan if _pre_deploy_plan(inference, self.loader, plan, _unused(self.loader, self.connection), None) else []
+                    plan = plan if _pre_deploy_plan(inference, self.loader, plan, _unused(self.loader, self.connection), None)[0] else []
             PreDeployExecutor.unused = unused
             return [step for step in plan if _key(step[0]) not in PreDeployExecutor.deferred]
+
+        def migrate(self, targets: Any, plan: Optional[DjangoPlan] = None, *args: Any, **named: Any) -> Any:
+            if plan and PreDeployExecutor.begun is not None:
+                record_removals(self.connection, PreDeployExecutor.begun)
+            return super().migrate(targets, plan, *args, **named)
 
     return PreDeployExecutor
 
@@ -236,7 +245,8 @@ def _unsafe(inference: Inference, loader: Any, pending: Set[Key]) -> Set[Key]:
 
 def _pre_deploy_plan(
     inference: Inference, loader: Any, plan: DjangoPlan, unused: _Unused, warn: Optional[Callable[[str], None]]
-) -> DjangoPlan:
+) -> Tuple[DjangoPlan, List[Loss]]:
+    """Also returns the questions about the release, including those that are answered."""
     pending = {_key(migration) for migration, backward in plan if not backward}
     findings = _findings(inference, loader, pending, unused) if warn else []
     verdicts = [
@@ -246,9 +256,12 @@ def _pre_deploy_plan(
     steps, problems = _pre_deploy_part(loader.graph, plan, verdicts)
     problems += (f"detail: {text}" for text in _described([one for one in findings if one.refuses]))
     problems += removal_recipes(inference, loader, findings)
+    asked: List[Loss] = []
     if warn and pending and not problems:  # until then, the stages are not final
         unapplied = set(loader.graph.nodes) - set(loader.applied_migrations)  # the whole release, also if the command names a target
-        problems += _described_losses(losses(inference, unapplied, {_key(migration) for migration, _ in steps}))
+        asked = of_release(inference, unapplied, {_key(migration) for migration, _ in steps}, begun_removals(inference.connection))
+    left = unanswered(inference, asked)
+    problems += _described_losses([one for one in left if one.refuses])
     if warn and (guesses := _guesses(inference, pending, unused)):
         problems.append(_not_guessing(inference, guesses, unused))
     if problems:
@@ -259,17 +272,19 @@ def _pre_deploy_plan(
     if warn:
         for text in _described([one for one in findings if not is_kept(inference, loader, one)]):
             warn(text)
+        for loss in left:
+            warn(f"{'.'.join(loss.key)} {loss.summary()}.\nhint: {loss.hint()}")
         if guessed:
             warn(
                 f"these migrations take their stage from {THIRD_PARTY_FALLBACK}: {', '.join('.'.join(key) for key in guessed)}.\n"
                 f"hint: To choose another stage, add the migration to {OVERRIDE}."
             )
-    return steps
+    return steps, asked
 
 
 def _described_losses(found: List[Loss]) -> Iterator[str]:
     for hint, group in itertools.groupby(found, Loss.hint):
-        yield "\n".join([*(f"detail: {'.'.join(one.key)} loses data: it {one.why}." for one in group), f"hint: {hint}"])
+        yield "\n".join([*(f"detail: {'.'.join(one.key)} {one.summary()}." for one in group), f"hint: {hint}"])
 
 
 def _deferred_at_first(inference: Inference, pending: List[Any], lacked: Optional[Lacked], warn: Callable[[str], None]) -> Set[Key]:

@@ -54,13 +54,14 @@ class _Step:
     migration: Any = None  # the new migration, once it is built
 
 
-def split(changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "", online: bool = False) -> List[Staged]:
-    """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified. See Halves for `online`."""
+def split(
+    changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "", online: bool = False, early_keys: Sequence[Any] = ()
+) -> List[Staged]:
+    """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified. See Halves for the rest."""
     waiting, ordered = Waiting(inference), _in_order(renames_first(changes))
     final = _after(waiting.state, ordered)
-    steps = _steps(
-        ordered, Reviewer(waiting.state.clone(), final, inference.connection), waiting, ask_default, inference.connection, online
-    )
+    reviewer = Reviewer(waiting.state.clone(), final, inference.connection)
+    steps = _steps(ordered, reviewer, waiting, Halves(reviewer, inference.connection, ask_default, online, early_keys), online)
     _assign_groups(steps)
     result = _Assembly(waiting, name).of(ordered, steps)
     if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):
@@ -107,8 +108,8 @@ def _comparable(state: ProjectState) -> Dict[Key, Any]:
     return {key: ({name: deconstruct(one) for name, one in model.fields.items()}, options(model)) for key, model in state.models.items()}
 
 
-def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, ask_default: AskDefault, connection: Any, online: bool) -> List[_Step]:
-    halves, steps = Halves(reviewer, connection, ask_default, online), []
+def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, halves: Halves, online: bool) -> List[_Step]:
+    steps = []
     for migration in ordered:
         app = migration.app_label
         for whole in migration.operations:

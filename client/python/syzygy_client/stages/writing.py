@@ -1,7 +1,7 @@
 """The part of ``makemigrations`` that writes pre-deploy and post-deploy migrations. It is active only with SYZYGY_STAGES."""
 
 from functools import lru_cache
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Sequence, Tuple
 
 from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -13,14 +13,15 @@ from django.db.models import NOT_PROVIDED
 
 from ..on_delete import Deletes, changes_relations
 from ..online.drafts import Drafts
-from ..online.saving import remove_steps
+from ..online.saving import add_comments, remove_steps
 from ..online.steps_file import source_path
+from .asking import Interview
 from .checks import order_hint
 from .config import Key, parse_stage
 from .findings import Finding
-from .halves import Finish, Halves
+from .halves import AskDefault, Finish, Halves
 from .inference import GENERATED, QUESTION, Inference, Origin, keeping_names
-from .losses import possible_losses
+from .losses import Loss
 from .operations import advance
 from .renames import Changes
 from .reviewer import Reviewer
@@ -41,6 +42,7 @@ class SplitsMigrations(BaseCommand):
     """A mixin for ``makemigrations``. It works on the autodetector's result, so other packages can still replace the autodetector."""
 
     drafts = Drafts([], ProjectState(), None)  # the online steps of the migrations to write
+    interview = Interview(None, None, {})
 
     def staged(self, changes: Changes) -> Changes:
         """The migrations to write instead of `changes`. Reports those that cannot ship as they are."""
@@ -51,30 +53,39 @@ class SplitsMigrations(BaseCommand):
             if (migration.app_label, migration.name) not in updated.values():
                 migration.mutate_state(before, preserve=False)
         self._warn_about_deletes(before.clone(), state_after(before, changes), inference.connection)
+        self.interview = Interview(inference.connection, self.log_output if self.interactive and not self.dry_run else None, updated)
         if self.update:
-            _refuse_mixed_update(changes, inference, updated, before)
+            _refuse_mixed_update(changes, inference, updated, before.clone())
             self.drafts = Drafts([migration for (migration,) in changes.values()], before, inference.connection)
+            self._settle(self.interview.questions([migration for (migration,) in changes.values()]))
             return changes
+        ask_default = lru_cache(maxsize=None)(self._ask_default)
+        staged, renames = self._split(changes, inference, before, ask_default)
+        self._offer_to_keep_names(renames)
+        questions = self.interview.questions([one.migration for one in staged])
+        if early_keys := self.interview.early_keys(questions):
+            staged, _ = self._split(changes, inference, before, ask_default, early_keys)
+            questions = self.interview.questions([one.migration for one in staged])
+        self._settle(questions)
         result: Changes = {app: [] for app in changes}
-        for one in self._split(changes, inference, before):
+        for one in staged:
             result[one.migration.app_label].append(one.migration)
             self._warn_about(one)
-        self._warn_about_losses(result, inference.connection)
         return result
 
-    def _split(self, changes: Changes, inference: Inference, before: ProjectState) -> List[Staged]:
-        """First tries the division that relies on online steps."""
-        ask_default = lru_cache(maxsize=None)(self._ask_default)
+    def _split(
+        self, changes: Changes, inference: Inference, before: ProjectState, ask_default: AskDefault, early_keys: Sequence[Any] = ()
+    ) -> Tuple[List[Staged], List[Any]]:
+        """First tries the division that relies on online steps. Also returns the renames that those bridge."""
         for online in (True, False) if Drafts.are_possible(inference.connection) else (False,):
-            staged = split(changes, inference, ask_default, self.migration_name or "", online)
+            staged = split(changes, inference, ask_default, self.migration_name or "", online, early_keys)
             for one in staged:
                 vars(one.migration).update(dict.fromkeys(("stage", GENERATED), one.stage.value) if one.stage else {QUESTION: one.question})
             renames = [one.rename for new in staged for one in new.migration.operations if isinstance(one, Finish)]
             self.drafts = Drafts([one.migration for one in staged], before, inference.connection, online)
             if not self.drafts.lacks_needed_steps:
-                self._offer_to_keep_names(renames)
-                break
-        return staged
+                return staged, renames
+        return staged, []
 
     def _offer_to_keep_names(self, renames: List[Any]) -> None:
         if not renames:
@@ -103,6 +114,8 @@ class SplitsMigrations(BaseCommand):
             if getattr(migration, "steps", ""):  # --update has renamed it
                 remove_steps(source_path(migration))
             written = self.drafts.save(MigrationWriter(migration).path, migration, attributes)
+            if comments := self.interview.comments_for(migration):
+                add_comments(MigrationWriter(migration).path, comments)
             if written and self.verbosity >= 1:
                 self.log(f"Online steps for {migration}: {self.style.MIGRATE_LABEL(self.get_relative_path(written))}")
             if written and self.scriptable:
@@ -129,18 +142,9 @@ class SplitsMigrations(BaseCommand):
             for text in Deletes(old.apps, new.apps).warnings(connection):
                 self.stderr.write(f"warning: {text}")
 
-    def _warn_about_losses(self, changes: Changes, connection: Any) -> None:
-        loader = MigrationLoader(None, ignore_no_migrations=True)
-        new = {(one.app_label, one.name): one for migrations in changes.values() for one in migrations}
-        for key, migration in new.items():
-            loader.graph.add_node(key, migration)
-        for key, migration in new.items():
-            for parent in map(tuple, migration.dependencies):
-                if parent in loader.graph.nodes:  # not a swappable dependency or "__first__", which concern other apps
-                    loader.graph.add_dependency(migration, key, parent)
-        for loss in possible_losses(Inference(loader, connection), set(new)):
-            if loss.is_evident:
-                self.stderr.write(f"warning: {'.'.join(loss.key)} loses data if old code is running: it {loss.why}.\nhint: {loss.hint()}")
+    def _settle(self, questions: List[Tuple[Loss, Any]]) -> None:
+        for loss in self.interview.left_open(questions):
+            self.stderr.write(f"warning: {'.'.join(loss.key)} {loss.summary()}.\nhint: {loss.hint()}")
 
     def _warn_about(self, new: Staged) -> None:
         if new.question:

@@ -75,6 +75,12 @@ class Project:
             if choice := re.search(r"(\d)\) (?:Rename the column|Continue making this migration)", said):
                 asked_from = self.log.tell()
                 return choice[1]
+            if "decide later" in said:  # new code neither needs a new key nor the dropped values
+                asked_from = self.log.tell()
+                return "2"
+            if prompt.startswith("Reason"):
+                asked_from = self.log.tell()
+                return "the values are unused"
             if prompt.startswith("Select an option") and names[-1] in defaults:
                 return "1"
             asked_from = self.log.tell()
