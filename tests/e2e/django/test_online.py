@@ -211,7 +211,8 @@ class WritingTest(OnlineTest):
         self.assertEqual((self.shop.recorded()[-1], self.columns()), ("0004_finish_change", ["remark", "size"]))
 
     def test_a_handwritten_migration_is_divided_between_the_stages(self) -> None:
-        self.converted('migrations.AddField("Order", "size", models.IntegerField(default=3)), migrations.RemoveField("Order", "note")')
+        said = self.converted(f'migrations.AddField("Order", "size", models.IntegerField(default=3)), {REMOVE}')
+        self.assertIn("add this comment to shop.0002_change: # syzygy:ignore-file dropped-data", said)
         self.manage("syzygylint", "--no-cache")
         self.manage("migrate", "--pre-deploy")
         self.execute("INSERT INTO shop_order (note) VALUES ('old code')")

@@ -12,6 +12,10 @@ _TRIGGER_FUNCTION = re.compile(
 _COPY_BACK = re.compile(rf"NEW\.{_NAME} := syzygy_reverse\.")
 
 
+def copies_back(sql: str) -> bool:
+    return bool(_COPY_BACK.search(sql))
+
+
 def copied_back(migration: Any) -> Set[Tuple[str, str]]:
     """As (table, column), in lower case. Empty if the migration has no usable steps."""
     try:

@@ -15,6 +15,7 @@ from ..stages.operations import model_of
 from ..statements import statements
 from ..table_locks import may_scan, table_locks
 from .binding import Binding, digest
+from .copies import copies_back
 from .django_sql import PLACEHOLDER, DjangoSql, OperationSql, as_written, down_of, replaced_indexes, simplified
 from .engine import Engine, Lock, Refused, Split, SqlFile
 from .live import undeclared
@@ -25,6 +26,8 @@ from .step import Kind, Step
 from .steps_file import StepsFile
 
 _REMOVALS = (migrations.RemoveConstraint, migrations.RemoveIndex, migrations.AlterUniqueTogether)
+_DROP = re.compile(r'(?m)^(?=(?:ALTER TABLE \S+ DROP COLUMN|DROP TABLE) ")')  # as Django writes it
+_DECLARATION = "-- syzygy:ignore dropped-data because syzygy-client judges it\n"
 
 
 @dataclass
@@ -156,13 +159,20 @@ class Planner:
         return _with_index_names(result, parts)
 
     def _split(self, schema: str, up: str, down: Optional[str], answers: Sequence[str], bridges: bool) -> Split:
-        """Tries each answer, and also without the down migration, which may be the only obstacle."""
+        """Tries each answer, and also without the down migration, which may be the only obstacle.
+
+        So may the program's question about a drop. This package asks that itself, and an operation cannot carry a comment in SQL.
+        """
         refusals = []
         for answer, undo in itertools.product(answers, dict.fromkeys([down, None])):
             try:
                 return self._engine.split(schema, up, undo, answer, bridges, self._has_one_stage)
             except Refused as refusal:
                 refusals.append(refusal)
+        if _DROP.search(up) and _DECLARATION not in up:
+            split = self._split(schema, _DROP.sub(_DECLARATION, up), down, answers, bridges)
+            if not any(copies_back(file.text) for file in split.files):  # such steps count as proof that nothing is lost
+                return split._replace(files=[file._replace(text=file.text.replace(_DECLARATION, "")) for file in split.files])
         raise refusals[-1]
 
     def _add_or_keep(self, parts: Sequence[OperationSql], answers: Sequence[str]) -> None:

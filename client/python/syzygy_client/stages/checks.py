@@ -50,7 +50,8 @@ def check_stages(app_configs: Optional[Sequence[Any]] = None, **_: Any) -> List[
 def objections(loader: Any, connection: Any, program: str, key: Key) -> List[checks.CheckMessage]:
     """What the system check would report about this migration, whether or not ``makemigrations`` wrote it."""
     inference = Inference(loader, connection, program)
-    return [*_without_stage(inference, {key}), *_with_findings(inference, {key}), *_behind_post_deploy(inference, {key})]
+    asked = [checks.Warning(f"This migration {one.summary()}.", one.hint(), ".".join(key)) for one in losses(inference, {key}) if one.name]
+    return [*_without_stage(inference, {key}), *_with_findings(inference, {key}), *_behind_post_deploy(inference, {key}), *asked]
 
 
 def order_hint(blocker: Key) -> str:
