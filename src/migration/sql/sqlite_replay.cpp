@@ -471,6 +471,7 @@ std::vector<SqliteReplay::Table> SqliteReplay::tables() const {
   for (auto& [name, table] : state_->tables(all)) {
     Table& named = found.emplace_back(Table{name, std::move(table.columns)});
     for (Column& column : named.columns) column.name = to_lower(column.name);
+    for (const std::vector<std::string>& key : table.foreign_keys) named.referenced.push_back(key.front());
   }
   return found;
 }

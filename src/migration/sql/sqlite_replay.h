@@ -55,6 +55,7 @@ class SqliteReplay {
   struct Table {
     std::string name;
     std::vector<Column> columns;
+    std::vector<std::string> referenced = {};  // the tables to which its foreign keys refer
   };
   [[nodiscard]] std::vector<Table> tables() const;
 
