@@ -7,29 +7,34 @@ from itertools import pairwise
 
 STAGES = ("post_deploy", "pre_deploy")
 SWITCHES = ("--bridge-renames", "--allow-triggers", "--allow-published")
-IGNORE_ADVICE = re.compile(r"-- syzygy:ignore(-file)? ([a-z][a-z-]+) because")
+IGNORE_ADVICE = re.compile(r"-- syzygy:ignore(-file)? ([a-z][a-z-]+) because (?:(.+?: )(?=REASON))?")
 # A stage answers these rules, or nothing does, so no comment names them in the listing.
 COUNTED_RULES = frozenset({"broken-trigger", "recreated-table", "rejecting-trigger"})
 # Such a comment answers no question, but accepts that a release breaks.
 ACCEPTS_BREAK = re.compile(r"(?i)if no running code is affected")
+
+# The line in the original, or 0 for the whole file; the rule to ignore; the names with which its reason must begin.
+Comment = tuple[int, str, str]
 
 
 @dataclass(frozen=True)
 class Answers:
     flags: tuple[str, ...] = ()  # of split
     stage: str = ""  # of the whole file, which is then not split
-    comments: frozenset[tuple[int, str]] = frozenset()  # the rules to ignore, with the line in the original, or 0 for the whole file
+    comments: frozenset[Comment] = frozenset()
 
     @property
     def questions(self) -> list[str]:
         """The rule of each comment and the name of each flag. Empty if the release needs no decision."""
         flags = (flag.split("=")[0] for flag in self.flags if flag.startswith("--"))
-        return sorted({*(rule for _, rule in self.comments), *flags, *(["stages.override"] if self.stage else [])})
+        return sorted({*(rule for _, rule, _ in self.comments), *flags, *(["stages.override"] if self.stage else [])})
 
     def edited(self, original: bytes) -> bytes:
         lines = original.split(b"\n")
-        for line, rule in sorted(self.comments, reverse=True):
-            lines.insert(max(line - 1, 0), f"-- syzygy:ignore{'' if line else '-file'} {rule} because the corpus accepts it".encode())
+        for line, rule, names in sorted(self.comments, reverse=True):
+            lines.insert(
+                max(line - 1, 0), f"-- syzygy:ignore{'' if line else '-file'} {rule} because {names}the corpus accepts it".encode()
+            )
         return b"\n".join(lines)
 
     def with_flags(self, refusal: str, value_for: Callable[[str], str]) -> list["Answers"]:
@@ -38,7 +43,9 @@ class Answers:
 
     def with_comments(self, messages: list[str], path: str) -> list["Answers"]:
         """With every ignore comment that the messages advise for that file; empty if none is new."""
-        advised = {(self._original_line(line), rule) for message in messages for line, rule in _advised_comments(message, path)}
+        advised = {
+            (self._original_line(line), rule, names) for message in messages for line, rule, names in _advised_comments(message, path)
+        }
         if advised <= self.comments:
             return []
         # The comments move the lines, so split must ask again about those that a flag names.
@@ -47,7 +54,7 @@ class Answers:
         return [replace(self, flags=flags, comments=self.comments | advised)]
 
     def _original_line(self, line: int) -> int:
-        for above, _ in sorted(self.comments):
+        for above, _, _ in sorted(self.comments):
             line -= line > max(above, 1)
         return line
 
@@ -67,7 +74,7 @@ class Answers:
         return [["--organize"]] if "--organize" in refusal and "--organize" not in self.flags else []
 
 
-def _advised_comments(message: str, path: str) -> list[tuple[int, str]]:
+def _advised_comments(message: str, path: str) -> list[Comment]:
     """Each advice is about the nearest place on its own line of the message, or else the last one before it."""
     comments, line = [], 0
     # A comment inside a block has no effect, and the message does not say where the block begins.
@@ -77,6 +84,6 @@ def _advised_comments(message: str, path: str) -> list[tuple[int, str]]:
             if places:
                 line = int(min(places, key=lambda place: abs(place.start() - advice.start()))[1])
             if (advice[1] or line) and not ACCEPTS_BREAK.search(text):
-                comments.append((0 if advice[1] or following.startswith("The statement: DO ") else line, advice[2]))
+                comments.append((0 if advice[1] or following.startswith("The statement: DO ") else line, advice[2], advice[3] or ""))
         line = int(places[-1][1]) if places else line
     return comments

@@ -147,7 +147,7 @@ class Check(unittest.TestCase):
 
     def test_the_comment_has_both_stages_and_the_rollback_window(self):
         self.migration("0003_phone", "ALTER TABLE users ADD COLUMN phone text;\n")
-        self.migration("0004_fax", "ALTER TABLE users DROP COLUMN fax;\n")
+        self.migration("0004_fax", "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE users DROP COLUMN fax;\n")
         self.assertEqual(
             [line for line in self.check("--output", "markdown").splitlines() if line][:6],
             [
@@ -165,7 +165,7 @@ class Check(unittest.TestCase):
         self.assertIn("rollback     at any time", self.check())
         (self.root / "syzygy.toml").write_text("migrates_at_startup = true\n")
         self.assertIn("rollback     only if the previous release can start", self.check())
-        self.migration("0004_fax", "ALTER TABLE users DROP COLUMN fax;\n")
+        self.migration("0004_fax", "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE users DROP COLUMN fax;\n")
         self.assertRegex(self.check("--output", "markdown"), "0004_fax.sql` starts: .* Before that, only if")
         self.assertIn("can start", json.loads(self.check("--output", "json"))["rollback_condition"])
 

@@ -7,7 +7,7 @@ from .support.project import Project, ProjectTest
 
 LOCAL = ("migrate", "--local")
 TABLE = "CREATE TABLE users (id int PRIMARY KEY, name text, fax text);\n"
-MIXED = "ALTER TABLE users ADD COLUMN email varchar(80);\nALTER TABLE users DROP COLUMN fax;\n"
+MIXED = "ALTER TABLE users ADD COLUMN email varchar(80);\n-- syzygy:ignore dropped-data because it is unused\nALTER TABLE users DROP COLUMN fax;\n"
 
 
 class Init(ProjectTest):

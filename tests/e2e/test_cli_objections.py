@@ -52,18 +52,42 @@ class Objections(StepsTest):
             project, change.replace("UPDATE", "-- syzygy:ignore fill-loses-writes because ages are fixed\nUPDATE"), "--stage", "pre_deploy"
         )
 
-    def test_split_writes_a_one_way_copy_and_only_check_asks(self):
+    def test_split_asks_about_a_one_way_copy(self):
         project = self.started()
-        self.assertIn("-- syzygy:ignore one-way-copy", self.split(project, COMPUTE).err)
-        [problem] = self.problems(project)
-        self.assertEqual((problem["rule"], problem["file"], problem["line"]), ("one-way-copy", SOURCE, 2))
-        self.assertIn("copies nothing back", self.ends(0, project.run(*PRE_DEPLOY)).err)
-
-        project = self.started()
-        self.split(project, COMPUTE)
-        self.answer(project, problem)
-        self.ends(0, project.shell(problem["message"].rpartition("run: ")[2]))
+        (project.root / SOURCE).write_text(COMPUTE)
+        self.ends(65, project.run("split", SOURCE), f"{SOURCE}:3", "--reverse 'age = EXPRESSION'", "-- syzygy:ignore one-way-copy")
+        self.assertFalse((project.root / STEPS).exists())
+        self.split(
+            project,
+            COMPUTE.replace("ALTER TABLE users DROP", "-- syzygy:ignore one-way-copy because it is accepted\nALTER TABLE users DROP"),
+        )
         self.ends(0, project.run(*CHECK, "--strict"))
+
+    def test_a_one_way_copy_whose_source_a_later_file_drops_stops_check_and_split_but_not_migrate(self):
+        fill, _, drop = COMPUTE.partition("ALTER TABLE users DROP")
+        project = self.started()
+        self.split(project, fill, "--fill", "follow")
+        (project.dir / "0003_drop.sql").write_text("ALTER TABLE users DROP" + drop)
+        [problem] = self.problems(project)
+        self.assertEqual((problem["rule"], problem["file"]), ("one-way-copy", "migrations/0003_drop.sql"))
+        self.assertIn(f"syzygy split {SOURCE} with --reverse", problem["message"])
+        self.ends(65, project.run("split", SOURCE, "--fill", "follow"), f"{SOURCE}:2:", "-- syzygy:ignore one-way-copy")
+        self.assertIn("Nothing copies back", self.ends(0, project.run(*PRE_DEPLOY)).err)
+        self.answer(project, problem)
+        self.ends(0, project.run(*CHECK, "--strict"))
+
+    def test_a_drop_beside_an_addition_stops_check_and_split_but_not_migrate(self):
+        project = self.started()
+        (project.root / SOURCE).write_text("CREATE TABLE memos (author int REFERENCES users);\n")
+        (project.dir / "0003_drop.sql").write_text("ALTER TABLE users DROP age, DROP visits;\n")
+        self.ends(65, project.run("split", "--since", "main"), "adds table memos", "because age, visits: REASON")
+        [problem] = self.problems(project)
+        self.assertIn("adds table memos", self.ends(0, project.run(*PRE_DEPLOY)).err)
+        self.answer(project, problem)
+        self.ends(65, project.run(*CHECK), "does not name age, visits")
+        path = project.dir / "0003_drop.sql"
+        path.write_text(path.read_text().replace("it is accepted", "age and visits are unused"))
+        self.assertNotIn("unused-ignore", self.ends(0, project.run(*CHECK, "--strict")).out)
 
     def test_a_later_file_cannot_make_a_trigger_read_the_copy(self):
         function = (
@@ -72,16 +96,16 @@ class Objections(StepsTest):
         )
         trigger = "CREATE TRIGGER count_visits BEFORE INSERT ON users FOR EACH ROW EXECUTE FUNCTION count_visits();\n"
         project = self.started(base=USERS + function.format("age") + trigger)
-        self.split(project, COMPUTE.partition("ALTER TABLE users DROP")[0])
+        self.split(project, COMPUTE.partition("ALTER TABLE users DROP")[0], "--fill", "follow")
         (project.dir / "0003_count.sql").write_text(function.format("years"))
         [problem] = self.problems(project)
         self.assertEqual((problem["rule"], problem["file"]), ("trigger-reads-copy", "migrations/0003_count.sql"))
         (project.dir / "0003_count.sql").write_text(function.format("age::int + 1"))
         self.ends(0, project.run(*CHECK))
 
-    def test_a_computed_column_whose_source_stays_is_no_question(self):
+    def test_check_asks_nothing_about_a_computed_column_whose_source_stays(self):
         project = self.started()
-        self.split(project, COMPUTE.partition("ALTER TABLE users DROP")[0])
+        self.split(project, COMPUTE.partition("ALTER TABLE users DROP")[0], "--fill", "follow")
         self.ends(0, project.run(*CHECK, "--strict"))
 
     def test_a_project_answers_once_for_all_changed_result_types(self):

@@ -1067,7 +1067,7 @@ class SqliteTest(SplitCase):
             (gone, (), "NOT NULL without a default"),
             (both.replace("level int DEFAULT 1", "level int NOT NULL"), (), "Pass --stage pre_deploy or --stage post_deploy"),
             ("UPDATE users SET age = 1;", (), "--stage pre_deploy or --stage post_deploy"),
-            ("-- syzygy:no-transaction\nCREATE TABLE other (id int);\nDROP TABLE customers;\n", (), "outside a transaction cannot be split"),
+            ("-- syzygy:no-transaction\nCREATE INDEX by_age ON users (age);\nDROP TABLE customers;\n", (), "outside a transaction cannot be split"),
         ):  # fmt: skip
             with self.subTest(change):
                 site = self.site(m0001_base=SQLITE_BASE, m0002_change=change)

@@ -14,6 +14,7 @@ INSERT INTO posts VALUES (1, 10, 1, 1, false), (2, 20, 2, 2, true);
 """
 PUBLISHED = "ALTER TABLE posts ADD published int;\nUPDATE posts SET published = edited;\n"
 DELETED = "ALTER TABLE posts ADD deleted {};\nUPDATE posts SET deleted = {} WHERE is_deleted;\nALTER TABLE posts DROP is_deleted;\n".format
+ONE_WAY = "-- syzygy:ignore-file one-way-copy because old code only reads a, b and is_deleted\n"
 FLAG = ("--reverse", "is_deleted = deleted IS NOT NULL")
 FUNCTION = "CREATE OR REPLACE FUNCTION own() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {} RETURN NEW; END $$;\n".format
 TRIGGER = "CREATE TRIGGER own BEFORE {} ON posts FOR EACH ROW EXECUTE FUNCTION own();\n".format
@@ -87,7 +88,7 @@ class InputThatIsDroppedTest(FillTest):
     def test_it_is_followed_although_another_is_taken_once(self):
         for reverse in (FLAG, ()):
             with self.subTest(reverse):
-                project = self.between_stages(DELETED("int", "edited"), "--fill", "once", *reverse)
+                project = self.between_stages(("" if reverse else ONE_WAY) + DELETED("int", "edited"), "--fill", "once", *reverse)
                 project.sql("INSERT INTO posts (id, edited) VALUES (3, 30)")
                 project.sql("UPDATE posts SET is_deleted = true, edited = 11 WHERE id = 1")
                 project.sql("UPDATE posts SET deleted = 5, edited = 5 WHERE id = 3")
@@ -96,7 +97,7 @@ class InputThatIsDroppedTest(FillTest):
 
     def test_a_kept_value_does_not_count_as_a_write_of_new_code(self):
         change = "ALTER TABLE posts ADD total int;\nUPDATE posts SET total = a + b + edited;\nALTER TABLE posts DROP a, DROP b;\n"
-        project = self.between_stages(change, "--fill", "once")
+        project = self.between_stages(ONE_WAY + change, "--fill", "once")
         project.sql("UPDATE posts SET edited = 100")
         project.sql("UPDATE posts SET a = 5 WHERE id = 1")
         self.assertEqual(self.finally_holds(project, "total"), [106, 24])
@@ -104,7 +105,7 @@ class InputThatIsDroppedTest(FillTest):
     def test_the_clock_is_read_when_it_changes(self):
         for definition, clock, reverse in (("timestamptz", "now()", FLAG), ("timestamp(3)", "CURRENT_TIMESTAMP", ())):
             with self.subTest(clock):
-                project = self.between_stages(DELETED(definition, clock), *reverse)
+                project = self.between_stages(("" if reverse else ONE_WAY) + DELETED(definition, clock), *reverse)
                 project.sql("INSERT INTO posts (id, is_deleted) VALUES (3, true), (4, false), (5, true)")
                 project.sql("UPDATE posts SET is_deleted = id = 1 WHERE id IN (1, 5)")
                 before = [value for (value,) in project.sql("SELECT deleted FROM posts ORDER BY id")]

@@ -35,10 +35,10 @@ CREATE TRIGGER cap BEFORE UPDATE {} ON items FOR EACH ROW EXECUTE FUNCTION cap()
 
 
 class ReverseTest(ContractTest):
-    def said(self, change, *options, base=PRICES):
+    def said(self, change, *options, base=PRICES, code=0):
         self.project.write(m0001_base=base, m0002_change=change)
         done = self.try_split("--diff", *options)
-        self.assertEqual(done.code, 0, done.err)
+        self.assertEqual(done.code, code, done.err)
         return done.err
 
     def rejects(self, write, message):
@@ -156,7 +156,7 @@ class AdviceTest(ReverseTest):
         ):
             with self.subTest(old=old, new=new):
                 change = f"ALTER TABLE t ADD b {new};\nUPDATE t SET b = {value};\nALTER TABLE t DROP a;\n"
-                said = self.said(change, base=f"CREATE TABLE t (id int PRIMARY KEY, a {old});")
+                said = self.said(change, base=f"CREATE TABLE t (id int PRIMARY KEY, a {old});", code=0 if copies_back else 65)
                 found = ("is copied back" in said, "--reverse" in said, "can lose detail" in said)
                 self.assertEqual(found, (copies_back, not copies_back, copies_back and not is_exact), said)
 
@@ -164,7 +164,8 @@ class AdviceTest(ReverseTest):
         for change in (
             TO_ENUM.replace("ALTER TABLE items DROP status;", ""),
             TO_ENUM.replace("UPDATE", "-- syzygy:ignore one-way-copy because old code only reads\nUPDATE"),
-            "ALTER TABLE items ADD size int;\nUPDATE items SET size = length(status);\n" + TO_ENUM,
+            "ALTER TABLE items ADD size int;\nUPDATE items SET size = length(status);\n"
+            + TO_ENUM.replace("ALTER TABLE items DROP", "-- syzygy:ignore dropped-data because it is accepted\nALTER TABLE items DROP"),
         ):
             with self.subTest(change):
                 self.assertNotIn("is copied back", self.said(change, base=STATUSES))
@@ -178,10 +179,10 @@ class AdviceTest(ReverseTest):
         self.project.write(m0001_base=PRICES, m0002_change=CENTS + DROP_PRICE + down)
         split = ("split", str(self.dir / "0002_change.sql"))
         said = syzygy(*split, env={"SYZYGY_CONFIG": str(configuration)}).err
-        self.assertIn("copies nothing back", said)
+        self.assertIn("Nothing copies back", said)
         proposed = said.partition("of new code, pass ")[2].splitlines()[0]
         said = syzygy(*split, *shlex.split(proposed), env={"SYZYGY_CONFIG": str(configuration)}).err
-        self.assertNotIn("copies nothing back", said)
+        self.assertNotIn("Nothing copies back", said)
         self.assertIn("--reverse 'price = cents / 100.0'", (self.dir / "0002_change.steps").read_text())
 
     def test_an_edit_does_not_drop_the_way_back_silently(self):

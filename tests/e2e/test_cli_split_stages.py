@@ -7,7 +7,10 @@ from .support.split import FILL, ITEMS, RENAME, ROWS, SET_NOT_NULL, WIDEN, Split
 
 class StagesTest(SplitFilesTest):
     def test_check_named_before_its_column(self) -> None:
-        self.split("ALTER TABLE items ADD CONSTRAINT heavy CHECK (kilos IS NULL OR kilos > 0), ADD COLUMN kilos int, DROP COLUMN code;")
+        self.split(
+            "-- syzygy:ignore dropped-data because it is unused\n"
+            "ALTER TABLE items ADD CONSTRAINT heavy CHECK (kilos IS NULL OR kilos > 0), ADD COLUMN kilos int, DROP COLUMN code;"
+        )
         self.migrate("--pre-deploy")
         self.execute("UPDATE items SET kilos = qty, code = 'x'")
         self.migrate("--post-deploy")

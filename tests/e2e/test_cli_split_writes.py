@@ -57,7 +57,8 @@ class FillTest(SplitFilesTest):
             with self.subTest(value):
                 self.reset()
                 self.split(
-                    f"ALTER TABLE items ADD COLUMN label text;\nUPDATE items SET label = {value};\nALTER TABLE items DROP COLUMN qty;\n",
+                    f"ALTER TABLE items ADD COLUMN label text;\nUPDATE items SET label = {value};\n"
+                    "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE items DROP COLUMN qty;\n",
                     *answer,
                 )
                 self.migrate("--pre-deploy")

@@ -29,7 +29,7 @@ endfunction()
 
 syzygy_fuzz(base LINK syzygy_round TARGETS name encoding record)
 syzygy_fuzz(migrations LINK syzygy_migration_plan syzygy_migration_rules TARGETS migration_text statements meaning conditions markers directory journal lint
-  steps_file steps_text)
+  steps_file steps_text row_writes)
 syzygy_fuzz(generated LINK syzygy_migration_rewrite TARGETS generated_sql)
 syzygy_fuzz(backfill LINK syzygy_migration_source TARGETS backfill)
 syzygy_fuzz(workload LINK syzygy_workload_core TARGETS workload_file workload_statement)

@@ -7,6 +7,7 @@
 #include "base/name.h"
 #include "base/sha256.h"
 #include "migration/plan/plan.h"
+#include "migration/rules/drops/drop_rule.h"
 #include "migration/rules/linter.h"
 #include "migration/rules/rule.h"
 #include "migration/source/drizzle.h"
@@ -20,6 +21,7 @@
 #include "migration/sql/analysis.h"
 #include "migration/sql/conditions.h"
 #include "migration/sql/lexer.h"
+#include "migration/sql/row_writes.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 #include "migration/stage/transaction.h"
@@ -192,6 +194,22 @@ SYZYGY_FUZZ_TARGET(meaning) {
           text);
 }
 
+SYZYGY_FUZZ_TARGET(row_writes) {
+  Choices choices(input);
+  const migration::Dialect dialect = dialect_of(choices.byte());
+  const std::string_view text = choices.rest();
+  const migration::RowWrites found = migration::row_writes_of(dialect, text);
+  for (const migration::RowWrite& write : found.writes) {
+    const bool has_column =
+        write.kind == migration::RowWrite::Kind::kUpdate || write.kind == migration::RowWrite::Kind::kConvert;
+    require(has_column || write.column.empty(), "only an UPDATE or a conversion writes one column", text);
+  }
+  for (const auto& [name, definition] : found.definitions) {
+    require(definition.body.size() <= text.size(), "a body is part of its definition", text);
+    (void)migration::row_writes_of_body(dialect, definition.body);
+  }
+}
+
 // Two conditions, a line each, as CHECKs.
 SYZYGY_FUZZ_TARGET(conditions) {
   const auto line_end = std::min(input.find('\n'), input.size());
@@ -349,6 +367,10 @@ SYZYGY_FUZZ_TARGET(lint) {
             "a finding stands in its file", finding.message);
     require(finding.line.find('\n') == std::string::npos, "a finding shows one line", finding.line);
   }
+  std::vector<bool> pending(migrations->size(), true);
+  pending.front() = migrations->size() == 1;
+  for (const auto& question : migration::questions_about_drops(*migrations, pending, {.dialect = options.dialect}))
+    require(pending.at(question.migration) && !question.problem.empty(), "a question is about a pending migration");
 }
 
 }  // namespace syzygy::fuzz

@@ -8,7 +8,7 @@ set(rewriting agreement_test.cpp context_test.cpp fingerprint_test.cpp generated
 set_source_files_properties(${planning} PROPERTIES UNITY_GROUP planning)
 set_source_files_properties(${rewriting} PROPERTIES UNITY_GROUP rewriting)
 syzygy_test(migration_test LINK syzygy_migration_plan syzygy_migration_rules syzygy_migration_rewrite pg_query SQLite::SQLite3
-  SOURCES ${planning} ${rewriting})
+  SOURCES ${planning} ${rewriting} drop_rule_test.cpp)
 set_target_properties(migration_test PROPERTIES UNITY_BUILD_MODE GROUP)
 
 add_test(NAME agreement_long COMMAND migration_test --gtest_filter=Agreement.*)

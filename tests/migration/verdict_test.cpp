@@ -10,6 +10,7 @@
 #include "migration/plan/plan.h"
 #include "migration/rules/linter.h"
 #include "migration/source/markers.h"
+#include "migration/source/steps.h"
 #include "tests/paths.h"
 
 namespace syzygy::migration {
@@ -191,7 +192,7 @@ TEST(Verdict, NamesWhatBreaksARelease) {
       {std::string(kPre) + "ALTER TABLE users ADD phone text NOT NULL", "add-not-null-column"},
       {std::string(kPre) + "ALTER TABLE users DROP fax", "drop-column"},
       {std::string(kPre) + "ALTER TABLE users ALTER fax SET NOT NULL", "set-not-null"},
-      {std::string(kPost) + "ALTER TABLE users ADD born date, DROP fax", "late-addition"},
+      {std::string(kPost) + "CREATE TABLE births (day date); ALTER TABLE users DROP fax", "late-addition"},
       {std::string(kPost) + "ALTER TABLE users ALTER email DROP NOT NULL", "late-addition"},
   };
   for (const auto& [sql, rule] : cases) EXPECT_EQ(said({sql}), "breaks " + rule) << sql;
@@ -220,7 +221,7 @@ TEST(Verdict, AsksWhatOnlyTheAuthorKnows) {
       {"ALTER TABLE users DROP age; ALTER TABLE users RENAME visits TO age", "late-swap"},
       {"ALTER TABLE users DROP CONSTRAINT users_email_key", "late-unique-drop"},
       {"ALTER TABLE created_elsewhere DROP note", "drop-not-null-column"},
-      {"ALTER TABLE users ADD born date, DROP fax", "stage-ambiguous"},
+      {"CREATE TABLE births (day date); ALTER TABLE users DROP fax", "stage-ambiguous"},
   };
   for (const auto& [sql, rule] : cases) EXPECT_EQ(said({sql}), "asks " + rule) << sql;
 }
@@ -301,7 +302,8 @@ TEST(ReplacedColumn, IsFoundInSqlite) {
     std::vector<Migration> directory;
     append_file(directory, R"(CREATE TABLE "User" (id INTEGER PRIMARY KEY, "Name" TEXT))");
     append_file(directory, sql);
-    return judge_release(directory, {false, true}, {.dialect = Dialect::kSqlite}).objections.at(0).comes_first();
+    return judge_release(directory, {false, true}, {.dialect = Dialect::kSqlite}).objections.at(0).rule ==
+           "replaced-column";
   };
   const auto rebuild = [](const std::string& column, const std::string& copy) {
     return "CREATE TABLE fresh (id INTEGER PRIMARY KEY, " + column + "); INSERT INTO fresh " + copy +
@@ -460,7 +462,9 @@ TEST(LostWrites, ACopyNeedsConsentBeforeItsSourceIsDropped) {
   EXPECT_EQ(stopped({std::string(kPre) + "CREATE TABLE titles AS SELECT name FROM names",
                      "DROP VIEW names; ALTER TABLE teams DROP name"}),
             refused);
-  EXPECT_THAT(stopped({std::string(kPre) + kCopyFax, "DROP SCHEMA public CASCADE"}), HasSubstr(refused));
+  EXPECT_THAT(stopped({std::string(kPre) + "CREATE TABLE archive.faxes AS SELECT fax FROM users",
+                       "DROP SCHEMA public CASCADE"}),
+              HasSubstr(refused));
   for (const char* body :
        {"DO $$ DECLARE r record; BEGIN FOR r IN SELECT fax FROM users LOOP INSERT INTO faxes VALUES (r.fax); END LOOP; "
         "END $$",
@@ -475,7 +479,7 @@ TEST(LostWrites, ACopyNeedsConsentBeforeItsSourceIsDropped) {
   VerdictOptions by_setting;
   by_setting.stages.data = Stage::kPreDeploy;
   by_setting.severities["copy-loses-writes"] = Severity::kOff;
-  EXPECT_EQ(stopped({kCopyFax, kDropFax}, by_setting), refused);
+  EXPECT_THAT(stopped({kCopyFax, kDropFax}, by_setting), HasSubstr(refused));
 }
 
 TEST(LostWrites, EitherIgnoreCommentIsConsent) {
@@ -487,11 +491,8 @@ TEST(LostWrites, EitherIgnoreCommentIsConsent) {
   }
 }
 
-TEST(LostWrites, NothingIsLostIfTheSourceStaysOrOldCodeIsGone) {
+TEST(LostWrites, NothingIsLostIfTheSourceStays) {
   EXPECT_EQ(stopped({std::string(kPre) + kCopyFax, "ALTER TABLE users DROP visits"}), "ships");
-  EXPECT_EQ(stopped({"CREATE TABLE faxes (number text)", std::string(kPost) + "INSERT INTO faxes SELECT fax FROM users",
-                     kDropFax}),
-            "ships");
   EXPECT_EQ(
       stopped({std::string(kPre) + "CREATE TABLE ids AS SELECT u.id FROM users u WHERE EXISTS (SELECT * FROM teams)",
                kDropFax}),
@@ -503,7 +504,7 @@ TEST(LostWrites, NothingIsLostIfTheSourceStaysOrOldCodeIsGone) {
   EXPECT_EQ(stopped({std::string(kPre) + kCopyFax + kDropFax}), "drop-column stops check, split");
 }
 
-TEST(LostWrites, OnlyATriggerThatPassesUpdatesOnKeepsACopyCurrent) {
+TEST(LostWrites, MigrateOnlyWarnsIfATriggerMayKeepACopyCurrent) {
   const auto with_trigger = [](const std::string& events, const std::string& body) {
     return stopped({std::string(kPre) + "CREATE TABLE faxes (id int, number text);" +
                         "CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN " + body +
@@ -513,7 +514,7 @@ TEST(LostWrites, OnlyATriggerThatPassesUpdatesOnKeepsACopyCurrent) {
                     std::string(kPost) + "DROP TRIGGER pass ON users; ALTER TABLE users DROP fax"});
   };
   const std::string insert = "INSERT INTO faxes VALUES (NEW.id, NEW.fax);";
-  EXPECT_EQ(with_trigger("INSERT OR UPDATE", insert), "ships");
+  EXPECT_EQ(with_trigger("INSERT OR UPDATE", insert), "copy-loses-writes stops check, split");
   EXPECT_EQ(with_trigger("UPDATE", insert), "copy-loses-writes stops check, split");
   EXPECT_EQ(with_trigger("INSERT OR UPDATE", "INSERT INTO faxes VALUES (NEW.id);"),
             "copy-loses-writes stops check, split");
@@ -567,21 +568,47 @@ TEST(LostWrites, ATypeThatIsDroppedWithCascadeTakesItsColumns) {
               Not(HasSubstr("fill-loses-writes")));
 }
 
-TEST(LostWrites, ALateFillMustSpareWhatNewCodeHasWritten) {
+TEST(LostWrites, ALateCopyNeedsConsentBeforeItsSourceIsDropped) {
   const auto late = [](const std::string& where) {
     return stopped({"ALTER TABLE users ADD telefax text", std::string(kPost) + "UPDATE users SET telefax = fax" + where,
                     kDropFax});
   };
   EXPECT_EQ(late(""), "overwritten-writes stops check, split, migrate");
-  EXPECT_EQ(late(" WHERE telefax IS NULL"), "ships");
-  EXPECT_EQ(late(" WHERE telefax IS DISTINCT FROM fax"), "overwritten-writes stops check, split");
+  const std::string asked = "copy-loses-writes stops check, split";
+  EXPECT_EQ(late(" WHERE telefax IS NULL"), asked);
+  EXPECT_EQ(late(" WHERE telefax IS DISTINCT FROM fax"), asked);
   const auto late_copy = [](const std::string& copy) {
     return stopped({"ALTER TABLE teams ADD number text", kPost + copy, kDropFax});
   };
   const std::string insert = "INSERT INTO teams (id, number) SELECT team, fax FROM users ON CONFLICT (id) DO ";
-  EXPECT_EQ(late_copy(insert + "NOTHING"), "ships");
-  EXPECT_THAT(late_copy(insert + "UPDATE SET number = excluded.number"), HasSubstr("overwritten-writes"));
+  EXPECT_EQ(late_copy(insert + "NOTHING"), asked);
+  EXPECT_EQ(late_copy(insert + "UPDATE SET number = excluded.number"), asked);
   EXPECT_THAT(late_copy("UPDATE teams SET number = (SELECT max(fax) FROM users)"), HasSubstr("overwritten-writes"));
+}
+
+// Refusing would strand the migration between its steps.
+TEST(LostWrites, MigrateOnlyWarnsOnceTheStepsHaveBegun) {
+  std::vector<Migration> directory;
+  append_file(directory, kShop);
+  append_file(directory, std::string(kCopyFax) + kDropFax);
+  const auto file = std::make_shared<StepsFile>(StepsFile{"102.steps", directory.back()});
+  directory.pop_back();
+  const std::vector<std::string> steps = {kPre + std::string("CREATE INDEX ON badges (team)"),
+                                          kPre + std::string(kCopyFax), kPost + std::string(kDropFax)};
+  for (const std::string& step : steps) {
+    append_file(directory, step);
+    Migration& added = directory.back();
+    added.step = directory.size() - 1;
+    added.id = added.step == 1 ? file->original.id : step_id(file->original.id, added.step);
+    added.steps_file = file;
+  }
+  const auto stops_migrate = [&](bool has_begun) {
+    const ReleaseVerdict verdict = judge_release(directory, {false, !has_begun, true, true}, {});
+    EXPECT_EQ(verdict.objections.at(0).rule, "copy-loses-writes");
+    return verdict.objections.at(0).stops_migrate;
+  };
+  EXPECT_TRUE(stops_migrate(false));
+  EXPECT_FALSE(stops_migrate(true));
 }
 
 TEST(Verdict, RowsAreNotOpenedBeforeTheirDrop) {

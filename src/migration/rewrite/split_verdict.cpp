@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "migration/rules/rules.h"
+#include "migration/rules/step_origins.h"
 
 namespace syzygy::migration {
 namespace {
@@ -28,6 +29,7 @@ class StatementOrigins {
     const auto found = by_excerpt_.find(objection.statement);
     return found != by_excerpt_.end() ? found->second : unknown_;
   }
+  [[nodiscard]] bool is_unknown(const Objection& objection) const { return &of(objection) == &unknown_; }
 
  private:
   SplitSource unknown_;
@@ -85,14 +87,29 @@ Objection about_original(Objection objection, const Migration& original, const S
   return objection;
 }
 
+// For an objection to a block, whose text has changed since it was a piece.
+void locate_in_original(Dialect dialect, const Migration& original, const Migration& generated, Place place,
+                        Objection& objection) {
+  Finding finding;
+  finding.rule = find_rule(objection.rule);
+  finding.place = place;
+  StepOrigins(dialect, original).trace(generated, finding);
+  if (!finding.origin) return;
+  objection.place = finding.origin->place;
+  objection.statement = excerpt(dialect, finding.origin->text, kObjectionStatementBytesMax);
+}
+
 }  // namespace
 
 std::vector<std::string> losses_of(const Migration& original, const std::vector<Migration>& directory,
-                                   const SplitOptions& options) {
+                                   const SplitOptions& options, const ProjectVerdict& project) {
   std::vector<bool> pending;
   pending.reserve(directory.size());
   for (const Migration& migration : directory) pending.push_back(&migration == &original);
-  const VerdictOptions judged{.dialect = options.dialect, .stages = options.stages};
+  const VerdictOptions judged{.dialect = options.dialect,
+                              .stages = options.stages,
+                              .severities = project.severities,
+                              .released_with = project.released_with};
   std::vector<std::string> losses;
   for (const Objection& objection : judge_release(directory, pending, judged).objections) {
     if (objection.comes_first() && !objection.split_has_recipe) losses.push_back(describe(objection));
@@ -112,7 +129,7 @@ Error with_unsplit_stages(Error refusal, const Migration& original, const std::v
 
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
                          const std::set<std::string>& files, std::span<const SplitSource> sources,
-                         const SplitOptions& options, const std::map<std::string, Severity>& severities) {
+                         const SplitOptions& options, const ProjectVerdict& project) {
   std::vector<bool> pending;
   pending.reserve(directory.size());
   for (const Migration& migration : directory) pending.push_back(files.contains(migration.up.path));
@@ -121,7 +138,8 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
                               .stages = options.stages,
                               .list_answered = !original.up.stage.has_value(),
                               .blocking = !options.organize,
-                              .severities = severities};
+                              .severities = project.severities,
+                              .released_with = project.released_with};
   std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
   const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources);
   std::erase_if(objections, [&](const Objection& one) { return is_settled(one, origins.of(one).place.line, options); });
@@ -137,7 +155,11 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
       verdict.notes.push_back(describe(objection));
       continue;
     }
-    verdict.refusals.push_back(describe(about_original(objection, original, origins.of(objection), options, by_line)));
+    Objection refusal = about_original(objection, original, origins.of(objection), options, by_line);
+    // The comment that answers it has an effect only above the right statement.
+    if (objection.comes_first() && origins.is_unknown(objection))
+      locate_in_original(options.dialect, original, directory[objection.migration], objection.place, refusal);
+    verdict.refusals.push_back(describe(refusal));
     verdict.only_asks = verdict.only_asks && objection.answered_by_stage;
   }
   return verdict;

@@ -21,10 +21,16 @@ struct SplitVerdict {
   std::map<std::size_t, Stage> questions;  // of the refusals: the stage that says yes, by line of the original file
 };
 
+// What the verdict needs besides the options of one split. See VerdictOptions.
+struct ProjectVerdict {
+  std::map<std::string, Severity> severities;
+  std::set<std::string> released_with = {};
+};
+
 // The messages about the data that `original`, an element of `directory`, would lose although it is split. They must be
 // answered first, because no single file may show the loss afterwards.
 std::vector<std::string> losses_of(const Migration& original, const std::vector<Migration>& directory,
-                                   const SplitOptions& options);
+                                   const SplitOptions& options, const ProjectVerdict& project);
 
 // Adds what either stage would do to the unsplit migration, if the refusal leaves its author that way out.
 Error with_unsplit_stages(Error refusal, const Migration& original, const std::vector<Migration>& directory,
@@ -34,6 +40,6 @@ Error with_unsplit_stages(Error refusal, const Migration& original, const std::v
 // has become: its own path alone if it is unchanged. `sources` are those of the SplitResult.
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
                          const std::set<std::string>& files, std::span<const SplitSource> sources,
-                         const SplitOptions& options, const std::map<std::string, Severity>& severities);
+                         const SplitOptions& options, const ProjectVerdict& project);
 
 }  // namespace syzygy::migration

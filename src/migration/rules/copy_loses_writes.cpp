@@ -7,16 +7,14 @@ namespace {
 void check_copy_loses_writes(const Action& copy, const Subject& subject, Report& report) {
   if (copy.object.kind != ObjectKind::kTable || !copy.is<op::Insert, op::Update, op::CreateTable>()) return;
   if (const auto* const query = copy.as<op::AsQuery>(); query != nullptr && query->no_data) return;
-  // In a body, the values may come from a variable.
-  const bool has_variables = subject.analyses[subject.index].is_block || subject.in_body;
-  const bool is_evident = reads_rows(copy) || (copy.is<op::Update>() && !has_variables);
-  if (!is_evident && (!has_variables || copy.is<op::CreateTable>())) return;
+  if (subject.analyses[subject.index].is_block || subject.in_body) return;
+  if (!reads_rows(copy) && !copy.is<op::Update>()) return;
   const bool is_new = creates_new(copy) || subject.is_new(copy.object) || assigns_new_column(copy, subject);
   for (const CopySource& source : other_sources_of(copy, subject)) {
     // Only a copy into a new table has no other stage to which split could move it.
     report.add({.message = "copies from " + describe(source.table()) + " into " + describe(copy.object) +
                            " before the deployment",
-                .assumed = !is_new || has_variables || source.may_be_forwarded(),
+                .assumed = !is_new || source.may_be_forwarded(),
                 .completion = [source](const LaterDrops& later) { return loss_of_old_writes(source, later); },
                 .needs_stage = !is_new || copy.is<op::Update>() || copy.temporary});
   }
@@ -33,8 +31,7 @@ const Rule kCopyLosesWrites{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
-    .ruling = {.question = kMayLoseWrites,
-               .instead = "keep the copy current with a trigger on the source, or copy in a post_deploy migration"},
+    .ruling = {.question = kMayLoseWrites, .instead = "let triggers copy in both directions until the drop"},
     .also_ignored_as = {&kStaleCopy, &kStaleFill},
     .tables = Tables::kAny,
     .when = When::kBeforeDeployment,
@@ -44,7 +41,7 @@ const Rule kCopyLosesWrites{
     .why =
         "What old code writes after the copy reaches only the source, and is dropped with it. A second copy does not "
         "help, because it cannot tell which release wrote a value last.",
-    .safe = "Keep the copy current with a trigger on the source, or copy in a post_deploy migration.",
+    .safe = "Let triggers copy in both directions until the drop, as syzygy explain dropped-data shows.",
     .fires = {{.sql = kCopyOfNames,
                .then = "ALTER TABLE customers DROP COLUMN name CASCADE",
                .seen = "WITH w AS (UPDATE customers SET name = 'other' WHERE id = 1 RETURNING name) "

@@ -7,6 +7,8 @@
 namespace syzygy::migration {
 namespace {
 
+constexpr std::string_view kKeepACopy = "If the data may be needed again, keep a copy with the setting keep_dropped.";
+
 // The rename by which split gives the dropped column's name to another one; nullptr if there is none.
 const Action* successor_of(const Action& drop, const Subject& subject) {
   if (!is_split_block(subject.statement().text)) return nullptr;
@@ -20,10 +22,12 @@ const Action* successor_of(const Action& drop, const Subject& subject) {
 void check_dropped_data(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::DropColumn>() && !drops(action, ObjectKind::kTable)) return;
   const Action* successor = successor_of(action, subject);
-  if (successor == nullptr) return report.add("drops " + part_of(action) + " and all its data");
+  if (successor == nullptr)
+    return report.add("drops " + part_of(action) + " and all its data", std::string(kKeepACopy));
   // The copy of a renamed column has the same values. If a converted one has too, split writes an ignore comment.
   if (is_split_helper(successor->part))
-    report.add("drops the original values of " + part_of(action) + ", which its conversion may not have kept");
+    report.add("drops the original values of " + part_of(action) + ", which its conversion may not have kept",
+               std::string(kKeepACopy));
 }
 
 }  // namespace
@@ -34,15 +38,34 @@ const Rule kDroppedData{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kNote,
     .consequence = Consequence::kAdvice,
+    .ruling = {.question = "May its values be discarded?"},
     .about_meaning = true,
     .when = When::kAfterDeployment,
     .sqlite = true,
-    .triggers = "DROP TABLE or DROP COLUMN after the deployment. Before it, drop-table and drop-column apply instead.",
+    .triggers =
+        "DROP TABLE or DROP COLUMN after the deployment; before it, drop-table and drop-column apply instead. For "
+        "lint, "
+        "that is a note. check and split ask about it unless the drop is removed, carried or declared. Removed: "
+        "nothing "
+        "that the release runs reads it to write elsewhere, no earlier release has copied it once before its "
+        "deployment, "
+        "and the release adds no table or column within two foreign keys (for a table: no table at all). Carried: "
+        "every "
+        "row is copied, and triggers copy both ways until the drop. Declared: ignore dropped-data if the values may "
+        "go, "
+        "or ignore copy-loses-writes if they are copied and nothing writes either place during the rollout.",
     .why = "A down migration restores the table or column, but not its data.",
-    .safe = R"sql(-- keep a copy if the data may be needed again
--- syzygy:stage post_deploy
--- syzygy:ignore late-addition because no code uses the copy
-CREATE TABLE orders_note_kept AS SELECT id, note FROM orders WHERE note IS NOT NULL;
+    .safe = R"sql(-- ORMs write a rename as a drop and an addition, which discards every value. A copy before the
+-- deployment misses old code's later writes, and one after it overwrites those of new code.
+-- To rename it, write this instead, and run: syzygy split FILE --bridge-renames
+--   ALTER TABLE orders RENAME COLUMN note TO remark;
+-- To move it within its table, write this, and run: syzygy split FILE --reverse "note = remark"
+--   ALTER TABLE orders ADD COLUMN remark text;
+--   UPDATE orders SET remark = trim(note);
+--   ALTER TABLE orders DROP COLUMN note;
+-- To move it to another table, follow "Move a column to another table" in docs/recipes.md.
+-- To discard it, say so. If the statement drops several objects, name each in the reason:
+-- syzygy:ignore dropped-data because nothing has used the note since May
 ALTER TABLE orders DROP COLUMN note;)sql",
     .fires = {{.sql = "ALTER TABLE orders DROP COLUMN note",
                .seen = "SELECT count(*) = 0 FROM pg_stats WHERE tablename = 'orders' AND attname = 'note'"},

@@ -27,7 +27,7 @@ const Rule kFillLosesWrites{
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
     .ruling = {.question = kMayLoseWrites,
-               .instead = "keep the column current with a trigger, or fill it only in a post_deploy migration",
+               .instead = "let triggers copy in both directions until the drop",
                .split_flags = ""},
     .also_ignored_as = {&kStaleFill},
     .when = When::kBeforeDeployment,

@@ -333,6 +333,8 @@ class File {
       for (const Ignore& ignore : ignores) {
         for (std::size_t i = 0; i < ignore.rules.size(); ++i) {
           if (ignore.used[i] || rules_.severity_of(*ignore.rules[i]) == Severity::kOff) continue;
+          // These answer the verdict's question about a drop, which depends on the whole release.
+          if (ignore.rules[i] == &kDroppedData || ignore.rules[i] == &kCopyLosesWrites) continue;
           tell(kUnusedIgnore, ignore,
                "ignores " + std::string(ignore.rules[i]->id) + ", which finds nothing " +
                    (ignore.file ? "in this file" : "in the statement below it"));

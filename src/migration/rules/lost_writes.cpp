@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <deque>
-#include <iterator>
 #include <utility>
 
 #include "migration/rules/later_drops.h"
@@ -11,17 +10,6 @@
 
 namespace syzygy::migration {
 namespace {
-
-// The bodies of the routines that the statement calls.
-std::vector<std::string> called_code(const Subject& subject) {
-  std::vector<std::string> bodies;
-  for (const Action& action : subject.analyses[subject.index].actions) {
-    if (!action.is<op::Call>()) continue;
-    bodies.push_back(subject.triggers.definition_of(action.object.name));
-    std::ranges::move(string_values(subject.dialect, bodies.back()), std::back_inserter(bodies));
-  }
-  return bodies;
-}
 
 // Without the target columns of a plain INSERT, which often have the names of the source's.
 std::string query_of(const Action& write, const Subject& subject) {
@@ -65,7 +53,6 @@ void CopySource::read_columns(const Action& write, const Subject& subject) {
   }
   const std::string query = query_of(write, subject);
   std::vector<std::string> texts = is_plain ? std::vector{query} : string_values(subject.dialect, query);
-  std::ranges::move(called_code(subject), std::back_inserter(texts));
   for (const std::string& code : texts) {
     SqlReferences references = references_of(subject.dialect, code);
     all_columns_ = all_columns_ || references.whole_rows;
@@ -100,8 +87,6 @@ std::vector<CopySource> other_sources_of(const Action& write, const Subject& sub
       relations.push_back(name);
   };
   std::ranges::for_each(subject.analyses[subject.index].names, add);
-  for (const std::string& code : called_code(subject))
-    std::ranges::for_each(references_of(subject.dialect, code).read, add);
   std::vector<CopySource> sources;
   for (std::size_t i = 0; i < relations.size(); ++i) {  // it grows
     const ObjectName& name = relations[i];

@@ -35,7 +35,7 @@ class CopySource {
   std::set<std::string> excluded_;  // old code does not write them, or they are the copy
 };
 
-// The other tables in use that the write's statement reads, also through views and in a routine that it calls.
+// The other tables in use that the write's statement reads, also through views.
 std::vector<CopySource> other_sources_of(const Action& write, const Subject& subject);
 
 // Whether this release adds a column that the UPDATE assigns. Otherwise old code may already write it as well.

@@ -26,7 +26,9 @@ void check_one_way_copy(const Action& action, const Subject& subject, Report& re
     return " from " + input + ", which the release drops, and copies nothing back: once new code has changed a row, " +
            "old code reads the outdated " + input + ", and a write of old code that sets that value again is lost";
   };
-  report.add({.message = "computes column " + computed + " of " + describe(action.object), .completion = completion});
+  report.add({.message = "computes column " + computed + " of " + describe(action.object),
+              .assumed = true,  // old code may never write such a value
+              .completion = completion});
 }
 
 constexpr std::string_view kComputedRemark = R"sql(-- syzygy:stage pre_deploy
@@ -49,8 +51,7 @@ const Rule kOneWayCopy{
     .ruling = {.question = kMayLoseWrites,
                .instead =
                    "copy back with syzygy split --reverse \"OLD_COLUMN = EXPRESSION\", or let new code write both "
-                   "columns, and drop the old one in a later release",
-               .only_check_stops = true},
+                   "columns, and drop the old one in a later release"},
     .triggers =
         "The trigger that syzygy split writes for a computed column, if the same release drops an input that it does "
         "not copy back to.",

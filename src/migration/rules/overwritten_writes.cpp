@@ -3,57 +3,41 @@
 #include "migration/rules/lost_writes.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
 
 // The first new column that the UPDATE sets whatever new code has written there; empty if there is none. New code
-// cannot have written one that this migration adds. A statement that reads the column spares it, unless it looks for a
-// difference.
+// cannot have written one that this migration adds.
 std::string overwritten_column(const Action& action, const Subject& subject) {
   const auto& update = action.get<op::Update>();
-  const std::string& text = subject.statement().text;
-  const bool compares =
-      update.fills_nulls.empty() && (text.contains("<>") || text.contains("!=") ||
-                                     find_keyword(subject.dialect, text, "DISTINCT") != std::string::npos);
   for (const std::string& name : update.assigned) {
     const KnownColumn* column = subject.schema.column(action.object, name);
     if (column == nullptr || !subject.is_of_release(column->since) || subject.schema.is_this_migration(column->since))
       continue;
-    if (compares || (std::ranges::count(update.filtered_by, name) == 0 && std::ranges::count(update.inputs, name) == 0))
-      return name;
+    if (std::ranges::count(update.inputs, name) == 0) return name;
   }
   return {};
-}
-
-bool is_upsert(const Action& action, const Subject& subject) {
-  const std::string_view text = subject.statement().text;
-  const std::size_t conflict = action.is<op::Insert>() ? find_keyword(subject.dialect, text, "CONFLICT") : text.size();
-  return conflict < text.size() &&
-         find_keyword(subject.dialect, text.substr(conflict), "UPDATE") != std::string::npos &&
-         !subject.is_new(action.object);
 }
 
 // New code does not write what its release drops, so the values there are older than those that it has written.
 void check_overwritten_writes(const Action& action, const Subject& subject, Report& report) {
   const auto* const update = action.as<op::Update>();
   const std::string column = update != nullptr ? overwritten_column(action, subject) : "";
-  if (column.empty() && !is_upsert(action, subject)) return;
+  if (column.empty()) return;
   std::vector<CopySource> sources = other_sources_of(action, subject);
-  if (update != nullptr) sources.emplace_back(action.object, action, subject);
-  const bool is_certain = update != nullptr && update->whole_table && !is_backfill(subject) &&
-                          std::ranges::count(update->inputs, column) == 0;
+  sources.emplace_back(action.object, action, subject);
+  const bool is_certain = update->whole_table && !is_backfill(subject);
   for (const CopySource& source : sources) {
-    report.add({.message = "overwrites " + (column.empty() ? "rows" : "the new column " + column) + " of " +
-                           describe(action.object) + " after the deployment",
-                .assumed = !is_certain || source.may_be_forwarded(),
-                .completion = [source](const LaterDrops& later) {
-                  const std::string dropped = source.dropped(later);
-                  return dropped.empty()
-                             ? ""
-                             : " from " + dropped + ", which the release drops, so what new code has written is lost";
-                }});
+    report.add(
+        {.message = "overwrites the new column " + column + " of " + describe(action.object) + " after the deployment",
+         .assumed = !is_certain || source.may_be_forwarded(),
+         .completion = [source](const LaterDrops& later) {
+           const std::string dropped = source.dropped(later);
+           return dropped.empty()
+                      ? ""
+                      : " from " + dropped + ", which the release drops, so what new code has written is lost";
+         }});
   }
 }
 
@@ -66,13 +50,13 @@ const Rule kOverwrittenWrites{
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
     .ruling = {.question = kMayLoseWrites,
-               .instead = "write only the rows that new code has not written, with IS NULL or ON CONFLICT DO NOTHING"},
+               .instead = "copy before the deployment, and let triggers copy in both directions until the drop"},
     .when = When::kAfterDeployment,
     .triggers =
-        "After the deployment, an UPDATE of a column that the release adds, or an upsert, copies from what the release "
+        "After the deployment, an UPDATE of a column that the release adds copies from what the release "
         "drops, whatever the target holds by then.",
     .why = "New code has written only the new column, so the UPDATE replaces its values with outdated ones.",
-    .safe = "UPDATE orders SET remark = note WHERE remark IS NULL;",
+    .safe = "Add, fill and drop the columns in one migration without a stage marker, and run syzygy split.",
     .fires = {{.sql = "ALTER TABLE orders ADD COLUMN remark text",
                .then = "UPDATE orders SET remark = note; ALTER TABLE orders DROP COLUMN note",
                .seen = "WITH w AS (UPDATE orders SET remark = 'new' WHERE id = 1 RETURNING note, remark) "

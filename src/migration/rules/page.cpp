@@ -47,7 +47,10 @@ std::string severity(const Rule& rule) {
 
 std::string about(const Rule& rule) {
   std::string text = std::string(to_string(rule.group)) + "; " + severity(rule);
-  text += "; for syzygy check, " + std::string(to_string(rule.consequence));
+  // The verdict asks about a drop from the whole release, and not from the finding.
+  const bool may_ask = rule.consequence == Consequence::kAdvice && !rule.ruling.question.empty();
+  text += "; for syzygy check, " +
+          std::string(may_ask ? "a question unless it is shown to be harmless" : to_string(rule.consequence));
   if (rule.when == When::kBeforeDeployment) text += "; only before the deployment";
   if (rule.when == When::kAfterDeployment) text += "; only after the deployment";
   if (rule.tables == Tables::kInUse) text += "; not on tables that the same plan creates";

@@ -89,6 +89,7 @@ const Rule kReplacedColumn{
     .consequence = Consequence::kLosesData,
     .ruling = {.question = "May they be discarded?"},
     .about_meaning = true,
+    .also_ignored_as = {&kDroppedData},
     .sqlite = true,
     .triggers =
         "One migration drops a column and adds one with the same name or type to the same table. The new column is "

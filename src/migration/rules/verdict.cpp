@@ -8,6 +8,7 @@
 
 #include "base/escaping.h"
 #include "base/shell.h"
+#include "migration/rules/drops/drop_rule.h"
 #include "migration/rules/linter.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/step_origins.h"
@@ -97,12 +98,13 @@ bool stops_migrate(const Objection& objection, const Finding& finding, const Jud
   return !finding.assumed && !judged.has_begun && judged.decision.source != StageSource::kBeforeStages;
 }
 
-std::optional<StepSource> source_of(const Finding& finding, const Migration& migration, Dialect dialect) {
+std::optional<StepSource> source_of(const std::optional<AuthorsStatement>& origin, const Migration& migration,
+                                    Dialect dialect) {
   if (migration.step == 0) return std::nullopt;
   StepSource source{original_of(migration).up.path, std::nullopt, "", migration.steps_file->split_command()};
-  if (finding.origin) {
-    source.place = finding.origin->place;
-    source.statement = excerpt(dialect, finding.origin->text, kObjectionStatementBytesMax);
+  if (origin) {
+    source.place = origin->place;
+    source.statement = excerpt(dialect, origin->text, kObjectionStatementBytesMax);
   }
   return source;
 }
@@ -123,7 +125,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   objection.migration = finding.migration;
   objection.file = finding.file;
   objection.place = finding.place;
-  objection.source = source_of(finding, *judged.migration, options.dialect);
+  objection.source = source_of(finding.origin, *judged.migration, options.dialect);
   objection.problem = finding.message;
   if (is_question(finding) && rule.consequence != Consequence::kCannotRun)
     objection.question = ruling.question.empty() ? kIsUnaffected : ruling.question;
@@ -144,6 +146,80 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   objection.answered_in_header = answered;
   return objection;
 }
+
+Objection objection_to(const DropQuestion& drop, const Judged& judged, const VerdictOptions& options) {
+  Objection objection;
+  objection.consequence = Consequence::kLosesData;
+  objection.answer = ReleaseAnswer::kNeedsDecision;
+  objection.rule = drop.answer->id;
+  objection.id = judged.migration->id;
+  objection.migration = drop.migration;
+  objection.file = judged.migration->up.path;
+  objection.place = drop.place;
+  objection.source = source_of(drop.origin, *judged.migration, options.dialect);
+  objection.problem = drop.problem;
+  objection.question = drop.question;
+  objection.alternative = drop.instead;
+  objection.split_has_recipe = drop.fill == drop.migration;
+  objection.staged_by_author = judged.waiver == Waiver::kAuthorsStage;
+  objection.stage = judged.decision.stage;
+  objection.stops_split = objection.is_about_drop = true;
+  objection.names_in_reason = drop.names;
+  return objection;
+}
+
+// The questions about a release's drops. A rule that recognises the form of one gives its explanation, and may stop
+// `migrate`. It has no say in whether the drop is asked about.
+class DropObjections {
+ public:
+  DropObjections(std::vector<DropQuestion> questions, const VerdictOptions& options)
+      : questions_(std::move(questions)), states_(questions_.size()), options_(options) {}
+
+  // Whether the objection of such a rule stands for a question.
+  bool explain_with(Objection& objection) {
+    const auto severity = options_.severities.find(std::string(objection.rule));
+    const bool is_off = severity != options_.severities.end() && severity->second == Severity::kOff;
+    const auto has_it = [&](const DropQuestion::Span& span) { return span.contains(objection); };
+    for (std::size_t i = 0; i < questions_.size(); ++i) {
+      const DropQuestion& question = questions_[i];
+      const bool is_at_drop = has_it(question.statement);
+      if (!is_at_drop && std::ranges::none_of(question.copies, has_it)) continue;
+      states_[i].stops_migrate = states_[i].stops_migrate || objection.stops_migrate;
+      if (is_off || question.is_specific) continue;
+      states_[i].is_explained = objection.is_about_drop = true;
+      if (is_at_drop) objection.names_in_reason = question.names;
+    }
+    return objection.is_about_drop;
+  }
+
+  // The objections that stop `migrate` stay, so that it refuses for the same reasons with and without these questions.
+  void add_unexplained(std::map<std::size_t, Judged>& all) const {
+    for (std::size_t i = 0; i < questions_.size(); ++i) {
+      const DropQuestion& question = questions_[i];
+      const auto judged = all.find(question.migration);
+      // The question about the fill's stage leads to `split`, which keeps it current.
+      const auto fill = question.fill ? all.find(*question.fill) : all.end();
+      if (judged == all.end() || states_[i].is_explained || (fill != all.end() && fill->second.decision.question))
+        continue;
+      std::vector<Objection>& objections = judged->second.objections;
+      std::erase_if(objections, [](const Objection& one) { return !one.comes_first() && !one.stops_migrate; });
+      objections
+          .insert(std::ranges::find_if_not(objections, &Objection::comes_first),
+                  objection_to(question, judged->second, options_))
+          ->stops_migrate = states_[i].stops_migrate;
+    }
+  }
+
+ private:
+  struct State {
+    bool is_explained = false;
+    bool stops_migrate = false;
+  };
+
+  std::vector<DropQuestion> questions_;
+  std::vector<State> states_;
+  const VerdictOptions& options_;
+};
 
 // Sets Objection::statement from the place of each objection in the script.
 void quote_statements(Dialect dialect, const Script& script, std::span<Objection> objections) {
@@ -178,6 +254,11 @@ LintOptions hazards_only(const VerdictOptions& options) {
   return lint_options;
 }
 
+void keep_only_losses(std::vector<Objection>& objections) {
+  if (std::ranges::any_of(objections, &Objection::comes_first))
+    std::erase_if(objections, [](const Objection& one) { return !one.comes_first(); });
+}
+
 // The readable pending migrations, by index. Those in `unwaived` are judged as if their stage had been inferred.
 std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
                                          const VerdictOptions& options, std::span<const std::size_t> unwaived = {}) {
@@ -192,16 +273,15 @@ std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migration
       judged.waiver = waiver_of(migration, decision, options.dialect, options.stages);
     judged.has_begun = migration.step > 1 && migration.step <= index + 1 && !pending[index + 1 - migration.step];
   }
+  DropObjections drops(questions_about_drops(migrations, pending, options), options);
   for (const Finding& finding : report.findings) {
     const auto judged = all.find(finding.migration);
     auto objection = judged != all.end() ? objection_to(finding, judged->second, options) : std::nullopt;
-    if (objection)
+    if (objection && (!explains_drops(*finding.rule) || drops.explain_with(*objection)))
       (objection->stops_split ? judged->second.objections : judged->second.others).push_back(std::move(*objection));
   }
-  for (auto& [index, judged] : all) {
-    if (std::ranges::any_of(judged.objections, &Objection::comes_first))
-      std::erase_if(judged.objections, [](const Objection& one) { return !one.comes_first(); });
-  }
+  for (auto& [index, judged] : all) keep_only_losses(judged.objections);
+  drops.add_unexplained(all);
   return all;
 }
 
@@ -216,7 +296,10 @@ std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migratio
   for (const Stage stage : {Stage::kPreDeploy, Stage::kPostDeploy}) {
     for (const std::size_t index : indexes) options.stages.overrides[migrations[index].id.value] = stage;
     auto judged = judge_each(migrations, pending, options, indexes);
-    for (const std::size_t index : indexes) outcomes[index][stage] = std::move(judged[index].objections);
+    for (const std::size_t index : indexes) {
+      keep_only_losses(judged[index].objections);
+      outcomes[index][stage] = std::move(judged[index].objections);
+    }
   }
   return outcomes;
 }
@@ -337,9 +420,11 @@ std::string consequences_of_markers(const std::vector<Migration>& migrations, st
 
 std::string ignore_advice(const Objection& objection) {
   const std::optional<StepSource>& source = objection.source;
+  const std::string& names = objection.names_in_reason;
+  const std::string answer = std::string(objection.rule) + " because " + (names.empty() ? "" : names + ": ") + "REASON";
   if (source && !source->place && source->file != objection.file)
-    return "add to " + source->file + ": -- syzygy:ignore-file " + std::string(objection.rule) + " because REASON";
-  return "add above the statement: -- syzygy:ignore " + std::string(objection.rule) + " because REASON";
+    return "add to " + source->file + ": -- syzygy:ignore-file " + answer;
+  return "add above the statement: -- syzygy:ignore " + answer;
 }
 
 std::string if_not(const std::string& change) { return "If not, " + change + (change.ends_with(';') ? " " : ". "); }
@@ -352,6 +437,7 @@ std::string describe(const Objection& objection) {
   return sanitize_line(at(objection.shown_file(), objection.shown_place()) + ": " + objection.problem + ". " +
                        question + objection.fix) +
          (quoted.empty() ? "" : "\nThe statement: " + sanitize_line(quoted)) + objection.consequences +
+         (objection.is_about_drop ? "\nFor the ways to keep the values, run: syzygy explain dropped-data" : "") +
          (source ? "\nAfter you have changed " + sanitize_line(source->file) + ", run: " + source->split_command : "");
 }
 

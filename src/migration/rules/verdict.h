@@ -2,13 +2,15 @@
 //
 // This is the only place that decides it; `check`, `split`, `plan` and `migrate --pre-deploy` differ only in what they
 // do with the answer. It judges by the contract in docs/stages.md. Every objection is a finding of `lint` whose rule
-// declares a consequence (consequence.h), so an ignore comment removes it. It never changes a stage. Pure.
+// declares a consequence (consequence.h), or a question about a drop (drops/drop_rule.h), so an ignore comment removes
+// it. It never changes a stage. Pure.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -61,6 +63,8 @@ struct Objection {
   bool answered_in_header = false;  // see VerdictOptions::list_answered
   std::size_t migration = 0;        // its index in the directory
   std::optional<StepSource> source = {};
+  bool is_about_drop = false;
+  std::string names_in_reason = {};  // that an ignore comment must have, because its statement drops several objects
 
   // Until such a loss is answered, the migration has no other objection, whose fix could cause it.
   [[nodiscard]] bool comes_first() const { return consequence == Consequence::kLosesData && stops_split; }
@@ -85,6 +89,7 @@ struct VerdictOptions {
   bool list_answered = false;
   bool blocking = false;                            // also object to blocked tables
   std::map<std::string, Severity> severities = {};  // the project's; see AnsweringSetting::kSeverity
+  std::set<std::string> released_with = {};         // the paths of the release's migrations that are not judged now
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.

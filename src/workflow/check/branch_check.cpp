@@ -9,6 +9,7 @@
 #include "base/escaping.h"
 #include "base/shell.h"
 #include "capture/source_binding.h"
+#include "migration/rules/drops/drop_rule.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/steps_lint.h"
 #include "migration/rules/verdict.h"
@@ -161,8 +162,10 @@ void lint_branch(const std::vector<migration::Migration>& migrations, const std:
       finding.severity = std::min(finding.severity, migration::Severity::kWarning);
   }
   report.advice_format = adapt_to_format(format, migrations, pending, report.lint);
-  std::erase_if(report.lint.findings,
-                [](const migration::Finding& finding) { return finding.ignored_because.has_value(); });
+  std::erase_if(report.lint.findings, [](const migration::Finding& finding) {
+    // The verdict has decided about each drop.
+    return finding.ignored_because.has_value() || migration::explains_drops(*finding.rule);
+  });
 }
 
 // Judges and lints the branch's migrations. A finding that is also an objection is reported once, as a problem.

@@ -166,7 +166,9 @@ class Splits {
          migration::Listing listing)
       : context_(context), args_(args), ask_(ask), options_(std::move(options)), listing_(std::move(listing)) {}
 
-  Attempt<SplitFiles> split(const std::vector<fs::path>& files) && {
+  // The files that `branch` adds ship together.
+  Attempt<SplitFiles> split(const std::vector<fs::path>& files, const BranchFiles& branch) && {
+    for (const std::string& name : branch.added) project_.released_with.insert((listing_.path / name).string());
     for (const fs::path& file : files) {
       const auto added = add(file);
       if (added) continue;
@@ -202,7 +204,7 @@ class Splits {
     binding_.reset();
     options.writes_steps = writes_steps_;
     options.effects = std::move(schema.effects);
-    if (const auto losses = migration::losses_of(*migration, migrations, options); !losses.empty())
+    if (const auto losses = migration::losses_of(*migration, migrations, options, project_); !losses.empty())
       return exit_with(kExitPlan, join_text(losses, "\n"));
     options.proposed_reverses = std::move(proposed_reverses);
     if (schema.database) options.catalogue = &*schema.database;
@@ -218,7 +220,10 @@ class Splits {
       auto single = draft_of(*format, migrations, *migration, schema.directory, options);
       if (single && keeps_first_step(*single, *migration, options.dialect)) draft = std::move(*single);
     }
-    if (!draft.verdict.refusals.empty()) return exit_with(kExitPlan, join_text(draft.verdict.refusals, "\n"));
+    if (!draft.verdict.refusals.empty()) {
+      if (!options.proposed_reverses.empty()) report_notes(draft);  // one of them may be the answer
+      return exit_with(kExitPlan, join_text(draft.verdict.refusals, "\n"));
+    }
     if (schema.database)
       SYZYGY_TRY(from_plan(context_.database.run_guards(context_, *migration, draft.split, schema.is_settled)));
     report(draft, file, migration->up.path);
@@ -314,7 +319,7 @@ class Splits {
     const std::vector<migration::SplitSource> sources = std::move(split.sources);
     if (split.parts.empty())
       return Draft{
-          std::move(split), {}, migration::judge_split(migration, migrations, paths, sources, options, severities_)};
+          std::move(split), {}, migration::judge_split(migration, migrations, paths, sources, options, project_)};
     auto laid = SYZYGY_TRY(
         writes_steps_ ? steps_file_of(format, migrations, migration, split, options)
                       : migration::lay_out(listing_, format.name, options.dialect, migrations, migration, split));
@@ -326,7 +331,7 @@ class Splits {
     }
     const auto after = SYZYGY_TRY(migration::read_listing(listing, source_options(config_)));
     return Draft{std::move(split), std::move(laid),
-                 migration::judge_split(migration, after, paths, sources, options, severities_)};
+                 migration::judge_split(migration, after, paths, sources, options, project_)};
   }
 
   // None if the file is there already. A new binding alone is no reason to write it, unless the old one is stale.
@@ -355,8 +360,12 @@ class Splits {
                            "tool's files as they are");
   }
 
-  void report(const Draft& draft, const fs::path& file, const std::string& path) const {
+  void report_notes(const Draft& draft) const {
     for (const std::string& note : draft.split.notes) context_.reporter.info("note: " + note);
+  }
+
+  void report(const Draft& draft, const fs::path& file, const std::string& path) const {
+    report_notes(draft);
     for (const std::string& note : draft.verdict.notes) context_.reporter.warn(note);
     if (!args_.fills.empty() && !args_.file.empty() && fill_flags_of(draft.split).empty())
       context_.reporter.info("note: " + path + ": --fill is not used, because split has no question about an input");
@@ -372,6 +381,7 @@ class Splits {
 
   void keep_file(migration::LaidFile laid) {
     add_to_listing(laid, listing_);
+    project_.released_with.insert((listing_.path / laid.name).string());
     // A journal or a list of checksums is rewritten for each migration.
     const auto earlier = std::ranges::find(result_.files, laid.name, &migration::LaidFile::name);
     if (earlier == result_.files.end()) {
@@ -385,7 +395,7 @@ class Splits {
   const Config& config_ = context_.config;
   const SplitRequest& args_;
   const AskDefault& ask_;
-  const std::map<std::string, migration::Severity> severities_ = verdict_options(config_).severities;
+  migration::ProjectVerdict project_{verdict_options(config_).severities};
   migration::SplitOptions options_;
   migration::Listing listing_;  // as it will be
   SplitFiles result_{listing_.path};
@@ -414,8 +424,7 @@ Result<std::vector<fs::path>> unmarked_files(const Config& config, const migrati
 }
 
 Attempt<std::vector<fs::path>> files_of_branch(const Context& context, const SplitRequest& args,
-                                               const migration::Listing& listing) {
-  const auto branch = SYZYGY_TRY(or_exit(kExitUsage, branch_files(context.config.dir, args.since)));
+                                               const migration::Listing& listing, const BranchFiles& branch) {
   auto files = SYZYGY_TRY(from_plan(unmarked_files(context.config, listing, args.since, branch)));
   if (files.size() > kBranchMigrationsMax) {
     return exit_with(kExitUsage,
@@ -436,12 +445,16 @@ Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args
   auto options = SYZYGY_TRY(or_exit(kExitUsage, split_options_of(config, args)));
   auto listing = SYZYGY_TRY(from_plan(migration::list_directory(config.dir, source_options(config))));
   std::vector<fs::path> files{args.file};
-  if (args.file.empty() || args.file == config.dir) files = SYZYGY_TRY(files_of_branch(context, args, listing));
+  BranchFiles branch;
+  if (args.file.empty() || args.file == config.dir) {
+    branch = SYZYGY_TRY(or_exit(kExitUsage, branch_files(config.dir, args.since)));
+    files = SYZYGY_TRY(files_of_branch(context, args, listing, branch));
+  }
   if (files.size() > 1 && !options.answers.empty())
     return exit_with(kExitUsage, "--stage LINE=STAGE is about one file; pass that file instead of --since");
   if (files.size() > 1 && !options.reverses.empty())
     return exit_with(kExitUsage, "--reverse is about one file; pass that file instead of --since");
-  return Splits(context, args, ask, std::move(options), std::move(listing)).split(files);
+  return Splits(context, args, ask, std::move(options), std::move(listing)).split(files, branch);
 }
 
 }  // namespace syzygy::workflow

@@ -1,0 +1,269 @@
+#include "migration/rules/drops/doubts.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace syzygy::migration::drop_rule {
+namespace {
+
+using Kind = RowWrite::Kind;
+
+constexpr int kForeignKeysMax = 2;  // between a drop and an addition that could take its place
+
+template <class Map>
+const typename Map::mapped_type& entries_of(const Map& map, HolderId id) {
+  static const typename Map::mapped_type kNone;
+  const auto found = map.find(id);
+  return found != map.end() ? found->second : kNone;
+}
+
+bool is_active(const Trigger& trigger, const Site& site) {
+  return trigger.since <= site.order && (!trigger.ended || trigger.ended->order > site.order);
+}
+
+bool skips_rows(const Flow& flow, HolderId source) {
+  return flow.is_bounded || flow.filters.size() > flow.filters.count(source);
+}
+
+}  // namespace
+
+std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
+  if (drop.kind == Removal::Kind::kDynamicDrop) return Doubt{Doubt::Kind::kUnknownObject, drop.site};
+
+  // Removed: nothing reads it to write elsewhere, and nothing could take its place. Of values that are only deleted or
+  // overwritten, the rule covers those that the release has copied.
+  std::optional<Doubt> doubt = copy_by_release(drop);
+  if (drop.kind == Removal::Kind::kDrop) {
+    if (!doubt) doubt = earlier_copy(drop);
+    if (!doubt) doubt = replacement(drop);
+    if (!doubt) doubt = unread_code(drop);
+  }
+  if (!doubt) return std::nullopt;
+
+  const auto carried = [&](HolderId part) { return is_carried(part, drop); };
+  if (!drop.parts.empty() && std::ranges::all_of(drop.parts, carried)) return std::nullopt;
+
+  if (is_declared(drop.holder, [&](std::size_t migration) { return release_.contains(migration); }))
+    return std::nullopt;
+  return doubt;
+}
+
+Judge::Judge(const Trace& trace) : trace_(trace) {
+  for (const Run& run : trace.runs) {
+    if (run.in_release) release_.insert(run.first_step);
+  }
+  for (HolderId id = 0; id < trace.holders.size(); ++id) {
+    const Holder& one = holder(id);
+    const bool is_added = one.added && trace.in_release(*one.added) && outlasts_release(id);
+    if (!is_added || one.is_generated || one.is_partition || (one.table != id && trace.is_new(one.table))) continue;
+    additions_[one.table].push_back(id);
+    if (one.table == id) added_tables_.push_back(id);
+  }
+}
+
+// ---- where values go
+
+bool Judge::outlasts_release(HolderId id) const {
+  const Holder& table = holder(holder(id).table);
+  return !holder(id).dropped && !table.dropped && !table.is_temporary;
+}
+
+// Values may pass through a table or column that is dropped too.
+std::optional<HolderId> Judge::destination_of(const Flow& flow, HolderId source, std::set<HolderId>& seen) const {
+  const HolderId target = holder(flow.target).became.value_or(flow.target);
+  if (target == source || holder(target).table == source || !seen.insert(target).second) return std::nullopt;
+  if (outlasts_release(target)) return target;
+  for (const std::size_t index : entries_of(trace_.readers, holder(target).table)) {
+    const Flow& next = trace_.flows[index];
+    // An INSERT has a table as its target, and fills any of its columns.
+    if (next.site.order < flow.site.order || next.kind == Kind::kDelete || !trace_.reads(next.all, target)) continue;
+    if (const auto destination = destination_of(next, source, seen)) return destination;
+  }
+  return std::nullopt;
+}
+
+const std::vector<Judge::Copy>& Judge::copies_of(HolderId source) {
+  const auto [entry, is_first_use] = copies_.try_emplace(source);
+  if (!is_first_use) return entry->second;
+  const HolderId table = holder(source).table;
+  const auto is_value = [&](HolderId id) {
+    return id != table && holder(id).table == table && !holder(id).is_key && (source == table || source == id);
+  };
+  for (const std::size_t index : entries_of(trace_.readers, table)) {
+    const Flow& flow = trace_.flows[index];
+    std::set<HolderId> seen;
+    const auto destination = trace_.reads(flow.all, source) ? destination_of(flow, source, seen) : std::nullopt;
+    if (!destination) continue;
+    const bool has_values = flow.value.whole.contains(table) || std::ranges::any_of(flow.value.named, is_value);
+    entry->second.push_back({&flow, *destination, has_values && flow.kind != Kind::kDelete});
+  }
+  return entry->second;
+}
+
+// No release can have written the copy, and old code cannot write between the copy and the drop. Split would separate
+// the statements of a migration without a stage, and the drop of a type takes the copy's column too.
+bool Judge::is_archive(const Copy& copy, const Removal& drop) const {
+  const std::optional<Site>& created = holder(holder(copy.destination).table).added;
+  const bool takes_type = drop.action.cascade && drop.action.is<op::Drop>() && holder(drop.holder).table != drop.holder;
+  return !takes_type && created && created->transaction == drop.site.transaction && trace_.runs[drop.site.run].stage;
+}
+
+bool Judge::counts_against(const Copy& copy, const Removal& drop) const {
+  const Flow& flow = *copy.flow;
+  if (!trace_.in_release(flow.site) || is_archive(copy, drop)) return false;
+  // After the deployment, a DELETE has seen every write of old code, and overwrites none of new code.
+  if (drop.kind == Removal::Kind::kDrop) return flow.kind != Kind::kDelete || !trace_.is_late(flow.site);
+  if (!copy.has_values || flow.site.order > drop.site.order) return false;
+  // A trigger of the base that stays copies on every write, as for an audit log.
+  const auto is_routine = [&](const Trigger& trigger) {
+    return !trace_.in_release(trigger.created) && is_active(trigger, drop.site) &&
+           std::ranges::count(trigger.flows, flow.target, &Flow::target) > 0;
+  };
+  return !flow.by_trigger || std::ranges::none_of(entries_of(trace_.triggers, holder(drop.holder).table), is_routine);
+}
+
+// ---- carried, and declared
+
+// Whether the triggers that count copy every INSERT and every UPDATE.
+bool Judge::passes_on(HolderId from, HolderId to, bool with_deletes, const TriggerFilter& counts) const {
+  const bool is_table = holder(from).table == from;
+  const auto is_target = [&](HolderId id) {
+    const bool is_elsewhere = holder(to).table != holder(from).table;
+    return id == to || (is_elsewhere && (id == holder(to).table || holder(id).table == to));
+  };
+  bool inserts = false;
+  bool updates = false;
+  bool deletes = !with_deletes;
+  for (const Trigger& trigger : entries_of(trace_.triggers, holder(from).table)) {
+    if (!counts(trigger)) continue;
+    const CodeDefinition& events = trigger.definition;
+    const bool sees_update = is_table || trigger.update_of.empty() || trigger.update_of.contains(from);
+    for (const Flow& flow : trigger.flows) {
+      if (!is_target(flow.target)) continue;
+      deletes = deletes || events.on_delete;
+      if (flow.kind == Kind::kDelete || !trace_.reads(flow.all, from) || (!is_table && skips_rows(flow, from)))
+        continue;
+      inserts = inserts || events.on_insert;
+      updates = updates || (events.on_update && sees_update && flow.kind != Kind::kInsert);
+    }
+  }
+  return inserts && updates && deletes;
+}
+
+bool Judge::lasts_through_rollout(const Trigger& trigger) const {
+  const bool is_there = !trace_.in_release(trigger.created) || !trace_.is_late(trigger.created);
+  return is_there && (!trigger.ended || (trace_.in_release(*trigger.ended) && trace_.is_late(*trigger.ended)));
+}
+
+// Every existing row is copied, and triggers copy both ways until the drop.
+bool Judge::is_carried(HolderId part, const Removal& drop) {
+  const bool with_deletes = part != drop.holder;  // of a whole table
+  const auto lasting = [&](const Trigger& trigger) { return lasts_through_rollout(trigger); };
+  bool is_filled = false;
+  for (const Copy& copy : copies_of(part)) {
+    const Flow& flow = *copy.flow;
+    if (flow.kind == Kind::kDelete || is_archive(copy, drop)) continue;
+    const bool is_current = passes_on(part, copy.destination, with_deletes, [&](const Trigger& trigger) {
+      return lasting(trigger) && is_active(trigger, flow.site);
+    });
+    if (!is_current && !flow.by_trigger && trace_.in_release(flow.site)) return false;
+    if (!is_current || flow.is_uncertain || skips_rows(flow, part) || flow.target != copy.destination) continue;
+    // While the triggers exist, they would also erase the copy.
+    const bool erases_copy =
+        drop.kind != Removal::Kind::kDrop &&
+        passes_on(part, copy.destination, false, [&](const Trigger& trigger) { return is_active(trigger, drop.site); });
+    is_filled = is_filled || (!erases_copy && passes_on(copy.destination, part, false, lasting));
+  }
+  return is_filled;
+}
+
+bool Judge::is_declared(HolderId source, const std::function<bool(std::size_t)>& by_migration) const {
+  return std::ranges::any_of(trace_.declared_copies, [&](const DeclaredCopy& declared) {
+    return by_migration(declared.first_step) && trace_.reads(declared.reading, source);
+  });
+}
+
+// ---- why it is not simply removed
+
+std::optional<Doubt> Judge::copy_by_release(const Removal& drop) {
+  std::vector<const Copy*> copies;
+  for (const Copy& copy : copies_of(drop.holder)) {
+    if (counts_against(copy, drop)) copies.push_back(&copy);
+  }
+  if (copies.empty()) return std::nullopt;
+  // A statement explains more than a trigger, and a value more than a condition.
+  const auto vagueness = [](const Copy* one) { return std::pair(one->flow->by_trigger, !one->has_values); };
+  std::iter_swap(copies.begin(), std::ranges::min_element(copies, {}, vagueness));
+  const Copy& first = *copies.front();
+  const auto has_all_rows = [&](const Copy* one) {
+    return !one->flow->by_trigger && !skips_rows(*one->flow, drop.holder);
+  };
+  const bool is_in_row =
+      first.destination != holder(drop.holder).table && holder(first.destination).table == holder(drop.holder).table;
+  const bool is_partial = drop.kind == Removal::Kind::kDrop && is_in_row && first.has_values &&
+                          !first.flow->by_trigger && std::ranges::none_of(copies, has_all_rows);
+  Doubt doubt{is_partial ? Doubt::Kind::kPartlyCopied : Doubt::Kind::kCopied, first.flow->site, first.destination};
+  for (const Copy* copy : copies) doubt.copies.push_back(copy->flow);
+  return doubt;
+}
+
+std::optional<Doubt> Judge::earlier_copy(const Removal& drop) {
+  for (const Copy& copy : copies_of(drop.holder)) {
+    const Site& site = copy.flow->site;
+    if (trace_.in_release(site) || trace_.is_late(site) || copy.flow->by_trigger || !copy.has_values) continue;
+    const auto kept_it_current = [&](const Trigger& trigger) {
+      return is_active(trigger, site) &&
+             (!trigger.ended || trace_.is_late(*trigger.ended) || trace_.in_release(*trigger.ended));
+    };
+    const auto is_its_migration = [&](std::size_t migration) { return migration == trace_.runs[site.run].first_step; };
+    if (passes_on(drop.holder, copy.flow->target, false, kept_it_current) || is_declared(drop.holder, is_its_migration))
+      continue;
+    return Doubt{Doubt::Kind::kCopiedEarlier, site, copy.destination};
+  }
+  return std::nullopt;
+}
+
+std::optional<Doubt> Judge::unread_code(const Removal& drop) const {
+  for (const Site& site : trace_.unread) {
+    const bool is_same_statement = site.run == drop.site.run && site.place == drop.site.place;
+    if (site.order < drop.site.order || is_same_statement || (!trace_.is_late(site) && site.run != drop.site.run))
+      return Doubt{Doubt::Kind::kUnreadCode, site};
+  }
+  return std::nullopt;
+}
+
+std::optional<Doubt> Judge::replacement(const Removal& drop) {
+  const Holder& dropped = holder(drop.holder);
+  const bool is_table = dropped.table == drop.holder;
+  std::set<HolderId> archives;
+  for (const Copy& copy : copies_of(drop.holder)) {
+    if (is_archive(copy, drop)) archives.insert(holder(copy.destination).table);
+  }
+  // Nearest first.
+  std::vector<HolderId> tables{dropped.table};
+  if (is_table) tables.insert(tables.end(), added_tables_.begin(), added_tables_.end());
+  std::set<HolderId> seen{dropped.table};
+  std::vector<HolderId> ring{dropped.table};
+  for (int keys = 0; keys < kForeignKeysMax; ++keys) {
+    for (const HolderId table : std::exchange(ring, {})) {
+      for (const HolderId next : entries_of(trace_.neighbours, table)) {
+        if (seen.insert(next).second) ring.push_back(next);
+      }
+    }
+    tables.insert(tables.end(), ring.begin(), ring.end());
+  }
+  std::optional<HolderId> found;
+  for (const HolderId table : tables) {
+    if (archives.contains(table)) continue;
+    for (const HolderId id : entries_of(additions_, table)) {
+      const Holder& added = holder(id);
+      const bool has_its_name =
+          is_table ? added.name == dropped.name : table == dropped.table && added.column == dropped.column;
+      if (!found || has_its_name) found = id;
+    }
+  }
+  if (!found) return std::nullopt;
+  return Doubt{Doubt::Kind::kReplaced, *holder(*found).added, *found};
+}
+
+}  // namespace syzygy::migration::drop_rule

@@ -1,0 +1,53 @@
+// holders.h - finds the tables and columns of a Trace by the names that they have at one point of the directory. Pure.
+//
+// What no migration has created may exist nevertheless, so a lookup adds it.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "migration/rules/drops/trace.h"
+#include "migration/schema/schema.h"
+
+namespace syzygy::migration::drop_rule {
+
+class Holders {
+ public:
+  // The caller keeps `schema` at the same point.
+  Holders(Dialect dialect, const Schema& schema, std::vector<Holder>& holders)
+      : dialect_(dialect), schema_(schema), holders_(holders) {}
+
+  HolderId table(const ObjectName& name);
+  HolderId column(HolderId table, const std::string& name);
+  // The tables that a name without a schema may mean; at least one.
+  std::vector<HolderId> candidates(const ObjectName& name);
+  [[nodiscard]] std::vector<HolderId> tables() const;
+  // Nullptr unless all of its columns are known.
+  [[nodiscard]] const KnownTable* known(HolderId table) const;
+  // `own` is the table of a trigger, whose rows the code reads without naming it.
+  Reading resolve(const NamesRead& names, std::optional<HolderId> own, std::size_t order);
+
+  HolderId add_table(const ObjectName& name, const Site& site);
+  HolderId add_column(HolderId table, const std::string& name, const Site& site);
+  void rename(HolderId table, const ObjectName& name);
+  void rename(HolderId column, const std::string& name);
+  void drop(HolderId id, const Site& site);
+  // Gives the name back to a dropped column, whose values `copy` has taken.
+  void replace(HolderId dropped, HolderId copy, const Site& site);
+
+ private:
+  [[nodiscard]] std::string folded(const std::string& name) const;
+  [[nodiscard]] ObjectName folded(const ObjectName& name) const;
+  void forget(HolderId id);
+  void add_relatives(HolderId table, std::set<HolderId>& tables);
+
+  Dialect dialect_;
+  const Schema& schema_;
+  std::vector<Holder>& holders_;
+  std::map<std::string, std::map<std::string, HolderId>> tables_;  // by name, then by schema
+  std::map<std::pair<HolderId, std::string>, HolderId> columns_;
+};
+
+}  // namespace syzygy::migration::drop_rule

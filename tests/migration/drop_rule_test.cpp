@@ -1,0 +1,476 @@
+// The closed rule about drops. The rules that only explain its questions have no part in these tests.
+#include "migration/rules/drops/drop_rule.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <boost/json.hpp>
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "base/join.h"
+#include "migration/source/markers.h"
+#include "tests/paths.h"
+
+namespace syzygy::migration {
+namespace {
+
+using Files = std::vector<std::string>;
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+constexpr const char* kBase = R"(
+CREATE TYPE mood AS ENUM ('sad', 'ok');
+CREATE DOMAIN temper AS mood;
+CREATE TABLE users (id int PRIMARY KEY, fax text, phone text, active boolean, meta jsonb, feeling temper,
+  digits text GENERATED ALWAYS AS (trim(phone)) STORED);
+CREATE TABLE contacts (id int PRIMARY KEY, number text);
+CREATE TABLE notes (id int PRIMARY KEY, body text);
+CREATE VIEW numbers AS SELECT id, fax AS number FROM users;
+CREATE FUNCTION fax_of(int) RETURNS text LANGUAGE sql AS 'SELECT fax FROM users WHERE id = $1';
+)";
+constexpr const char* kDropOfFax = "-- syzygy:stage post_deploy\nALTER TABLE users DROP fax";
+
+std::string pre(const std::string& sql) { return "-- syzygy:stage pre_deploy\n" + sql; }
+std::string post(const std::string& sql) { return "-- syzygy:stage post_deploy\n" + sql; }
+
+struct Project {
+  Project(const Files& merged, const Files& release, Dialect dialect = Dialect::kPostgres) {
+    options.dialect = dialect;
+    for (const Files* files : {&merged, &release}) {
+      for (const std::string& text : *files) {
+        Migration& migration = migrations.emplace_back();
+        migration.id = StepId{std::to_string(100 + migrations.size())};
+        migration.up = read_markers(dialect, text, migration.id.value + ".sql").value().up;
+        pending.push_back(files == &release);
+      }
+    }
+  }
+
+  [[nodiscard]] std::vector<std::string> problems() const {
+    std::vector<std::string> found;
+    for (const DropQuestion& one : questions_about_drops(migrations, pending, options)) found.push_back(one.problem);
+    return found;
+  }
+  [[nodiscard]] std::vector<Objection> objections() const {
+    return judge_release(migrations, pending, options).objections;
+  }
+
+  std::vector<Migration> migrations;
+  std::vector<bool> pending;
+  VerdictOptions options;
+};
+
+std::string asked(const Files& release, const Files& earlier = {}) {
+  Files merged{kBase};
+  merged.insert(merged.end(), earlier.begin(), earlier.end());
+  return join_text(Project(merged, release).problems(), "\n");
+}
+
+std::string trigger(const std::string& name, const std::string& when, const std::string& body) {
+  return fmt::format(
+      "CREATE FUNCTION {0}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {2} RETURN NEW; END $$;\n"
+      "CREATE TRIGGER {0} {1} EXECUTE FUNCTION {0}();\n",
+      name, when, body);
+}
+
+// ---- the table that the Django client reads too
+
+std::string text_at(const boost::json::value& object, std::string_view key) {
+  const auto* const found = object.as_object().if_contains(key);
+  return found != nullptr ? std::string(found->as_string()) : "";
+}
+
+std::string table_sql(std::string_view name, const boost::json::value& table) {
+  std::string sql = fmt::format("CREATE TABLE {} (id int PRIMARY KEY", name);
+  for (const auto& column : table.at("columns").as_array()) sql += fmt::format(", {} text", column.as_string().c_str());
+  if (const auto* const references = table.as_object().if_contains("references")) {
+    for (const auto& other : references->as_array())
+      sql += fmt::format(", {0}_id int REFERENCES {0}", other.as_string().c_str());
+  }
+  return sql + ");\n";
+}
+
+std::string migration_sql(const boost::json::value& step) {
+  const auto table = [&](std::string_view key) { return text_at(step, key).substr(0, text_at(step, key).find('.')); };
+  const auto column = [&](std::string_view key) { return text_at(step, key).substr(table(key).size() + 1); };
+  const auto has = [&](std::string_view key) { return step.as_object().contains(key); };
+  std::string sql = has("stage") ? "-- syzygy:stage " + text_at(step, "stage") + "\n" : "";
+  if (has("ignore"))
+    sql += fmt::format("-- syzygy:ignore {} because {}\n", text_at(step, "ignore"), text_at(step, "reason"));
+  if (has("create")) return table_sql(text_at(step, "create"), step);
+  if (has("add")) return fmt::format("ALTER TABLE {} ADD {} text", table("add"), column("add"));
+  if (has("rename"))
+    return fmt::format("ALTER TABLE {} RENAME {} TO {}", table("rename"), column("rename"), text_at(step, "to"));
+  if (has("opaque")) return sql + "DO $$ BEGIN EXECUTE current_setting('app.code'); END $$";
+  if (has("copy")) {
+    const std::string from = table("to") == table("copy") ? "" : " FROM " + table("copy");
+    return sql + fmt::format("UPDATE {} SET {} = {}{}", table("to"), column("to"), text_at(step, "copy"), from);
+  }
+  if (!text_at(step, "drop").contains('.')) return sql + "DROP TABLE " + table("drop");
+  return sql + fmt::format("ALTER TABLE {} DROP {}", table("drop"), column("drop"));
+}
+
+TEST(DropRule, AgreesWithTheSharedVectors) {
+  std::stringstream text;
+  text << std::ifstream(test::source_path("tests/vectors/drops.json")).rdbuf();
+  const boost::json::array vectors = boost::json::parse(text.str()).as_array();
+  ASSERT_GT(vectors.size(), 30);
+  for (const auto& vector : vectors) {
+    Files merged(1);
+    Files release;
+    for (const auto& table : vector.at("base").as_object()) merged.front() += table_sql(table.key(), table.value());
+    if (const auto* const earlier = vector.as_object().if_contains("earlier")) {
+      for (const auto& step : earlier->as_array()) merged.push_back(migration_sql(step));
+    }
+    for (const auto& step : vector.at("release").as_array()) release.push_back(migration_sql(step));
+    std::vector<testing::Matcher<std::string>> expected;
+    for (const auto& one : vector.at("asks").as_array()) {
+      const std::string name(one.as_string());
+      const std::size_t dot = name.find('.');
+      const std::string column = dot == std::string::npos ? "" : "column " + name.substr(dot + 1) + " of ";
+      expected.push_back(testing::StartsWith("drops " + column + "table " + name.substr(0, dot)));
+    }
+    for (const Dialect dialect : {Dialect::kPostgres, Dialect::kSqlite}) {
+      EXPECT_THAT(Project(merged, release, dialect).problems(), testing::ElementsAreArray(expected))
+          << text_at(vector, "name") << (dialect == Dialect::kSqlite ? " on SQLite" : "");
+    }
+  }
+}
+
+// ---- removed
+
+TEST(DropRule, AsksAboutEveryWayToReadADroppedColumn) {
+  for (const char* copy : {
+           "UPDATE users SET phone = fax",
+           "UPDATE users SET phone = fax WHERE phone IS NULL",
+           "UPDATE users SET (phone, active) = (fax, true)",
+           "UPDATE users SET meta = meta || jsonb_build_object('fax', fax)",
+           "UPDATE users u SET meta = to_jsonb(u)",
+           "UPDATE users SET active = false WHERE fax IS NULL",
+           "ALTER TABLE users ALTER phone TYPE varchar USING phone || fax",
+           "INSERT INTO contacts SELECT id, fax FROM users ON CONFLICT DO NOTHING",
+           "INSERT INTO contacts SELECT * FROM numbers",
+           "WITH u AS (SELECT * FROM users) INSERT INTO notes SELECT id, to_jsonb(u) FROM u",
+           "INSERT INTO contacts VALUES (1, fax_of(1))",
+           "UPDATE contacts SET number = fax_of(id)",
+           "UPDATE contacts c SET number = u.fax FROM users u WHERE u.id = c.id",
+           "WITH f AS (SELECT id, fax AS n FROM users) UPDATE contacts SET number = n FROM f WHERE f.id = contacts.id",
+           "WITH f AS (UPDATE users SET active = true RETURNING *) INSERT INTO notes SELECT id, f::text FROM f",
+           "MERGE INTO contacts c USING users u ON u.id = c.id WHEN NOT MATCHED THEN INSERT VALUES (u.id, u.fax)",
+           "CREATE TEMP TABLE t AS SELECT id, fax AS n FROM users; INSERT INTO contacts SELECT id, n FROM t",
+           "ALTER TABLE users ADD t text; UPDATE users SET t = fax; UPDATE users SET phone = t; ALTER TABLE users DROP "
+           "t",
+           "DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM users LOOP INSERT INTO contacts VALUES (r.id, r.fax); "
+           "END LOOP; END $$",
+           "DO $$ DECLARE v text; BEGIN SELECT fax INTO v FROM users; UPDATE contacts SET number = v; END $$",
+           "DO $$ BEGIN EXECUTE 'UPDATE users ' || 'SET phone = fax'; END $$",
+           "CREATE PROCEDURE p() LANGUAGE sql AS 'UPDATE users SET phone = fax'; CALL p()",
+           "CREATE PROCEDURE p() BEGIN ATOMIC UPDATE notes SET body = ''; UPDATE users SET phone = fax; END; CALL p()",
+           ("CREATE FUNCTION a() RETURNS void LANGUAGE sql AS 'UPDATE users SET phone = fax';"
+            "CREATE FUNCTION b() RETURNS void LANGUAGE sql AS 'SELECT a()'; SELECT b()"),
+           "SET search_path = public; UPDATE ONLY public.users AS u SET phone = u.\"fax\"",
+       }) {
+    for (const std::string& staged : {pre(copy), post(copy)}) {
+      EXPECT_THAT(asked({staged, kDropOfFax}),
+                  AllOf(HasSubstr("drops column fax of table users"), HasSubstr("102.sql:2")))
+          << staged;
+    }
+  }
+}
+
+TEST(DropRule, PassesWhatDoesNotReadTheColumn) {
+  for (const char* sql : {
+           "UPDATE users SET fax = trim(fax)",
+           "UPDATE users SET fax = NULL WHERE NOT active",
+           "UPDATE users SET fax = trim(fax), phone = trim(phone)",
+           "UPDATE users SET phone = 'fax' WHERE active",
+           "INSERT INTO users (id, fax) VALUES (1, 'a') ON CONFLICT (id) DO UPDATE SET fax = excluded.fax",
+           "INSERT INTO contacts SELECT id, phone AS fax FROM users",
+           "ALTER TABLE users ALTER fax TYPE varchar USING trim(fax), ALTER phone TYPE varchar USING trim(phone)",
+           "CREATE TEMP TABLE t AS SELECT fax FROM users",
+           "WITH p AS (SELECT id, phone FROM users) INSERT INTO contacts SELECT * FROM p",
+           "UPDATE notes SET users = (SELECT count(phone) FROM users)",
+           "DO $$ BEGIN UPDATE users SET active = true; ALTER TABLE users ALTER fax DROP NOT NULL; END $$",
+           "DO $$ BEGIN IF EXISTS (SELECT FROM users WHERE fax <> '') THEN RAISE 'DROP COLUMN fax'; END IF; END $$",
+           "CREATE PROCEDURE p() LANGUAGE sql AS 'UPDATE users SET phone = fax'",
+           "ALTER TABLE users ADD shout text GENERATED ALWAYS AS (upper(phone)) STORED",
+       }) {
+    EXPECT_EQ(asked({pre(sql), kDropOfFax}), "") << sql;
+  }
+  const std::string cleanup = "DELETE FROM users WHERE fax IS NULL";
+  EXPECT_EQ(asked({post(cleanup), kDropOfFax}), "");
+  EXPECT_THAT(asked({pre(cleanup), kDropOfFax}), HasSubstr("drops column fax"));
+}
+
+TEST(DropRule, CountsTheTriggersThatAStatementFires) {
+  const std::string log = trigger("log", "AFTER UPDATE OF active ON users FOR EACH ROW",
+                                  "INSERT INTO notes VALUES (NEW.id, to_jsonb(NEW));");
+  const std::string chain = trigger("chain", "AFTER DELETE ON contacts", "UPDATE users SET active = false;");
+  EXPECT_EQ(asked({kDropOfFax}, {log}), "");
+  EXPECT_EQ(asked({pre("UPDATE users SET phone = ''"), kDropOfFax}, {log}), "");
+  EXPECT_EQ(asked({pre("UPDATE users SET active = true"), kDropOfFax}, {log, "DROP TRIGGER log ON users"}), "");
+  EXPECT_EQ(asked({pre("UPDATE users SET active = true"), pre("UPDATE users SET active = false")}, {log}), "");
+  for (const std::string& sql : Files{"UPDATE users SET active = true", "DELETE FROM contacts WHERE id = 1"})
+    EXPECT_THAT(asked({post(sql), kDropOfFax}, {log, chain}), HasSubstr("to write table notes")) << sql;
+  EXPECT_THAT(asked({log, kDropOfFax}), HasSubstr("to write table notes"));
+}
+
+TEST(DropRule, CodeThatIsNotUnderstoodMayReadAnything) {
+  for (const char* sql :
+       {"SELECT made_elsewhere()", "UPDATE notes SET body = made_elsewhere(id)",
+        "DO $$ BEGIN EXECUTE format('UPDATE %I SET a = b', 'notes'); END $$", "DO LANGUAGE plpython3u $$ pass $$"}) {
+    EXPECT_THAT(asked({post(sql), kDropOfFax}), HasSubstr("102.sql:2 runs code that Syzygy cannot read")) << sql;
+    EXPECT_EQ(asked({kDropOfFax, post(sql)}), "") << sql;
+    EXPECT_EQ(asked({kDropOfFax}, {pre(sql)}), "") << sql;
+  }
+  EXPECT_THAT(asked({post("DO $$ BEGIN EXECUTE format('ALTER TABLE users DROP %I', 'fax'); END $$")}),
+              HasSubstr("may drop tables or columns"));
+  EXPECT_THAT(asked({post("DO $$ BEGIN EXECUTE format('DROP TYPE %I CASCADE', 'mood'); END $$")}),
+              HasSubstr("may drop tables or columns"));
+}
+
+TEST(DropRule, FindsEveryWayToDrop) {
+  const std::string added = "ALTER TABLE users ADD telefax text; CREATE TABLE memos (id int)";
+  const std::vector<std::pair<std::string, std::string>> drops = {
+      {"DO $$ BEGIN IF true THEN ALTER TABLE users DROP COLUMN IF EXISTS fax; END IF; END $$", "column fax"},
+      {"CREATE PROCEDURE p() LANGUAGE sql AS 'DROP TABLE notes'; CREATE PROCEDURE q() LANGUAGE sql AS 'CALL p()'; CALL "
+       "q()",
+       "table notes"},
+      {"ALTER TABLE users RENAME fax TO old; ALTER TABLE users DROP old", "column old"},
+      {"DROP TYPE mood CASCADE", "column feeling"},
+      {"DROP SCHEMA archive CASCADE", "table archive.faxes"},
+      {"DROP TABLE IF EXISTS notes; CREATE TABLE notes (id int)", "table notes"},
+  };
+  for (const auto& [sql, object] : drops) {
+    EXPECT_THAT(asked({added, post(sql)}, {"CREATE SCHEMA archive; CREATE TABLE archive.faxes (id int)"}),
+                HasSubstr("drops " + object))
+        << sql;
+  }
+  for (const char* sql : {"DROP TABLE IF EXISTS never", "ALTER TABLE users DROP IF EXISTS never", "DROP VIEW numbers",
+                          "ALTER TABLE users DROP digits", "DROP TABLE memos"}) {
+    EXPECT_EQ(asked({added, post(sql)}), "") << sql;
+  }
+}
+
+TEST(DropRule, APartitionReplacesNoTable) {
+  const std::string events =
+      "CREATE TABLE events (day int) PARTITION BY LIST (day); CREATE TABLE e1 PARTITION OF events FOR VALUES IN (1)";
+  EXPECT_EQ(asked({"CREATE TABLE e2 PARTITION OF events FOR VALUES IN (2)", "DROP TABLE e1"}, {events}), "");
+  EXPECT_THAT(asked({pre("INSERT INTO notes SELECT day FROM events"), "DROP TABLE e1"}, {events}),
+              HasSubstr("drops table e1"));
+}
+
+TEST(DropRule, ErasingWhatWasCopiedCountsAsADrop) {
+  const std::string copy = pre("INSERT INTO contacts SELECT id, fax FROM users");
+  EXPECT_THAT(asked({copy, post("UPDATE users SET fax = NULL")}), HasSubstr("overwrites column fax of table users"));
+  EXPECT_THAT(asked({copy, post("DELETE FROM users WHERE active")}), HasSubstr("deletes rows of table users"));
+  EXPECT_THAT(asked({copy, post("TRUNCATE users")}), HasSubstr("deletes rows of table users"));
+  EXPECT_THAT(asked({copy, post("DO $$ DECLARE s text := 'UPDATE users SET fax = NULL'; BEGIN EXECUTE s; END $$")}),
+              HasSubstr("overwrites column fax"));
+  const std::string fired =
+      trigger("copy", "AFTER UPDATE OF active ON users", "INSERT INTO contacts SELECT id, fax FROM users;");
+  EXPECT_THAT(
+      asked({post("UPDATE users SET active = true; DROP TRIGGER copy ON users; UPDATE users SET fax = NULL")}, {fired}),
+      HasSubstr("overwrites column fax"));
+  EXPECT_THAT(asked({pre("UPDATE users SET phone = meta->>'phone', meta = meta - 'phone'")}),
+              HasSubstr("overwrites column meta"));
+  EXPECT_THAT(asked({pre("WITH m AS (DELETE FROM notes RETURNING *) INSERT INTO contacts SELECT * FROM m")}),
+              HasSubstr("deletes rows of table notes"));
+  EXPECT_EQ(asked({pre("UPDATE users SET fax = trim(fax)"), copy, post("UPDATE users SET phone = NULL")}), "");
+  EXPECT_EQ(asked({post("UPDATE contacts SET id = users.id FROM users; DELETE FROM users WHERE active")}), "");
+}
+
+TEST(DropRule, ExemptsACopyIntoATableThatTheDropsTransactionCreates) {
+  const std::string archive = "CREATE TABLE kept AS SELECT id, fax FROM users;";
+  EXPECT_EQ(asked({post(archive + "ALTER TABLE users DROP fax")}), "");
+  EXPECT_EQ(asked({post("CREATE TABLE kept (LIKE notes); INSERT INTO kept TABLE notes; DROP TABLE notes")}), "");
+  EXPECT_THAT(asked({post("CREATE TABLE kept AS SELECT feeling FROM users; DROP TYPE mood CASCADE")}),
+              HasSubstr("drops column feeling"));
+  EXPECT_THAT(asked({post(archive), kDropOfFax}), HasSubstr("to write table kept"));
+  EXPECT_THAT(asked({"-- syzygy:no-transaction\n" + post(archive + "ALTER TABLE users DROP fax")}),
+              HasSubstr("to write table kept"));
+  EXPECT_THAT(asked({post(archive + "DROP TABLE notes")}), HasSubstr("adds table kept"));
+}
+
+TEST(DropRule, AnEarlierCopyCountsUnlessTriggersKeptItCurrent) {
+  const std::string fill = "UPDATE users SET phone = fax";
+  const std::string forward = trigger("copy", "BEFORE INSERT OR UPDATE ON users FOR EACH ROW", "NEW.phone := NEW.fax;");
+  const std::string stop = "DROP TRIGGER copy ON users";
+  EXPECT_THAT(asked({kDropOfFax}, {pre(fill)}), HasSubstr("102.sql:2 copied it to column phone"));
+  EXPECT_THAT(asked({kDropOfFax}, {pre(fill), "ALTER TABLE users RENAME phone TO mobile"}), HasSubstr("column mobile"));
+  EXPECT_THAT(asked({kDropOfFax}, {forward, pre(fill), pre(stop)}), HasSubstr("an earlier deployment"));
+  EXPECT_EQ(asked({kDropOfFax}, {forward, pre(fill), post(stop)}), "");
+  EXPECT_EQ(asked({post(stop), kDropOfFax}, {forward, pre(fill)}), "");
+  EXPECT_EQ(asked({kDropOfFax}, {pre(fill), "ALTER TABLE users DROP phone"}), "");
+  EXPECT_EQ(asked({kDropOfFax}, {pre("-- syzygy:ignore copy-loses-writes because nothing writes it\n" + fill)}), "");
+}
+
+// ---- carried
+
+struct HandWrittenMove {
+  std::string table = "CREATE TABLE faxes (id int PRIMARY KEY REFERENCES users, number text);";
+  std::string events = "AFTER INSERT OR UPDATE OF fax ON users FOR EACH ROW";
+  std::string forward = "INSERT INTO faxes VALUES (NEW.id, NEW.fax) ON CONFLICT (id) DO UPDATE SET number = NEW.fax;";
+  std::string back = "UPDATE users SET fax = NEW.number WHERE id = NEW.id;";
+  std::string before = {};
+  std::string fill = "INSERT INTO faxes SELECT id, fax FROM users WHERE fax IS NOT NULL ON CONFLICT DO NOTHING";
+  std::string end = post("DROP TRIGGER forth ON users; DROP TRIGGER back ON faxes; ALTER TABLE users DROP fax");
+
+  [[nodiscard]] bool passes() const {
+    const std::string triggers =
+        trigger("forth", events, forward) + trigger("back", "AFTER INSERT OR UPDATE ON faxes FOR EACH ROW", back);
+    return asked({pre(table), pre(before), pre(triggers), pre(fill), end}).empty();
+  }
+};
+
+TEST(DropRule, AColumnIsCarriedByAWholeFillAndTriggersInBothDirections) {
+  using Move = HandWrittenMove;
+  const std::string touch = "UPDATE users SET fax = fax";
+  EXPECT_TRUE(Move{}.passes());
+  EXPECT_TRUE(Move{.fill = touch}.passes());
+  EXPECT_TRUE(Move{.end = post("DROP FUNCTION forth, back CASCADE; UPDATE users SET fax = NULL")}.passes());
+
+  EXPECT_FALSE(Move{.events = "AFTER INSERT ON users FOR EACH ROW"}.passes());
+  EXPECT_FALSE(Move{.events = "AFTER UPDATE ON users FOR EACH ROW"}.passes());
+  EXPECT_FALSE(Move{.events = "AFTER INSERT OR UPDATE OF phone ON users FOR EACH ROW"}.passes());
+  EXPECT_FALSE(Move{.events = "AFTER INSERT OR UPDATE ON users FOR EACH ROW WHEN (NEW.active)"}.passes());
+  EXPECT_FALSE(Move{.forward = "INSERT INTO faxes VALUES (NEW.id, NEW.fax) ON CONFLICT DO NOTHING;"}.passes());
+  EXPECT_FALSE((Move{.forward = "IF NEW.fax <> OLD.fax THEN " + Move{}.forward + " END IF;", .fill = touch}.passes()));
+  EXPECT_FALSE(Move{.back = "NULL;"}.passes());
+  EXPECT_FALSE(Move{.back = "UPDATE users SET phone = NEW.number;"}.passes());
+  EXPECT_FALSE(Move{.before = Move{}.fill}.passes());
+  EXPECT_FALSE(Move{.fill = "SELECT 1"}.passes());
+  for (const char* rows : {" WHERE active", " WHERE id = 1", " WHERE fax > 'm'"}) {
+    EXPECT_FALSE(Move{.fill = std::string("INSERT INTO faxes SELECT id, fax FROM users") + rows}.passes()) << rows;
+    EXPECT_FALSE(Move{.fill = touch + rows}.passes()) << rows;
+  }
+  EXPECT_FALSE(Move{.fill = "INSERT INTO faxes SELECT id, fax FROM users LIMIT 5"}.passes());
+  for (const char* stop :
+       {"DROP TRIGGER back ON faxes", "ALTER TABLE users DISABLE TRIGGER USER", "DROP FUNCTION forth CASCADE",
+        "CREATE OR REPLACE FUNCTION forth() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'"}) {
+    EXPECT_FALSE(Move{.fill = Move{}.fill + ";" + stop}.passes()) << stop;
+  }
+  EXPECT_FALSE(Move{.end = post("UPDATE users SET fax = NULL")}.passes());
+  EXPECT_FALSE(Move{.end = post("DROP TRIGGER back ON faxes; DROP TRIGGER forth ON users;" + Move{}.fill +
+                                "; ALTER TABLE users DROP fax")}
+                   .passes());
+}
+
+TEST(DropRule, ATableIsCarriedOnlyWithEveryColumnAndItsDeletes) {
+  const auto with = [](const std::string& events, const std::string& earlier) {
+    const std::string triggers =
+        trigger("forth", "AFTER " + events + " ON notes FOR EACH ROW",
+                "UPDATE users SET note = NEW.body WHERE id = coalesce(NEW.id, OLD.id);") +
+        trigger(
+            "back", "AFTER INSERT OR UPDATE ON users FOR EACH ROW",
+            "INSERT INTO notes (id, body) VALUES (NEW.id, NEW.note) ON CONFLICT (id) DO UPDATE SET body = NEW.note;");
+    return asked(
+        {"ALTER TABLE users ADD note text", pre(triggers), pre("UPDATE notes SET body = body"), "DROP TABLE notes"},
+        {earlier});
+  };
+  EXPECT_EQ(with("INSERT OR UPDATE OR DELETE", ""), "");
+  EXPECT_THAT(with("INSERT OR UPDATE", ""), HasSubstr("drops table notes"));
+  EXPECT_THAT(with("INSERT OR UPDATE OR DELETE", "ALTER TABLE notes ADD author text"), HasSubstr("drops table notes"));
+}
+
+TEST(DropRule, TriggersWithinARowMustRunBeforeTheWrite) {
+  const auto with = [](const std::string& timing, const std::string& fill) {
+    const std::string both =
+        "IF NEW.telefax <> OLD.telefax THEN NEW.fax := NEW.telefax; ELSE NEW.telefax = NEW.fax; END IF;";
+    return asked({pre("ALTER TABLE users ADD telefax text;" + fill +
+                      trigger("sync", timing + " INSERT OR UPDATE ON users FOR EACH ROW", both)),
+                  kDropOfFax});
+  };
+  EXPECT_EQ(with("BEFORE", "UPDATE users SET telefax = fax WHERE telefax IS NULL;"), "");
+  EXPECT_THAT(with("AFTER", "UPDATE users SET telefax = fax;"), HasSubstr("No triggers keep both current"));
+  EXPECT_THAT(with("BEFORE", "UPDATE users SET telefax = fax WHERE active;"), HasSubstr("only in some rows"));
+}
+
+// ---- declared
+
+TEST(DropRule, TheReasonNamesEachOfSeveralDroppedObjects) {
+  const auto with = [](const std::string& comment) {
+    return asked(
+        {"ALTER TABLE users ADD mobile text", "-- syzygy:" + comment + "\nALTER TABLE users DROP fax, DROP phone"});
+  };
+  EXPECT_EQ(with("ignore dropped-data because Fax and `phone` are unused"), "");
+  EXPECT_THAT(with("ignore dropped-data because the fax is unused"),
+              AllOf(HasSubstr("drops column phone"), HasSubstr("does not name phone")));
+  EXPECT_THAT(with("ignore-file dropped-data because faxes and phones are unused"),
+              HasSubstr("does not name fax, phone"));
+  EXPECT_THAT(with("ignore dropped-data"), HasSubstr("drops column fax"));
+}
+
+TEST(DropRule, ACommentOnTheCopyAnswersOnlyForWhatItReads) {
+  for (const char* rule :
+       {"copy-loses-writes", "fill-loses-writes", "overwritten-writes", "one-way-copy", "stale-fill"}) {
+    const std::string copy = fmt::format(
+        "ALTER TABLE users ADD telefax text;\n-- syzygy:ignore {} because it is frozen\nUPDATE users SET telefax = fax",
+        rule);
+    EXPECT_THAT(Project({kBase}, {pre(copy), "ALTER TABLE users DROP fax, DROP active"}).problems(),
+                ElementsAre(HasSubstr("drops column active")))
+        << rule;
+  }
+}
+
+TEST(DropRule, JudgesASqliteRebuildByItsNetEffect) {
+  const auto rebuilt = [](const std::string& columns, const std::string& copy) {
+    const std::string sql = fmt::format(
+        R"(CREATE TABLE new ({}); INSERT INTO new {} FROM "User"; DROP TABLE "User"; ALTER TABLE new RENAME TO "User")",
+        columns, copy);
+    return Project({R"(CREATE TABLE "User" (id INTEGER PRIMARY KEY, "Name" TEXT, fax TEXT, up TEXT AS (upper(fax))))"},
+                   {post(sql)}, Dialect::kSqlite)
+        .problems();
+  };
+  const std::string kept = "id INTEGER PRIMARY KEY, Name TEXT";
+  EXPECT_THAT(rebuilt(kept, "SELECT id, Name"), IsEmpty());
+  EXPECT_THAT(rebuilt(kept + " NOT NULL, fax TEXT, age INT", "SELECT id, Name, fax, 0"), IsEmpty());
+  EXPECT_THAT(rebuilt(kept + ", age INT", "(id, Name) SELECT id, Name"), ElementsAre(HasSubstr("adds column age")));
+  EXPECT_THAT(rebuilt(kept, "SELECT id, Name || fax"), ElementsAre(HasSubstr("drops column fax")));
+  EXPECT_THAT(rebuilt(kept + ", fax TEXT", "(id, fax) SELECT id, fax"), ElementsAre(HasSubstr("drops column Name")));
+}
+
+// ---- in the verdict
+
+TEST(DropRule, StopsCheckAndSplitButNotMigrate) {
+  const auto objections = Project({kBase}, {"CREATE TABLE memos (id int)", post("DROP TABLE notes")}).objections();
+  ASSERT_EQ(objections.size(), 1);
+  EXPECT_TRUE(objections[0].stops_split);
+  EXPECT_FALSE(objections[0].stops_migrate || objections[0].answered_by_stage);
+  EXPECT_THAT(
+      describe(objections[0]),
+      AllOf(HasSubstr("103.sql:2:1: drops table notes"), HasSubstr("ALTER TABLE notes RENAME TO memos;"),
+            HasSubstr("-- syzygy:ignore dropped-data because REASON"), HasSubstr("run: syzygy explain dropped-data")));
+}
+
+TEST(DropRule, DoesNotHideWhatMigrateRefuses) {
+  const auto objections = Project({kBase}, {"ALTER TABLE users DROP fax, ADD age int NOT NULL"}).objections();
+  ASSERT_EQ(objections.size(), 2);
+  EXPECT_EQ(objections[0].rule, "dropped-data");
+  EXPECT_TRUE(objections[1].stops_migrate);
+}
+
+TEST(DropRule, AsksWithoutTheRuleThatExplainsIt) {
+  Project project({kBase}, {post("ALTER TABLE users DROP fax, DROP active, ADD telefax text")});
+  ASSERT_EQ(project.objections().size(), 1);
+  EXPECT_THAT(project.objections()[0].fix, HasSubstr("ignore replaced-column because fax, active: REASON"));
+  project.options.severities["replaced-column"] = Severity::kOff;
+  ASSERT_EQ(project.objections().size(), 1);
+  EXPECT_EQ(project.objections()[0].rule, "dropped-data");
+  EXPECT_TRUE(project.objections()[0].stops_migrate);
+}
+
+TEST(DropRule, ACommentOnTheDropAlsoAnswersForItsCopy) {
+  const Files release{pre("CREATE TABLE faxes AS SELECT fax FROM users"),
+                      "-- syzygy:ignore dropped-data because they are old\nALTER TABLE users DROP fax"};
+  EXPECT_THAT(Project({kBase}, release).objections(), IsEmpty());
+}
+
+}  // namespace
+}  // namespace syzygy::migration
