@@ -31,6 +31,7 @@ steps         | -          | teams with steps files among rebases, corrections, 
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 pgbouncer     | both       | renames and type changes behind a PgBouncer that keeps prepared statements
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
+drops         | newest     | generated releases that copy and drop, against a ledger of writes (SYZYGY_DROP_RELEASES, 2000)
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 restore       | both       | syzygy dropped restore after generated releases and killed appliers (SYZYGY_RESTORE_CASES, 1000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
@@ -209,6 +210,11 @@ check_pgbouncer() {
 check_advice() {
   prepare_programs long
   in_venv -m tests.e2e.advice_oracle
+}
+
+check_drops() {
+  prepare_programs long
+  in_venv -m tests.e2e.drop_oracle --releases "${SYZYGY_DROP_RELEASES:-2000}" --seed "$SYZYGY_SEED"
 }
 
 check_backfill() {
