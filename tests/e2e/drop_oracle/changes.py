@@ -173,7 +173,8 @@ def archive(change: Change) -> None:
     source = change.choose_source()
     target = change.target = SideTable(change.owner, "remark", "archive", has_foreign_key=False)
     change.is_archived = True
-    at_once = f"CREATE TABLE {target.table} AS SELECT id, {source.read()} AS {target.name} FROM {source.table};"
+    # Without the cast, a domain would take the archive's column with it.
+    at_once = f"CREATE TABLE {target.table} AS SELECT id, {source.read()}::text AS {target.name} FROM {source.table};"
     unused = "-- syzygy:ignore late-addition because no code uses it"  # which declares nothing about the drop
     kept = at_once if change.chance() else f"{unused}\n{target.create()}\n{copy(source, target)}"
     change.add(f"{kept}\n{change.drop_source()}", POST, is_marked=True)

@@ -72,7 +72,10 @@ class Ledger:
         return losses + (self._differences(target.read(), target.table, self._values) if target else [])
 
     def _differences(self, expression: str, table: str, expected: dict[int, str | None]) -> list[str]:
-        found = dict(self._connection.execute(f"SELECT id, {expression} FROM {table}").fetchall())
+        try:
+            found = dict(self._connection.execute(f"SELECT id, {expression} FROM {table}").fetchall())
+        except psycopg.errors.ProgrammingError as error:
+            return [f"{expression} of {table} cannot be read: {error.diag.message_primary}"]
         lost = sorted((id for id in expected if found.get(id) != expected[id]), key=lambda id: len(self._histories[id]))
         examples = list(dict.fromkeys(f"  after {', '.join(self._histories[id])}, it is {found.get(id)}" for id in lost))[:_SHOWN_LOSSES]
         return [f"{expression} of {table} is wrong in {len(lost)} of {len(expected)} rows", *examples] if lost else []
