@@ -155,7 +155,7 @@ def move_by_split(change: Change) -> None:
 def move_by_triggers(change: Change) -> None:
     triggers = _both_ways(change)
     change.add(_created(triggers), PRE, is_marked=change.chance())
-    change.add_fill(change.fill(), PRE)
+    change.add_fill(change.fill(change.random.choice(("", f"{change.source.read('{0}')} IS NOT NULL"))), PRE)
     change.add(f"{_dropped(triggers)}\n{change.drop_source()}", POST, is_marked=change.chance())
 
 

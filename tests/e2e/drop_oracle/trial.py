@@ -126,6 +126,8 @@ class _Trial:
         self.outcome.rejected = sum(ledger.rejected for ledger in ledgers)
         if losses:
             raise Violation("writes are lost", "\n".join(losses))
+        if self._release.is_sound and self.outcome.rejected:
+            raise Violation("a sound release rejects writes", f"{self.outcome.rejected} of them")
 
     def _migrate(self, url: str, *flags: str) -> None:
         ended = self._syzygy("migrate", "--local", "--database", url, *flags)
