@@ -161,7 +161,8 @@ def move_by_triggers(change: Change) -> None:
 
 def move_in_two_releases(change: Change) -> None:
     source, target = change.choose_source(), change.choose_target()
-    triggers = [Trigger(source, target)] if change.chance() else []
+    # A late copy between tables would miss the rows that old code has deleted.
+    triggers = [Trigger(source, target)] if source.table != target.table or change.chance(0.2) else []
     if triggers:
         change.add(_created(triggers), PRE)
     change.add_fill(copy(source, target), PRE if triggers else POST)
