@@ -103,7 +103,7 @@ class _Trial:
         verdict = json.loads(self._syzygy("check", "--base", "HEAD", "--output", "json").out)
         if "error" in verdict:
             raise Violation("check cannot read the files", verdict["error"]["message"])
-        rules = sorted({problem["rule"] or problem["reason"] for problem in verdict["problems"]})
+        rules = sorted({_rule_of(problem) for problem in verdict["problems"]})
         questions += rules
         self._trace("\n".join(problem["message"] for problem in verdict["problems"]))
         if self._release.disables_rules and rules and set(rules) <= set(EXPLAINING_RULES):
@@ -140,6 +140,11 @@ class _Trial:
         if ended.code not in (0, REFUSED):
             raise Violation(f"{words[0]} exits {ended.code}", ended.err)
         return ended
+
+
+def _rule_of(problem: dict[str, Any]) -> str:
+    """The field names the comment that answers it, which for a copy is also that of an explaining rule."""
+    return "dropped-data" if "syzygy explain dropped-data" in problem["message"] else problem["rule"] or problem["reason"]
 
 
 def _id_of(path: str) -> str:
