@@ -72,7 +72,7 @@ def messages_in(output: str) -> list[Message]:
 
 def advice_in(message: Message, draft: Draft) -> Iterator[Advice]:
     text = message.text.split("\nThe statement: ")[0]
-    for read in (_commands, _flags, _markers, _preludes, _ignore_comments, _settings, _replacements):
+    for read in (_commands, _flags, _reverses, _markers, _preludes, _ignore_comments, _settings, _replacements):
         yield from {advice.words: advice for advice in read(text, message.statement_in(draft.sql), draft)}.values()
 
 
@@ -86,11 +86,18 @@ def _flags(text: str, statement: slice, draft: Draft) -> Iterator[Advice]:
         return
     found = re.findall(rf"""(?<![\w-])(--[a-z][a-z-]+)(?: ((?:\d+=)?{_STAGE}|'?\S+=(?:EXPRESSION|follow|once|existing)'?))?""", text)
     for flag, value in found:
-        if flag == _NEEDS_SERVER or (flag == "--stage" and not value):
+        if flag in (_NEEDS_SERVER, "--reverse") or (flag == "--stage" and not value):
             continue
         argument = value.strip("'").replace("EXPRESSION", _value_for(value.strip("'").split("=")[0], draft.sql))
         flags = (*draft.split, flag, *filter(None, [argument]))
         yield Advice(f"{flag} {value}".strip(), (replace(draft, split=flags),), waives=flag in ("--stage", "--fill"), answers=True)
+
+
+def _reverses(text: str, statement: slice, draft: Draft) -> Iterator[Advice]:
+    """The author takes the new column itself for the expression."""
+    found = re.search(r"computes column (\w+) .* --reverse '(\w+) = EXPRESSION'", text)
+    if found and draft.split is not None:
+        yield Advice("--reverse", (replace(draft, split=(*draft.split, "--reverse", f"{found[2]} = {found[1]}")),))
 
 
 def _value_for(column: str, sql: str) -> str:
@@ -121,7 +128,7 @@ def _ignore_comments(text: str, statement: slice, draft: Draft) -> Iterator[Advi
     """The comment moves the statements below it, and so the answers that name their lines."""
     line = draft.sql.count("\n", 0, statement.start) + 1
     flags = draft.split and tuple(re.sub(r"^\d+(?==)", lambda old: str(int(old[0]) + (int(old[0]) >= line)), one) for one in draft.split)
-    for words in re.findall(r"-- syzygy:ignore \S+ because", text):
+    for words in re.findall(r"-- syzygy:ignore \S+ because(?: [\w, ]+:)?", text):
         sql = f"{draft.sql[: statement.start]}{words} we accept it\n{draft.sql[statement.start :]}"
         yield Advice(words, (replace(draft, sql=sql, split=flags),), waives=True)
 

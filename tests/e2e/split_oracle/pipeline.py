@@ -1,6 +1,7 @@
 """What the author and CI do with a migration: `syzygy split` and `syzygy check`."""
 
 import json
+import re
 from dataclasses import dataclass, field, replace
 
 from ..support.site import Ended
@@ -50,6 +51,9 @@ def prepare_release(workspace: Workspace, case: Case, database: str, trace: Trac
     while True:
         ended, files = workspace.split(original, *(["--database", database] if database else []), *flags)
         trace(f"==== {' '.join(['syzygy split', *flags])}: exit {ended.code}\n{ended.err.strip()}")
+        if (declared := with_declared_drop(original[CHANGE_FILE], ended)) is not None:
+            original = {**original, CHANGE_FILE: declared}
+            continue
         if not (more := answer(ended, flags, offers, case.stage) or _heed_note(ended, flags, case)):
             break
         flags += more
@@ -69,6 +73,18 @@ def answer(split: Ended, flags: list[str], offers: list[list[str]], preferred_st
     known = (["--allow-triggers"], ["--fill", "follow"], *offers, ["--stage", stage])
     asked = (flag for flag in known if flag[0] in split.err and flag[0] not in flags)
     return next(asked, []) if split.code == REFUSED else []
+
+
+def with_declared_drop(sql: str, split: Ended) -> str | None:
+    """With the comment that the refusal asks for, if the values are not copied once. The oracle for drops tests that question."""
+    asked = re.search(r"\.sql:(\d+):\d+: drops .*(-- syzygy:ignore (?:dropped-data|one-way-copy) because .*REASON)", split.err)
+    if split.code != REFUSED or not asked or "only in some rows" in asked[0]:
+        return None
+    lines = sql.splitlines(keepends=True)
+    above = int(asked[1]) - 1
+    if above > 0 and lines[above - 1] == asked[2] + "\n":
+        raise Violation("split fails", f"it asks again: {split.err.strip()}")
+    return "".join([*lines[:above], asked[2] + "\n", *lines[above:]])
 
 
 def _heed_note(split: Ended, flags: list[str], case: Case) -> list[str]:
