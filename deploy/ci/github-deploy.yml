@@ -2,7 +2,7 @@
 # your image, the regions of your syzygy.toml, and your deployment command. Start each instance with `syzygy run -- COMMAND`, and the same
 # SYZYGY_REGION and SYZYGY_RELEASE.
 #
-# It needs the repository secrets SYZYGY_TOKEN, REGISTRY_USER and REGISTRY_PASSWORD, the one that the matrix names for each region, and
+# It needs the repository secrets SYZYGY_TOKEN, REGISTRY_USER and REGISTRY_PASSWORD, the database URL of each region, and
 # SYZYGY_CA if the daemon's certificate is from a private CA. Only deployments use the regions' environments, and wait for their reviewers.
 #
 # To roll back, run this workflow by hand with the earlier commit. That cancels the deployment in progress, and the next push waits for it.
@@ -28,25 +28,17 @@ concurrency:
 
 env:
   SYZYGY_IMAGE: registry.example.com/syzygy:0.3.0 # docker build -t ... . in Syzygy's repository
+  SYZYGY_RELEASE: ${{ inputs.commit || github.sha }} # a scheduled run applies what is ready, from any later commit
+  SYZYGY_TOKEN_FILE: /secrets/token
 
-jobs:
-  region:
-    strategy:
-      max-parallel: 1
-      fail-fast: ${{ github.event_name != 'schedule' }}
-      matrix:
-        include: # a secret's name cannot contain a hyphen
-          - {region: eu, database: DATABASE_URL_EU}
-          - {region: us, database: DATABASE_URL_US}
-          - {region: ap, database: DATABASE_URL_AP}
+jobs: # one for each region, because a matrix starts its jobs in any order
+  eu:
     runs-on: ubuntu-latest
-    environment: ${{ github.event_name != 'schedule' && matrix.region || '' }}
+    environment: ${{ github.event_name != 'schedule' && 'eu' || '' }}
     env:
-      SYZYGY_REGION: ${{ matrix.region }}
-      SYZYGY_RELEASE: ${{ inputs.commit || github.sha }} # a scheduled run votes only in a region that runs this release
-      SYZYGY_TOKEN_FILE: /secrets/token
-      DATABASE_URL: ${{ secrets[matrix.database] }}
-    steps:
+      SYZYGY_REGION: eu
+      DATABASE_URL: ${{ secrets.DATABASE_URL_EU }}
+    steps: &steps
       - uses: actions/checkout@v4
         with:
           ref: ${{ env.SYZYGY_RELEASE }}
@@ -92,3 +84,23 @@ jobs:
       - name: Apply the post-deploy migrations that are ready
         if: github.event_name == 'schedule'
         run: syzygy migrate --post-deploy
+
+  us:
+    needs: eu
+    if: ${{ success() || (github.event_name == 'schedule' && !cancelled()) }}
+    runs-on: ubuntu-latest
+    environment: ${{ github.event_name != 'schedule' && 'us' || '' }}
+    env:
+      SYZYGY_REGION: us
+      DATABASE_URL: ${{ secrets.DATABASE_URL_US }}
+    steps: *steps
+
+  ap:
+    needs: us
+    if: ${{ success() || (github.event_name == 'schedule' && !cancelled()) }}
+    runs-on: ubuntu-latest
+    environment: ${{ github.event_name != 'schedule' && 'ap' || '' }}
+    env:
+      SYZYGY_REGION: ap
+      DATABASE_URL: ${{ secrets.DATABASE_URL_AP }}
+    steps: *steps

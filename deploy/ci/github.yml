@@ -40,7 +40,16 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
           NUMBER: ${{ github.event.number }}
+          MARK: "<!-- syzygy check: ${{ github.workflow }} -->" # all workflows comment as the same user
         run: |
           docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/repository:ro" --workdir /repository --env GITHUB_BASE_REF \
             "$SYZYGY_IMAGE" syzygy check --strict --output markdown > "$RUNNER_TEMP/comment.md" || test -s "$RUNNER_TEMP/comment.md"
-          gh pr comment "$NUMBER" --body-file "$RUNNER_TEMP/comment.md" --edit-last --create-if-none
+          printf '\n%s' "$MARK" >> "$RUNNER_TEMP/comment.md"
+          issues=repos/$GITHUB_REPOSITORY/issues
+          own=$(gh api --paginate "$issues/$NUMBER/comments" \
+            --jq '.[] | select(.user.login == "github-actions[bot]" and (.body | endswith(env.MARK))) | .id')
+          if [ -n "$own" ]; then
+            gh api --silent --method PATCH "$issues/comments/${own%%[!0-9]*}" --field "body=@$RUNNER_TEMP/comment.md"
+          else
+            gh api --silent --method POST "$issues/$NUMBER/comments" --field "body=@$RUNNER_TEMP/comment.md"
+          fi

@@ -4,6 +4,7 @@ Run by ctest (e2e_ci) through in_venv.py. $SYZYGY names the binary.
 """
 
 import contextlib
+import json
 import os
 import re
 import shlex
@@ -47,7 +48,7 @@ def scripts() -> List[str]:
 
 
 def deployment_scripts(event: str) -> List[str]:
-    return [step["run"] for step in load(GITHUB_DEPLOY)["jobs"]["region"]["steps"] if "if" in step and recipes.runs_on(step, event)]
+    return [step["run"] for step in load(GITHUB_DEPLOY)["jobs"]["eu"]["steps"] if "if" in step and recipes.runs_on(step, event)]
 
 
 def run_steps(steps: List[str], **variables: str) -> "subprocess.CompletedProcess[str]":
@@ -89,7 +90,7 @@ class CiTest(unittest.TestCase):
                 self.assertLessEqual(
                     {word for word in words if word.startswith("--")}, flags_in(help_of(os.environ["SYZYGY"], words[0])), script
                 )
-        self.assertEqual(sorted(used), ["check"] * 5 + ["drift"] * 2 + ["lint"] + ["migrate"] * 6 + ["verify"] * 2)
+        self.assertEqual(sorted(used), ["check"] * 5 + ["drift"] * 2 + ["lint"] + ["migrate"] * 12 + ["verify"] * 2)
 
     def test_a_scheduled_run_only_migrates_after_the_deployment(self) -> None:
         workflow = load(GITHUB_DEPLOY)
@@ -97,6 +98,29 @@ class CiTest(unittest.TestCase):
         scheduled = deployment_scripts("schedule")
         self.assertEqual(scheduled, ["syzygy migrate --post-deploy"])
         self.assertEqual(load(GITLAB_DEPLOY)["post-deploy"]["script"], scheduled)
+
+    def test_each_github_region_waits_for_the_one_before(self) -> None:
+        jobs = load(GITHUB_DEPLOY)["jobs"]
+        self.assertEqual({name: job.get("needs") for name, job in jobs.items()}, {"eu": None, "us": "eu", "ap": "us"})
+        for name, job in jobs.items():
+            self.assertEqual(job["env"], {"SYZYGY_REGION": name, "DATABASE_URL": "${{ secrets.DATABASE_URL_%s }}" % name.upper()})
+            self.assertIn(f"'{name}'", job["environment"])
+            self.assertEqual(job["steps"], jobs["eu"]["steps"])
+
+    def test_the_check_edits_only_its_own_comment(self) -> None:
+        step = load(GITHUB)["jobs"]["migrations"]["steps"][-1]
+        mark = step["env"]["MARK"]
+        gh = 'gh() { if [ "$2" = --paginate ]; then jq "$5" <<<"$COMMENTS"; else echo "$4 $5"; cat "${7#body=@}"; fi; }'
+        coverage = {"id": 3, "user": {"login": "github-actions[bot]"}, "body": "Coverage: 80%"}
+        quotation = {"id": 1, "user": {"login": "octocat"}, "body": f"> {mark}"}
+        own = {**coverage, "id": 21, "body": f"No findings.\n{mark}"}
+        for comments, request in (
+            ([quotation, coverage], "POST repos/o/r/issues/7/comments"),
+            ([quotation, own, {**own, "id": 22}, coverage], "PATCH repos/o/r/issues/comments/21"),
+        ):
+            done = run_steps([gh, step["run"]], MARK=mark, NUMBER="7", GITHUB_REPOSITORY="o/r", COMMENTS=json.dumps(comments))
+            lines = done.stdout.splitlines()
+            self.assertEqual((done.returncode, lines[0], lines[-1]), (0, request, mark), done.stderr)
 
     def test_a_scheduled_gitlab_job_waits_for_no_other(self) -> None:
         self.assertEqual([load(GITLAB_DEPLOY)["post-deploy"].get("needs"), load(GITLAB_SCHEMA)["drift"].get("needs")], [[], []])
@@ -113,7 +137,7 @@ class CiTest(unittest.TestCase):
             self.assertEqual((done.returncode, "::error::" in done.stdout), (code, code != 0), done.stderr)
 
     def test_every_setting_reaches_the_container(self) -> None:
-        (set_up,) = [step for step in load(GITHUB_DEPLOY)["jobs"]["region"]["steps"] if step.get("name") == "Set up syzygy"]
+        (set_up,) = [step for step in load(GITHUB_DEPLOY)["jobs"]["eu"]["steps"] if step.get("name") == "Set up syzygy"]
         settings = dict.fromkeys(("DATABASE_URL", "SYZYGY_REGION", "SYZYGY_TARGET", "SYZYGY_REGIONS", "SYZYGY_HOLD"), "value")
         done = run_steps([set_up["run"], "bin/syzygy migrate"], **dict.fromkeys(set_up["env"], "secret"), **settings)
         self.assertEqual(done.returncode, 0, done.stderr)

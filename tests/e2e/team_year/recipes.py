@@ -47,9 +47,10 @@ def runs_on(step: dict[str, str], event: str) -> bool:
 
 
 def github(directory: Path) -> Recipe:
-    job = yaml.safe_load((directory / "github-deploy.yml").read_text())["jobs"]["region"]
-    meanings = {"${{ matrix.region }}": "{region}", "${{ inputs.commit || github.sha }}": "{commit}"}
-    variables = {name: meanings[value] for name, value in job["env"].items() if value in meanings}
+    workflow = yaml.safe_load((directory / "github-deploy.yml").read_text())
+    job = next(iter(workflow["jobs"].values()))
+    meanings = {job["env"]["SYZYGY_REGION"]: "{region}", "${{ inputs.commit || github.sha }}": "{commit}"}
+    variables = {name: meanings[value] for name, value in {**workflow["env"], **job["env"]}.items() if value in meanings}
     steps = [step for step in job["steps"] if "run" in step and step["name"] != "Set up syzygy"]  # that step needs Docker
 
     def on(event: str) -> Job:
