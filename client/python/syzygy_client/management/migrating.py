@@ -17,7 +17,7 @@ from .. import __version__, mysql, recovery, regions, rules
 from ..backfills import refusing_backfills
 from ..compare import Snapshot
 from ..daemon import Daemon, Message, Trouble
-from ..deployment import instances_of, why_unfinished
+from ..deployment import Terms, why_unfinished
 from ..dropped.keeper import Keeper
 from ..dropped.problems import NotKept
 from ..errors import Refused, RoundEnded, SyzygyError
@@ -54,8 +54,12 @@ def voting(options: Mapping[str, Any]) -> Message:
     if options.get("vote"):
         out["voteFor"] = f"{duration_of('--vote-for', options.get('vote_for') or VOTE_DEFAULT, VOTE_MAX):.3f}s"
         out.update({field: True for field, option in (("deployed", "deployed"), ("fixedExpiry", "vote_for")) if options.get(option)})
-    hold = duration_of("--hold", options.get("hold") or 0, DURATION_MAX)
+    hold = hold_of(options)
     return {**out, "hold": f"{hold:.3f}s"} if hold else out
+
+
+def hold_of(options: Mapping[str, Any]) -> float:
+    return duration_of("--hold", options.get("hold") or 0, DURATION_MAX)
 
 
 def is_pre_deploy(options: Mapping[str, Any]) -> bool:
@@ -134,8 +138,10 @@ class Migrate:
     def _why_old_code_may_run(self) -> Optional[str]:
         if not self.guards_old_code():
             return None
-        instances = instances_of(Daemon(self.rounds.link), self.target_name)
-        return why_unfinished(instances, self.release, self.options.get("quorum") or 1, "hold" in voting(self.options), self.passed_gate)
+        options = self.options
+        votes = bool(options.get("vote") and self.release)  # without a name, a vote may be for any release
+        terms = Terms(self.release, options.get("roster", ()), options.get("quorum") or 1, votes, hold_of(options))
+        return why_unfinished(Daemon(self.rounds.link), self.target_name, terms, self.passed_gate)
 
     def names(self, step: str) -> Tuple[Name, Tuple[Name, ...]]:
         return names_of(self.disk, step)

@@ -167,9 +167,8 @@ class Command(_Base):
             stages, way = way.stages, Round(self, options, rounds, 1)
             way.stages = stages
         with way.advising():
-            if isinstance(way, Round) and options.get("checks_rollout") and not way.may_vote():
-                return
-            way.migrate()
+            if not (isinstance(way, Round) and options.get("checks_rollout")) or way.may_vote():
+                way.migrate()
         if options.get("checks_release"):
             way.refuse_incompatible()
         if _has_kept_to_drop(options):
