@@ -10,6 +10,13 @@ groups:
         annotations:
           summary: "syzygyd at {{ $labels.instance }} is not responding"
           runbook: "Check journalctl -u syzygyd on its host. Waiting pipelines keep retrying, and a running migration continues."
+      - alert: SyzygyMissing
+        expr: absent(up{job="syzygy"})
+        for: 5m # a pod that is replaced also disappears for a moment
+        labels: {severity: page}
+        annotations:
+          summary: "Prometheus finds no syzygyd to scrape"
+          runbook: "Run kubectl describe statefulset,pod -l app.kubernetes.io/name=syzygyd in its namespace. If it runs, check that its job is named syzygy."
       - alert: SyzygyNotReady
         expr: syzygy_ready == 0
         for: 1m

@@ -20,6 +20,27 @@ tests:
       - {series: 'up{job="syzygy",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyDown, exp_alerts: []}
+  - name: SyzygyMissing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="syzygy",instance="a:7410"}', values: '1 1 stale'}
+      - {series: 'up{job="other",instance="b:80"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: SyzygyMissing
+        exp_alerts:
+          - exp_labels: {"severity": "page", "job": "syzygy"}
+            exp_annotations:
+              summary: "Prometheus finds no syzygyd to scrape"
+              runbook: "Run kubectl describe statefulset,pod -l app.kubernetes.io/name=syzygyd in its namespace. If it runs, check that its job is named syzygy."
+  - name: SyzygyMissing, not firing while a pod is replaced
+    interval: 1m
+    input_series:
+      - {series: 'up{job="syzygy",instance="a:7410"}', values: '1 1 stale'}
+      - {series: 'up{job="syzygy",instance="b:7410"}', values: '_x5 1x5'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: SyzygyMissing, exp_alerts: []}
+      - {eval_time: 8m, alertname: SyzygyMissing, exp_alerts: []}
   - name: SyzygyNotReady
     interval: 1m
     input_series:
