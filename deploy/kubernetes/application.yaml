@@ -506,7 +506,7 @@ spec:
                 - |
                   set -eu
                   trap 'stopping=1' TERM
-                  stopping='' hint=''
+                  stopping='' hint='' repeated=''
                   spec='{{define "spec"}}{{$pod := .}}{{$target := ""}}{{$release := ""}}{{$sidecar := ""}}
                     {{- range .spec.containers}}{{$name := .name}}{{.image}}=
                       {{- range $pod.status.containerStatuses}}{{if eq .name $name}}{{.imageID}}{{end}}{{end}} {{end}}
@@ -583,7 +583,7 @@ spec:
                   }
                   check_rollout() {
                     local rows image found='' pulled='' moving='' reasons=()
-                    local -A workloads=()
+                    local -A workloads=() reporting=() elsewhere=()
                     if [ -n "${ROLLOUT_POD:-}" ]; then
                       pulled=$(list pods --field-selector "metadata.name=$ROLLOUT_POD" \
                         -o 'jsonpath={.items[*].status.initContainerStatuses[?(@.name=="syzygy-migrations")].imageID}')
@@ -597,6 +597,7 @@ spec:
                       [ -n "$version" ] || continue
                       [ "$version" = current ] || [ -n "$sidecar" ] || withdraw_vote "$name is configured for another release"
                       [ "$version" = current ] || reasons+=("$name is configured for another release")
+                      [[ $version == current || (-n $repeated && $available != 0) ]] || elsewhere[$name]=$release
                       [ "$generation" = "$observed" ] || reasons+=("the controller has not processed the change to $name")
                       [ "$existing $updated $available" = "$wanted $wanted $wanted" ] ||
                         reasons+=("$name needs $wanted replicas and has $existing ($updated updated, $available available)")
@@ -611,12 +612,17 @@ spec:
                       [ -n "$version$managed" ] || continue
                       [ "$version" != other ] || [ -n "$sidecar$managed" ] || withdraw_vote "pod $name runs another release"
                       [ "$version" != other ] || reasons+=("pod $name runs another release")
+                      [[ -z $sidecar || $ready != True || -n $deleted ]] || reporting[:$release]=1
                       for image in $images; do [[ $image != "$ROLLOUT_IMAGE="?* || $image == *"${pulled##*:}" ]] || digests=; done
                       [[ -z $moving || $digests == *"${pulled##*:}"* ]] || reasons+=("pod $name does not run the image that $ROLLOUT_IMAGE now names")
                       [ -z "$deleted" ] || [ -n "$target" ] || reasons+=("pod $name is still terminating")
                       [ "${#workloads[@]}" != 0 ] || [ "$ready" = True ] || reasons+=("pod $name is not ready")
                       found=1
                     done <<<"$rows"
+                    for name in "${!elsewhere[@]}"; do
+                      [ -z "${reporting[:${elsewhere[$name]}]:-}" ] || continue
+                      withdraw_vote "$name is configured for another release, and no pod of that release is ready"
+                    done
                     [ "${#reasons[@]}" = 0 ] || skip_vote "${reasons[0]}"
                     [ -z "$found" ] || return 0
                     echo "error: cannot check the rollout: no workload or pod in namespace $ROLLOUT_NAMESPACE has Syzygy's init containers or runs $ROLLOUT_IMAGE"
@@ -632,6 +638,7 @@ spec:
                     "$@" || code=$?
                     [ "$code" = 85 ] || [ "$code" = 86 ] || exit "$code"
                     [ "$SECONDS" -lt "$WAIT_SECONDS" ] || break
+                    repeated=1
                   done
                   echo "The post-deploy migrations are pending. The next scheduled run tries again."
                 - post-deploy
@@ -708,6 +715,8 @@ spec:
                 - name: syzygy-api-access
                   mountPath: /var/run/secrets/kubernetes.io/serviceaccount
                   readOnly: true
+                - name: syzygy-tmp
+                  mountPath: /tmp
           volumes:
             - name: syzygy-migrations
               emptyDir: {}
@@ -717,6 +726,8 @@ spec:
               secret:
                 secretName: syzygy-client
                 defaultMode: 0444
+            - name: syzygy-tmp
+              emptyDir: {}
             # Mounted explicitly, so that the other containers do not get the token.
             - name: syzygy-api-access
               projected:

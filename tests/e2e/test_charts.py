@@ -192,6 +192,14 @@ class RenderedTest(unittest.TestCase):
                 self.assertIn("restartPolicy: Always", render("v1.29.0-eks-5e0fdde", values))
         self.assertNotIn("restartPolicy: Always", render("1.28.9", "syzygy.sidecar.enabled=false"))
 
+    def test_the_rollout_check_has_one_writable_tmp(self) -> None:
+        own = {"extraVolumes": [{"name": "own", "emptyDir": {}}], "extraVolumeMounts": [{"name": "own", "mountPath": "/tmp"}]}
+        for name, values in {"syzygy-tmp": {}, "own": own}.items():
+            pod = pod_of(of_kind(charts.render("orders", "example", values={"syzygy": values}), "CronJob"))
+            mounts = [mount for mount in pod["containers"][0]["volumeMounts"] if mount["mountPath"] == "/tmp"]
+            self.assertEqual(mounts, [{"name": name, "mountPath": "/tmp"}])
+            self.assertIn({"name": name, "emptyDir": {}}, pod["volumes"])
+
     def test_unused_for_extends_the_timeout(self) -> None:
         command = command_of(charts.render("orders", "example", "syzygy.postDeploy.unusedFor=10m"), "CronJob")
         self.assertLessEqual({"--unused-for=10m", "--timeout=660s"}, set(command))

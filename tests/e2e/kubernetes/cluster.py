@@ -4,11 +4,15 @@ It enforces Pod Security `restricted` and RBAC. There is no scheduler or kubelet
 """
 
 import base64
+import http.client
 import json
 import os
 import secrets
 import signal
+import ssl
 import subprocess
+from collections.abc import Iterable
+from contextlib import closing
 from pathlib import Path
 
 from tests.e2e.support.charts import Manifest
@@ -39,10 +43,10 @@ class Cluster:
         self._path = Path(self._scratch.path)
         self._processes: list[Process] = []
         self._port = free_port()
-        token = secrets.token_hex(16)
-        self.kubeconfig = self.kubeconfig_for(token)
+        self._token = secrets.token_hex(16)
+        self.kubeconfig = self.kubeconfig_for(self._token)
         try:
-            self._start(token)
+            self._start(self._token)
         except BaseException:
             self.close()
             raise
@@ -125,6 +129,17 @@ class Cluster:
         if done.returncode:
             raise ValueError(done.stderr)
         return done.stdout
+
+    def create_pods(self, namespace: str, pods: Iterable[Manifest]) -> None:
+        """Much faster than kubectl or a controller, which limit their rate of requests."""
+        context = ssl.create_default_context(cafile=f"{self._path}/apiserver.crt")
+        headers = {"Authorization": f"Bearer {self._token}", "Content-Type": "application/json"}
+        with closing(http.client.HTTPSConnection("127.0.0.1", self._port, timeout=BOUND, context=context)) as server:
+            for pod in pods:
+                server.request("POST", f"/api/v1/namespaces/{namespace}/pods", json.dumps(pod).encode(), headers)
+                response = server.getresponse()
+                answer = response.read()
+                assert response.status == 201, answer
 
     def close(self) -> None:
         for process in reversed(self._processes):

@@ -6,6 +6,7 @@ import re
 import sqlite3
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -172,12 +173,12 @@ class ApplicationTest(ClusterTest):
         with closing(Pod(pod_of(job), V1, self.secrets)) as pod:
             self.assertEqual(pod.start().wait(BOUND), 0)
 
-    def run_cron_job(self, code: int = 0) -> str:
+    def run_cron_job(self, code: int = 0, **variables: str) -> str:
         """Runs the CronJob's containers once, with the permissions of its service account. Returns the log."""
         (cron_job,) = self.namespace.items("cronjobs")
         spec = pod_of(cron_job)
         token = self.namespace.kubectl("create", "token", spec.get("serviceAccountName", "default")).strip()
-        env = {"KUBECONFIG": cluster.kubeconfig_for(token), "PATH": f"{cluster.bin}:{os.environ['PATH']}"}
+        env = {"KUBECONFIG": cluster.kubeconfig_for(token), "PATH": f"{cluster.bin}:{os.environ['PATH']}", **variables}
         for variable in spec["containers"][0]["env"]:
             if field := variable.get("valueFrom", {}).get("fieldRef"):
                 env[variable["name"]] = self.fields[field["fieldPath"]]
@@ -289,9 +290,13 @@ class ApplicationTest(ClusterTest):
         self.namespace.kubectl("rollout", "status", "deployment/orders")
         return "not voting" not in self.run_cron_job()
 
-    def install_idle(self, image: str, **settings: Any) -> None:
+    def voters(self) -> list[str]:
+        status = syzygy("status", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--output", "json")
+        return [member["party"] for one in json.loads(status.out).get("rounds", []) for member in one.get("members", []) if member.get("absent")]
+
+    def install_idle(self, image: str, *flags: str, **settings: Any) -> None:
         values = {**self.values(image, regions=2, **settings), "replicas": 0}
-        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "orders", "example", values=values)
+        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "orders", "example", *flags, values=values)
 
     def test_the_images_must_confirm_the_release(self) -> None:
         self.migrate_to_v1()
@@ -336,22 +341,16 @@ class ApplicationTest(ClusterTest):
             self.assertEqual(self.votes(), expected)
 
     def test_old_code_that_the_gate_cannot_see_ends_the_vote(self) -> None:
-        def voters() -> list[str]:
-            status = syzygy("status", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--output", "json")
-            return [
-                member["party"] for one in json.loads(status.out)["rounds"] for member in one.get("members", []) if member.get("absent")
-            ]
-
         self.migrate_to_v1()
         self.install_idle("orders:2")
         self.assertTrue(self.votes())
         self.create("Deployment", "starting", "orders:2")
         self.assert_no_vote("Deployment/starting needs 1 replicas")
-        self.assertEqual(voters(), ["eu-west"], "an unfinished rollout keeps the vote")
+        self.assertEqual(self.voters(), ["eu-west"], "an unfinished rollout keeps the vote")
 
         self.namespace.kubectl("set", "image", "deployment/orders", "orders=orders:1")
         self.assertIn("Deployment/orders is labelled as release 2, but runs orders:1 instead of orders:2", self.run_cron_job())
-        self.assertEqual(voters(), [])
+        self.assertEqual(self.voters(), [])
         self.assertNotIn("withdrew", self.run_cron_job())
 
         self.namespace.kubectl("delete", "deployment", "starting", "--cascade=foreground")
@@ -359,7 +358,57 @@ class ApplicationTest(ClusterTest):
         self.assertTrue(self.votes())
         self.create("Pod", "console", "orders:1")
         self.assertIn("withdrew", self.run_cron_job())
-        self.assertEqual(voters(), [])
+        self.assertEqual(self.voters(), [])
+
+    def test_a_rollback_without_a_ready_pod_ends_the_vote(self) -> None:
+        self.migrate_to_v1()
+        for image in ("orders:1", "orders:2"):
+            self.install_idle(image)
+            self.namespace.kubectl("rollout", "status", "deployment/orders")
+        for replicas, is_ready, voters in ((0, False, []), (1, False, []), (1, True, ["eu-west"])):
+            with self.subTest(replicas=replicas, is_ready=is_ready):
+                self.assertTrue(self.votes())
+                self.assertEqual(self.voters(), ["eu-west"])
+                self.namespace.kubectl("rollout", "undo", "deployment/orders")
+                self.namespace.kubectl("scale", "deployment/orders", f"--replicas={replicas}")
+                if is_ready:  # its sidecar closes the gate
+                    self.namespace.mark_ready(pod := self.namespace.new_pod(APPLICATION))
+                self.assertIn("Deployment/orders is configured for another release", self.run_cron_job())
+                self.assertEqual(self.voters(), voters)
+                self.namespace.kubectl("scale", "deployment/orders", "--replicas=0")
+                if is_ready:
+                    self.namespace.wait_until_terminating(pod)
+                    self.assertIn("withdrew", self.run_cron_job())
+                else:
+                    wait_until("the pods are gone", lambda: not self.namespace.items("pods", APPLICATION))
+                    self.namespace.kubectl("rollout", "undo", "deployment/orders")
+
+        with self.assertRaisesRegex(ValueError, "conflict"):
+            self.install_idle("orders:3")
+        self.install_idle("orders:3", "--force-conflicts")
+        self.assertEqual(pod_of(self.namespace.get("deployment", "orders"))["containers"][0]["image"], "orders:3")
+
+    def test_an_upgrade_during_a_waiting_run_keeps_the_vote(self) -> None:
+        self.install_v1_and_upgrade()
+        with ThreadPoolExecutor() as pool:
+            run = pool.submit(self.run_cron_job, WAIT_SECONDS="3600")
+            wait_until("the CronJob votes", lambda: run.done() or self.voters())
+            self.upgrade("orders:3")
+            self.assertIn("Deployment/orders is configured for another release", run.result())
+        self.assertEqual(self.voters(), ["eu-west"])
+
+    def test_the_check_reads_all_of_2000_pods(self) -> None:
+        self.migrate_to_v1()
+        self.install_idle("orders:2")
+        self.namespace.kubectl("delete", "quota", "requests")
+        spec = pod_of(self.namespace.get("deployment", "orders"))
+        # They have no controller, which would need minutes to create them.
+        cluster.create_pods(self.namespace.name, ({"metadata": {"name": f"orders-{index:04}"}, "spec": spec} for index in range(2000)))
+        self.assertTrue(self.votes())
+        self.assertEqual(self.voters(), ["eu-west"])
+        self.namespace.kubectl("set", "image", "pod/orders-1999", "orders=orders:1")
+        self.assertIn("pod orders-1999 is labelled as release 2, but runs orders:1", self.run_cron_job())
+        self.assertEqual(self.voters(), [])
 
     def test_a_vote_that_cannot_be_withdrawn_fails_the_run(self) -> None:
         self.install_idle(

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # post-deploy.sh COMMAND...: runs the command, which votes, only while this cluster's rollout of SYZYGY_RELEASE is complete.
 # ROLLOUT_IMAGE is the application's image; without it, the rollout is not checked. ROLLOUT_OTHER_IMAGES lists the release's other images, and
-# ROLLOUT_POD is this pod's name. The command is repeated for up to WAIT_SECONDS.
+# ROLLOUT_POD is this pod's name. The command is repeated for up to WAIT_SECONDS. Bash needs a writable /tmp for a list above 64 kB.
 set -eu
 # Bash runs a trap only after the foreground command has exited, so deleting the pod does not interrupt a migration.
 trap 'stopping=1' TERM
-stopping='' hint=''
+stopping='' hint='' repeated=''
 
 # Prints "images|target|release|sidecar" for a pod or a pod template. Each image of the application is followed by "=" and the ID of what runs.
 spec='{{define "spec"}}{{$pod := .}}{{$target := ""}}{{$release := ""}}{{$sidecar := ""}}
@@ -98,7 +98,7 @@ classify() {
 # Reads every row before it gives a reason, because a later one may need withdraw_vote.
 check_rollout() {
   local rows image found='' pulled='' moving='' reasons=()
-  local -A workloads=()
+  local -A workloads=() reporting=() elsewhere=()
   if [ -n "${ROLLOUT_POD:-}" ]; then
     pulled=$(list pods --field-selector "metadata.name=$ROLLOUT_POD" \
       -o 'jsonpath={.items[*].status.initContainerStatuses[?(@.name=="syzygy-migrations")].imageID}')
@@ -114,6 +114,8 @@ check_rollout() {
     [ -n "$version" ] || continue
     [ "$version" = current ] || [ -n "$sidecar" ] || withdraw_vote "$name is configured for another release"
     [ "$version" = current ] || reasons+=("$name is configured for another release")
+    # Helm can upgrade the application while an earlier run still waits. That rollout keeps the vote, and so its hold.
+    [[ $version == current || (-n $repeated && $available != 0) ]] || elsewhere[$name]=$release
     [ "$generation" = "$observed" ] || reasons+=("the controller has not processed the change to $name")
     [ "$existing $updated $available" = "$wanted $wanted $wanted" ] ||
       reasons+=("$name needs $wanted replicas and has $existing ($updated updated, $available available)")
@@ -131,6 +133,7 @@ check_rollout() {
     # An ordinary rollout keeps the previous release's vote, and so its hold.
     [ "$version" != other ] || [ -n "$sidecar$managed" ] || withdraw_vote "pod $name runs another release"
     [ "$version" != other ] || reasons+=("pod $name runs another release")
+    [[ -z $sidecar || $ready != True || -n $deleted ]] || reporting[:$release]=1
     # Each container pulls `latest` by itself. In a pod with other images, only the copy of the migrations shows it.
     for image in $images; do [[ $image != "$ROLLOUT_IMAGE="?* || $image == *"${pulled##*:}" ]] || digests=; done
     [[ -z $moving || $digests == *"${pulled##*:}"* ]] || reasons+=("pod $name does not run the image that $ROLLOUT_IMAGE now names")
@@ -139,6 +142,12 @@ check_rollout() {
     [ "${#workloads[@]}" != 0 ] || [ "$ready" = True ] || reasons+=("pod $name is not ready")
     found=1
   done <<<"$rows"
+
+  # A sidecar closes the release gate only once its pod has started.
+  for name in "${!elsewhere[@]}"; do
+    [ -z "${reporting[:${elsewhere[$name]}]:-}" ] || continue
+    withdraw_vote "$name is configured for another release, and no pod of that release is ready"
+  done
 
   [ "${#reasons[@]}" = 0 ] || skip_vote "${reasons[0]}"
   [ -z "$found" ] || return 0
@@ -161,5 +170,6 @@ while :; do
   # 85: another region is applying. 86: the release gate is closed, or --unused-for holds a migration.
   [ "$code" = 85 ] || [ "$code" = 86 ] || exit "$code"
   [ "$SECONDS" -lt "$WAIT_SECONDS" ] || break
+  repeated=1
 done
 echo "The post-deploy migrations are pending. The next scheduled run tries again."

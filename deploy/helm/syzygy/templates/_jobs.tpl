@@ -203,6 +203,9 @@ spec:
 {{- $context := .context -}}
 {{- $s := $context.Values.syzygy -}}
 {{- $checksRollout := and .waitSeconds $s.postDeploy.rollout.enabled -}}
+{{- /* Kubernetes refuses two mounts at one path. */ -}}
+{{- $needsTmp := $checksRollout -}}
+{{- range $s.extraVolumeMounts }}{{ if eq (clean .mountPath) "/tmp" }}{{ $needsTmp = false }}{{ end }}{{ end -}}
 metadata:
   labels:
     {{- merge (include "syzygy.jobLabels" $context | fromYaml) $s.jobs.podLabels | toYaml | nindent 4 }}
@@ -310,8 +313,16 @@ spec:
           mountPath: /var/run/secrets/kubernetes.io/serviceaccount
           readOnly: true
         {{- end }}
+        {{- if $needsTmp }}
+        - name: syzygy-tmp
+          mountPath: /tmp
+        {{- end }}
   volumes:
     {{- include "syzygy.commonVolumes" $context | nindent 4 }}
+    {{- if $needsTmp }}
+    - name: syzygy-tmp
+      emptyDir: {}
+    {{- end }}
     {{- if $checksRollout }}
     # Mounted explicitly, so that the other containers do not get the token.
     - name: syzygy-api-access
