@@ -34,11 +34,15 @@ def why_unfinished(daemon: Daemon, target: str, terms: Terms, passed_gate: bool)
     if why or passed_gate:
         return why
     why = why_undeployed(view, terms)
-    if why or not terms.hold:
+    deployers = [one for one in view.get("regions", []) if one.get("needsDeployed") and _has_deployed(view, one, terms.release)]
+    if why or not (terms.hold or deployers):
         return why
     now = _seconds(view["now"])
-    events = _events_since(daemon, target, rules.number(view, "revision"), now - max(terms.hold, RETRY_SECONDS))
-    end = end_of_hold(view, _instances_of(daemon, target), events, terms)
+    since = min([now - max(terms.hold, RETRY_SECONDS), *(_seconds(one["votedAt"]) for one in deployers)])
+    events = _events_since(daemon, target, rules.number(view, "revision"), since)
+    if suspended := _parties([one for one in deployers if is_suspended(view, one, events)]):
+        return f"another release has run alone in {_listed(suspended)}, which must run migrate --deployed again"
+    end = end_of_hold(view, _instances_of(daemon, target), events, terms) if terms.hold else now
     return f"the hold ends at {datetime.fromtimestamp(end, timezone.utc):%Y-%m-%d %H:%M:%S} UTC" if end > now else None
 
 
@@ -74,9 +78,25 @@ def why_undeployed(view: Message, terms: Terms) -> Optional[str]:
     quorum = view.get("pin") or {"roster": terms.regions, "parties": terms.quorum}
     if roster := quorum.get("roster"):
         missing = set(roster) - deployed - _parties(view.get("excuses", []))
-        return f"{_listed(missing)} must still deploy {terms.release} and vote" if missing else None
+        return f"{_listed(missing)} must still deploy {terms.release} and run migrate --deployed" if missing else None
     needed = rules.number(quorum, "parties")
     return f"{len(deployed)} of {needed} regions have voted for {terms.release}" if len(deployed) < needed else None
+
+
+def is_suspended(view: Message, region: Message, events: List[Message]) -> bool:
+    """Whether old code has run alone in the region since its vote. The view says so only while a migration is pending."""
+    release, voted_at = region["voteRelease"], _seconds(region["votedAt"])
+    running = {one["release"] for one in region.get("running", [])}
+    for event in reversed(events):  # undoes them
+        if event.get("party") != region["party"] or _seconds(event["at"]) < voted_at:
+            continue
+        if event.get("kind") == "EVENT_KIND_RELEASE_GONE":
+            running.add(event["text"])
+        elif event.get("kind") == "EVENT_KIND_RELEASE_CAME":
+            running.discard(event["text"])
+        if release not in running and any(_is_old(view, other, release) for other in running):
+            return True
+    return False
 
 
 def end_of_hold(view: Message, instances: List[Message], events: List[Message], terms: Terms) -> float:

@@ -4,7 +4,7 @@ import unittest
 from datetime import datetime, timezone
 
 from syzygy_client import deployment
-from syzygy_client.deployment import Terms, end_of_hold, why_closed, why_undeployed
+from syzygy_client.deployment import Terms, end_of_hold, is_suspended, why_closed, why_undeployed
 
 TERMS = Terms("v2", ("eu", "us"), 2, True, 100.0)
 
@@ -44,12 +44,27 @@ class GateTest(unittest.TestCase):
 
     def test_which_regions_have_deployed(self):
         for changes in ({"voteRelease": "v1"}, {"release": "v1"}, {"idleRelease": "v1"}, {"voteUntil": at(999.5)}):
-            self.assertEqual(why_undeployed(view(changes), TERMS), "us must still deploy v2 and vote")
+            self.assertEqual(why_undeployed(view(changes), TERMS), "us must still deploy v2 and run migrate --deployed")
             self.assertEqual(why_undeployed(view(changes), TERMS._replace(regions=())), "1 of 2 regions have voted for v2")
             self.assertIsNone(why_undeployed(view(changes, excuses=[{"party": "us"}]), TERMS))
         self.assertIsNone(why_undeployed(view({"idleRelease": "v2"}), TERMS))
         self.assertEqual(why_undeployed(view(pin={"parties": 3}), TERMS), "2 of 3 regions have voted for v2")
         self.assertIn("the hold starts with", why_undeployed(view(), Terms("", (), 1, False, 100.0)))
+
+    def test_an_old_release_that_runs_alone_suspends_the_vote(self):
+        us = region("us", votedAt=at(500), running=[{"release": "v2"}])
+        for history, expected in {
+            "+v1 -v1 vote +v2": False,
+            "+v1 +v2 vote -v1": False,
+            "+v2 vote +v1 -v1": False,
+            "vote +v1 -v1 +v2": True,
+            "+v2 vote +v1 -v2 +v2 -v1": True,
+        }.items():
+            words = history.split()
+            kinds = {"+": "RELEASE_CAME", "-": "RELEASE_GONE", "v": "VOTE_STANDS"}
+            events = [event(kinds[word[0]], 500 + n - words.index("vote"), party="us", text=word[1:]) for n, word in enumerate(words)]
+            self.assertEqual(is_suspended(view(), us, events), expected, history)
+            self.assertFalse(is_suspended(view(), {**us, "party": "eu"}, events))
 
 
 class HoldTest(unittest.TestCase):

@@ -61,7 +61,7 @@ class CleanupTest(RegionsCase):
     def test_the_cleanup_waits_for_the_votes_the_gate_and_the_hold(self):
         self.stays("release v1 is running", "eu", "--deployed")
         self.report("eu", "v1", ended=True)
-        self.stays("us must still deploy v2 and vote")
+        self.stays("us must still deploy v2 and run migrate --deployed")
         end = self.assert_hold_starts_now(lambda: self.migrate("us", "v2", "--pre-deploy"), "us", "--deployed")
         self.stays(f"the hold ends at {end}")  # a scheduled run does not move it
         self.assert_hold_starts_now(lambda: [self.report("eu", "v1", ended, instance="cron") for ended in (False, True)])
