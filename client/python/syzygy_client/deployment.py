@@ -105,7 +105,7 @@ def end_of_hold(view: Message, instances: List[Message], events: List[Message], 
     for one in instances:
         if one.get("release") == terms.release:
             started[one["party"]] = min(_seconds(one["since"]), started.get(one["party"], float("inf")))
-    starts = [_seconds(events[0]["at"] if events else view["now"]), *(() if terms.votes else started.values())]
+    starts: List[float] = [_seconds(events[0]["at"] if events else view["now"]), *(() if terms.votes else started.values())]
     heard = 0.0
     for event in events:
         kind, party, at = event.get("kind"), event.get("party", ""), _seconds(event["at"])

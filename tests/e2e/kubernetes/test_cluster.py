@@ -4,8 +4,10 @@ import json
 import os
 import re
 import sqlite3
+import ssl
 import subprocess
 import unittest
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -65,6 +67,18 @@ class DocumentationTest(ClusterTest):
         daemon = self.enterContext(closing(Pod(home.new_pod(DAEMON)["spec"], {}, home.secrets(), replace=loopback))).start()
         wait_until("the daemon listens or exits", lambda: listens(int(grpc.split(":")[1])) or not daemon.running())
         self.assertTrue(daemon.running(), daemon.output())
+
+        monitor = of_kind(charts.render("syzygyd", "syzygyd", "serviceMonitor.enabled=true"), "ServiceMonitor")
+        (endpoint,) = monitor["spec"]["endpoints"]
+        ca, token = (
+            home.secrets()[key["name"]][key["key"]]
+            for key in (endpoint["tlsConfig"]["ca"]["secret"], endpoint["authorization"]["credentials"])
+        )
+        context = ssl.create_default_context(cadata=ca)
+        context.check_hostname = False  # there is no cluster DNS
+        scrape = urllib.request.Request(f"https://{loopback['0.0.0.0:7410']}/metrics", headers={"Authorization": f"Bearer {token.strip()}"})
+        with urllib.request.urlopen(scrape, timeout=BOUND, context=context) as metrics:
+            self.assertIn(b"syzygy_ready", metrics.read())
 
         secrets = shop.secrets()
         secrets["orders-database"]["url"] = f"sqlite://{self.new_database()}"
@@ -292,7 +306,9 @@ class ApplicationTest(ClusterTest):
 
     def voters(self) -> list[str]:
         status = syzygy("status", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--output", "json")
-        return [member["party"] for one in json.loads(status.out).get("rounds", []) for member in one.get("members", []) if member.get("absent")]
+        return [
+            member["party"] for one in json.loads(status.out).get("rounds", []) for member in one.get("members", []) if member.get("absent")
+        ]
 
     def install_idle(self, image: str, *flags: str, **settings: Any) -> None:
         values = {**self.values(image, regions=2, **settings), "replicas": 0}
