@@ -63,14 +63,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_indeterminate_targets{instance="a:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_indeterminate{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyIndeterminate
         exp_alerts:
-          - exp_labels: {"severity": "page"}
+          - exp_labels: {"severity": "page", "target": "orders"}
             exp_annotations:
-              summary: "1 target(s) are blocked because the outcome of a run is unknown"
-              runbook: "Run syzygy doctor for the targets and the commands that resolve them."
+              summary: "orders is blocked because the outcome of a run is unknown"
+              runbook: "Run syzygy doctor --target orders for the command that resolves it."
   - name: SyzygyIndeterminate, not firing
     interval: 1m
     input_series:
@@ -81,14 +82,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_oldest_wait_seconds{instance="a:7410"}', values: '901+60x10'}
+      - {series: 'syzygy_target_wait_seconds{target="orders",instance="a:7410"}', values: '901+60x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyWaitsLong
         exp_alerts:
-          - exp_labels: {"severity": "ticket"}
+          - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "a pipeline has waited 20m 1s for other clusters or the release gate"
-              runbook: "Run syzygy doctor to see what it is waiting for."
+              summary: "a pipeline of orders has waited 20m 1s for other regions or the release gate"
+              runbook: "Run syzygy doctor --target orders to see what it is waiting for."
   - name: SyzygyWaitsLong, not firing
     interval: 1m
     input_series:
@@ -171,14 +173,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_stuck_targets{instance="a:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_stuck{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyTargetStuck
         exp_alerts:
-          - exp_labels: {"severity": "ticket"}
+          - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "1 target(s) are stuck: votes have expired or conflict, or no process applies a migration that is ready"
-              runbook: "Run syzygy status for the cause. Usually, rerun the post-deploy pipeline."
+              summary: "orders is stuck: votes have expired or conflict, or no process applies a migration that is ready"
+              runbook: "Run syzygy status --target orders for the cause. Usually, rerun the post-deploy pipeline."
   - name: SyzygyTargetStuck, not firing
     interval: 1m
     input_series:
@@ -189,14 +192,46 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_failed{target="orders",instance="a:7410"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyMigrationFailed
+        exp_alerts:
+          - exp_labels: {"severity": "ticket", "target": "orders"}
+            exp_annotations:
+              summary: "a migration of orders has failed"
+              runbook: "Run syzygy status --target orders for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+  - name: SyzygyMigrationFailed, once for each target of several daemons
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '2x10'}
+      - {series: 'syzygy_target_failed{target="orders",instance="a:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_failed{target="orders",instance="b:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_failed{target="billing",instance="a:7410"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyMigrationFailed
+        exp_alerts:
+          - exp_labels: {"severity": "ticket", "target": "orders"}
+            exp_annotations:
+              summary: "a migration of orders has failed"
+              runbook: "Run syzygy status --target orders for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+          - exp_labels: {"severity": "ticket", "target": "billing"}
+            exp_annotations:
+              summary: "a migration of billing has failed"
+              runbook: "Run syzygy status --target billing for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+  - name: SyzygyMigrationFailed, from an earlier daemon
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyMigrationFailed
         exp_alerts:
           - exp_labels: {"severity": "ticket"}
             exp_annotations:
-              summary: "a migration has failed in 1 target(s)"
-              runbook: "Run syzygy status for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+              summary: "a migration of a target has failed"
+              runbook: "Run syzygy status --target NAME for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
   - name: SyzygyMigrationFailed, not firing
     interval: 1m
     input_series:
@@ -207,14 +242,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_oldest_pending_post_deploy_seconds{instance="a:7410"}', values: '345600x10'}
+      - {series: 'syzygy_target_pending_post_deploy_seconds{target="orders",instance="a:7410"}', values: '345600x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyPostDeployOverdue
         exp_alerts:
-          - exp_labels: {"severity": "ticket"}
+          - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "a post-deploy migration has been pending for 4d 0h 0m 0s beyond its hold"
-              runbook: "Run syzygy status to see which region blocks it. If the release was abandoned, run syzygy abort."
+              summary: "a post-deploy migration of orders has been pending for 4d 0h 0m 0s beyond its hold"
+              runbook: "Run syzygy status --target orders to see which region blocks it. If the release was abandoned, run syzygy abort."
   - name: SyzygyPostDeployOverdue, not firing
     interval: 1m
     input_series:
@@ -225,27 +261,29 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_incompatible_targets{instance="a:7410"}', values: '0x4 1x5'}
+      - {series: 'syzygy_target_incompatible{target="orders",instance="a:7410"}', values: '_x5 1x5'}
     alert_rule_test:
       - {eval_time: 3m, alertname: SyzygyIncompatibleRelease, exp_alerts: []}
       - eval_time: 6m
         alertname: SyzygyIncompatibleRelease
         exp_alerts:
-          - exp_labels: {"severity": "page"}
+          - exp_labels: {"severity": "page", "target": "orders"}
             exp_annotations:
-              summary: "1 target(s) run a release that is incompatible with the schema"
-              runbook: "Run syzygy status for the release and the region. Deploy a release that has the applied migrations."
+              summary: "orders runs a release that is incompatible with the schema"
+              runbook: "Run syzygy status --target orders for the release and the region. Deploy a release that has the applied migrations."
   - name: SyzygyReportsRejected
     interval: 1m
     input_series:
       - {series: 'syzygy_rejected_regions{instance="a:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_rejected_regions{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyReportsRejected
         exp_alerts:
-          - exp_labels: {"severity": "ticket"}
+          - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "sidecar reports from 1 region(s) are being rejected, which blocks post-deploy migrations"
-              runbook: "The daemon's log names the target and the region. Check the sidecars' token; their log has the reason."
+              summary: "sidecar reports from 1 region(s) of orders are being rejected, which blocks post-deploy migrations"
+              runbook: "Run syzygy status --target orders for the region. Check the token of its sidecars; their log has the reason."
   - name: SyzygyReportsRejected, not firing
     interval: 1m
     input_series:
@@ -256,14 +294,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_silent_instances{instance="a:7410"}', values: '2x70'}
+      - {series: 'syzygy_target_silent_instances{target="orders",instance="a:7410"}', values: '2x70'}
     alert_rule_test:
       - eval_time: 65m
         alertname: SyzygyInstancesSilent
         exp_alerts:
-          - exp_labels: {"severity": "ticket"}
+          - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "2 instance(s) stopped reporting and may block post-deploy migrations"
-              runbook: "Run syzygy presence --target TARGET. After checking that they have stopped, run syzygy presence confirm-gone."
+              summary: "2 instance(s) of orders stopped reporting and may block post-deploy migrations"
+              runbook: "Run syzygy presence --target orders. After checking that they have stopped, run syzygy presence confirm-gone."
   - name: SyzygyInstancesSilent, not firing
     interval: 1m
     input_series:
@@ -274,14 +313,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_oldest_backfill_without_worker_seconds{instance="a:7410"}', values: '1800x10'}
+      - {series: 'syzygy_target_backfill_without_worker_seconds{target="orders",instance="a:7410"}', values: '1800x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyBackfillWithoutWorker
         exp_alerts:
-          - exp_labels: {"severity": "ticket"}
+          - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "a background backfill has had no worker for 30m 0s"
-              runbook: "Run syzygy status for the target. Start syzygy backfill run in any region, or pause the backfill."
+              summary: "a background backfill of orders has had no worker for 30m 0s"
+              runbook: "Run syzygy status --target orders. Start syzygy backfill run in any region, or pause the backfill."
   - name: SyzygyBackfillWithoutWorker, not firing
     interval: 1m
     input_series:
@@ -292,13 +332,14 @@ tests:
     interval: 1m
     input_series:
       - {series: 'syzygy_failed_backfills{instance="a:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_failed_backfills{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
         alertname: SyzygyBackfillFailed
         exp_alerts:
-          - exp_labels: {"severity": "ticket"}
+          - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "1 background backfill(s) have failed"
+              summary: "1 background backfill(s) of orders have failed"
               runbook: "Run syzygy backfill status for the error. Fix the cause and start syzygy backfill run again."
   - name: SyzygyBackfillFailed, not firing
     interval: 1m
