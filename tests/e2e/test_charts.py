@@ -192,6 +192,16 @@ class RenderedTest(unittest.TestCase):
                 self.assertIn("restartPolicy: Always", render("v1.29.0-eks-5e0fdde", values))
         self.assertNotIn("restartPolicy: Always", render("1.28.9", "syzygy.sidecar.enabled=false"))
 
+    def test_only_the_applications_pods_get_the_reporters_secret(self) -> None:
+        for settings, expected in {
+            "syzygy.daemon.reporterSecret=pods": [["pods"], ["syzygy-client"], ["syzygy-client"]],
+            "syzygy.daemon.reporterSecret=null": [["syzygy-client"]] * 3,
+            "syzygy.daemon.reporterSecret=pods,syzygy.daemon.secret=": [[]] * 3,
+        }.items():
+            manifests = charts.render("orders", "example", settings)
+            volumes = [pod_of(of_kind(manifests, kind))["volumes"] for kind in ("Deployment", "Job", "CronJob")]
+            self.assertEqual([[one["secret"]["secretName"] for one in pod if "secret" in one] for pod in volumes], expected, settings)
+
     def test_the_rollout_check_has_one_writable_tmp(self) -> None:
         own = {"extraVolumes": [{"name": "own", "emptyDir": {}}], "extraVolumeMounts": [{"name": "own", "mountPath": "/tmp"}]}
         for name, values in {"syzygy-tmp": {}, "own": own}.items():

@@ -18,6 +18,7 @@ expect: [] # the names of all voters, if they are not just the regions
 daemon:
   address: syzygyd.syzygy.svc:7411 # separate several addresses with commas
   secret: syzygy-client # has the keys ca.crt and token; empty: no TLS and no token
+  reporterSecret: "" # replaces `secret` in the application's pods, whose token needs only the role reporter
   serverName: "" # the name in the daemon's certificate, if it differs from the address
 
 migrations:
@@ -48,7 +49,9 @@ postDeploy:
   args: []
   annotations: {} # of the CronJob
   rollout:
-    enabled: true # vote only when this cluster's rollout is complete
+    # Vote only when this cluster's rollout is complete, and then as --deployed does. Other runs cannot vote in such a region, so after
+    # turning this off, run `syzygy presence forget REGION --reason "..."` once.
+    enabled: true
     selector: "" # a label selector that limits the check, if other applications in the namespace use the same image repository
     images: [] # templates: the release's images besides migrations.image, such as a worker's; needed if their tag is not the release's
     createRole: true # false: grant the Jobs' service account `list` on pods, deployments, statefulsets and daemonsets yourself

@@ -25,7 +25,7 @@ tls:
   caKey: ca.crt
 token:
   secret: syzygy-token
-  key: token
+  key: token # the daemon's token file
 # Disables TLS and the token. Use it only if a service mesh or a network policy protects both ports.
 insecure: false
 
@@ -61,6 +61,7 @@ serviceMonitor:
   interval: 30s
   labels: {}
   serverName: "" # the name in the daemon's certificate; default: the Service's DNS name
+  tokenKey: "" # the key in token.secret with Prometheus's token; default: token.key, which works only if that file is a single token
 
 platformAssignsUser: false # true omits the user and group ID 7410, as OpenShift requires
 resources:

@@ -80,6 +80,17 @@ class CleanupTest(RegionsCase):
         self.migrate("us", "v1", "--pre-deploy")
         self.stays("us must still deploy v2", "eu", "--hold=1ms")
 
+    def test_a_canary_after_a_rollback_is_no_deployment(self):
+        self.report("eu", "v1", ended=True)
+        self.migrate("us", "v2", "--pre-deploy")
+        for region in ("eu", "us"):
+            self.migrate(region, "v2", "--deployed")
+        for release, ended in (("v1", False), ("v1", True), ("v2", False)):
+            self.report("us", release, ended, instance=f"later-{release}")
+        self.stays("another release has run alone in us", "us", "--hold=0")
+        self.migrate("us", "v2", "--deployed", "--hold=0")
+        self.assertEqual(self.shop.query(KEPT), [])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -15,7 +15,7 @@ from typing import Any
 
 from tests.e2e.kubernetes.cluster import Cluster, Namespace
 from tests.e2e.support.charts import ROOT, Charts, Manifest, of_kind, pod_of
-from tests.e2e.support.daemon import Daemon
+from tests.e2e.support.daemon import Daemon, get_json
 from tests.e2e.support.pod import Pod
 from tests.e2e.support.processes import BOUND, ScratchDirectory, listens, wait_until
 from tests.e2e.support.site import nobody, syzygy
@@ -43,7 +43,8 @@ def setUpModule() -> None:
 
 def shell(script: str) -> None:
     """Runs commands from the documentation or from an error message, beside a copy of deploy/helm."""
-    env = {**charts.env, "PATH": f"{cluster.bin}:{os.path.dirname(helm())}:{os.environ['PATH']}"}
+    programs = [os.path.dirname(os.path.abspath(program)) for program in (helm(), os.environ["SYZYGYD"])]
+    env = {**charts.env, "PATH": ":".join([str(cluster.bin), *programs, os.environ["PATH"]])}
     done = subprocess.run(["bash", "-ec", script], cwd=charts.scratch.path, env=env, capture_output=True, text=True, timeout=5 * BOUND)
     assert done.returncode == 0, f"{script}\n{done.stdout}{done.stderr}"
 
@@ -68,7 +69,8 @@ class DocumentationTest(ClusterTest):
         wait_until("the daemon listens or exits", lambda: listens(int(grpc.split(":")[1])) or not daemon.running())
         self.assertTrue(daemon.running(), daemon.output())
 
-        monitor = of_kind(charts.render("syzygyd", "syzygyd", "serviceMonitor.enabled=true"), "ServiceMonitor")
+        installed = json.loads(charts.helm("--namespace=syzygy", "get", "values", "syzygyd", "--output=json"))
+        monitor = of_kind(charts.render("syzygyd", "syzygyd", "serviceMonitor.enabled=true", installed), "ServiceMonitor")
         (endpoint,) = monitor["spec"]["endpoints"]
         ca, token = (
             home.secrets()[key["name"]][key["key"]]
@@ -94,6 +96,14 @@ class DocumentationTest(ClusterTest):
         pod = self.enterContext(closing(Pod(application, V1, secrets, env)))
         pod.start()
         self.assertIn("reported", pod.processes["syzygy-sidecar"].output())
+
+        as_the_application = {**secrets, "syzygy-client": secrets["syzygy-reporter"]}
+        self.assertNotIn("syzygy-client", [volume["secret"]["secretName"] for volume in application["volumes"] if "secret" in volume])
+        refused = self.enterContext(
+            closing(Pod(job_spec, {**V1, "migrations/0002_t.sql": "CREATE TABLE t (id int);"}, as_the_application, env))
+        ).start()
+        self.assertNotEqual(refused.wait(BOUND), 0)
+        self.assertIn("reporter", refused.output())
 
     def test_the_plain_manifests_apply_to_any_namespace(self) -> None:
         namespace = self.new_namespace()
@@ -360,6 +370,8 @@ class ApplicationTest(ClusterTest):
         self.migrate_to_v1()
         self.install_idle("orders:2")
         self.assertTrue(self.votes())
+        (region,) = get_json(f"{self.daemon.url}/v1/targets/orders-prod")["target"]["regions"]
+        self.assertTrue(region.get("needsDeployed"), "the check counts as --deployed")
         self.create("Deployment", "starting", "orders:2")
         self.assert_no_vote("Deployment/starting needs 1 replicas")
         self.assertEqual(self.voters(), ["eu-west"], "an unfinished rollout keeps the vote")

@@ -152,7 +152,7 @@ check_rollout() {
   [ "${#reasons[@]}" = 0 ] || skip_vote "${reasons[0]}"
   [ -z "$found" ] || return 0
   echo "error: cannot check the rollout: no workload or pod in namespace $ROLLOUT_NAMESPACE has Syzygy's init containers or runs $ROLLOUT_IMAGE"
-  echo "hint: correct syzygy.postDeploy.rollout.selector, or set syzygy.postDeploy.rollout.enabled=false to vote without this check."
+  echo "hint: correct syzygy.postDeploy.rollout.selector, or see syzygy.postDeploy.rollout.enabled in the chart's values to vote without this check."
   exit 1
 }
 

@@ -75,5 +75,5 @@
 {{- define "syzygy.volumes" -}}
 - name: syzygy-run
   emptyDir: {}
-{{ include "syzygy.commonVolumes" . }}
+{{ include "syzygy.commonVolumes" (list . (.Values.syzygy.daemon.reporterSecret | default .Values.syzygy.daemon.secret)) }}
 {{- end -}}

@@ -146,18 +146,20 @@ seccompProfile:
   readOnly: true
 {{- end -}}
 
+{{- /* A list: the context, the secret with the daemon's token. */ -}}
 {{- define "syzygy.commonVolumes" -}}
+{{- $s := (index . 0).Values.syzygy -}}
 - name: syzygy-migrations
   emptyDir: {}
 - name: syzygy-config
   emptyDir: {}
-{{- with .Values.syzygy.daemon.secret }}
+{{- if $s.daemon.secret }}
 - name: syzygy-client
   secret:
-    secretName: {{ . }}
+    secretName: {{ index . 1 }}
     defaultMode: 0444
 {{- end }}
-{{- with .Values.syzygy.extraVolumes }}
+{{- with $s.extraVolumes }}
 {{ toYaml . }}
 {{- end }}
 {{- end -}}

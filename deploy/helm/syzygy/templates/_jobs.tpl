@@ -318,7 +318,7 @@ spec:
           mountPath: /tmp
         {{- end }}
   volumes:
-    {{- include "syzygy.commonVolumes" $context | nindent 4 }}
+    {{- include "syzygy.commonVolumes" (list $context $s.daemon.secret) | nindent 4 }}
     {{- if $needsTmp }}
     - name: syzygy-tmp
       emptyDir: {}

@@ -35,6 +35,6 @@ spec:
       authorization:
         credentials:
           name: {{ .Values.token.secret }}
-          key: {{ .Values.token.key }}
+          key: {{ .Values.serviceMonitor.tokenKey | default .Values.token.key }}
       {{- end }}
 {{- end }}
