@@ -4,15 +4,18 @@ import json
 import os
 import re
 import sqlite3
+import ssl
 import subprocess
 import unittest
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 from tests.e2e.kubernetes.cluster import Cluster, Namespace
 from tests.e2e.support.charts import ROOT, Charts, Manifest, of_kind, pod_of
-from tests.e2e.support.daemon import Daemon
+from tests.e2e.support.daemon import Daemon, get_json
 from tests.e2e.support.pod import Pod
 from tests.e2e.support.processes import BOUND, ScratchDirectory, listens, wait_until
 from tests.e2e.support.site import nobody, syzygy
@@ -40,7 +43,8 @@ def setUpModule() -> None:
 
 def shell(script: str) -> None:
     """Runs commands from the documentation or from an error message, beside a copy of deploy/helm."""
-    env = {**charts.env, "PATH": f"{cluster.bin}:{os.path.dirname(helm())}:{os.environ['PATH']}"}
+    programs = [os.path.dirname(os.path.abspath(program)) for program in (helm(), os.environ["SYZYGYD"])]
+    env = {**charts.env, "PATH": ":".join([str(cluster.bin), *programs, os.environ["PATH"]])}
     done = subprocess.run(["bash", "-ec", script], cwd=charts.scratch.path, env=env, capture_output=True, text=True, timeout=5 * BOUND)
     assert done.returncode == 0, f"{script}\n{done.stdout}{done.stderr}"
 
@@ -65,6 +69,19 @@ class DocumentationTest(ClusterTest):
         wait_until("the daemon listens or exits", lambda: listens(int(grpc.split(":")[1])) or not daemon.running())
         self.assertTrue(daemon.running(), daemon.output())
 
+        installed = json.loads(charts.helm("--namespace=syzygy", "get", "values", "syzygyd", "--output=json"))
+        monitor = of_kind(charts.render("syzygyd", "syzygyd", "serviceMonitor.enabled=true", installed), "ServiceMonitor")
+        (endpoint,) = monitor["spec"]["endpoints"]
+        ca, token = (
+            home.secrets()[key["name"]][key["key"]]
+            for key in (endpoint["tlsConfig"]["ca"]["secret"], endpoint["authorization"]["credentials"])
+        )
+        context = ssl.create_default_context(cadata=ca)
+        context.check_hostname = False  # there is no cluster DNS
+        scrape = urllib.request.Request(f"https://{loopback['0.0.0.0:7410']}/metrics", headers={"Authorization": f"Bearer {token.strip()}"})
+        with urllib.request.urlopen(scrape, timeout=BOUND, context=context) as metrics:
+            self.assertIn(b"syzygy_ready", metrics.read())
+
         secrets = shop.secrets()
         secrets["orders-database"]["url"] = f"sqlite://{self.new_database()}"
         application = shop.new_pod(APPLICATION)["spec"]
@@ -79,6 +96,14 @@ class DocumentationTest(ClusterTest):
         pod = self.enterContext(closing(Pod(application, V1, secrets, env)))
         pod.start()
         self.assertIn("reported", pod.processes["syzygy-sidecar"].output())
+
+        as_the_application = {**secrets, "syzygy-client": secrets["syzygy-reporter"]}
+        self.assertNotIn("syzygy-client", [volume["secret"]["secretName"] for volume in application["volumes"] if "secret" in volume])
+        refused = self.enterContext(
+            closing(Pod(job_spec, {**V1, "migrations/0002_t.sql": "CREATE TABLE t (id int);"}, as_the_application, env))
+        ).start()
+        self.assertNotEqual(refused.wait(BOUND), 0)
+        self.assertIn("reporter", refused.output())
 
     def test_the_plain_manifests_apply_to_any_namespace(self) -> None:
         namespace = self.new_namespace()
@@ -172,12 +197,12 @@ class ApplicationTest(ClusterTest):
         with closing(Pod(pod_of(job), V1, self.secrets)) as pod:
             self.assertEqual(pod.start().wait(BOUND), 0)
 
-    def run_cron_job(self, code: int = 0) -> str:
+    def run_cron_job(self, code: int = 0, **variables: str) -> str:
         """Runs the CronJob's containers once, with the permissions of its service account. Returns the log."""
         (cron_job,) = self.namespace.items("cronjobs")
         spec = pod_of(cron_job)
         token = self.namespace.kubectl("create", "token", spec.get("serviceAccountName", "default")).strip()
-        env = {"KUBECONFIG": cluster.kubeconfig_for(token), "PATH": f"{cluster.bin}:{os.environ['PATH']}"}
+        env = {"KUBECONFIG": cluster.kubeconfig_for(token), "PATH": f"{cluster.bin}:{os.environ['PATH']}", **variables}
         for variable in spec["containers"][0]["env"]:
             if field := variable.get("valueFrom", {}).get("fieldRef"):
                 env[variable["name"]] = self.fields[field["fieldPath"]]
@@ -289,9 +314,15 @@ class ApplicationTest(ClusterTest):
         self.namespace.kubectl("rollout", "status", "deployment/orders")
         return "not voting" not in self.run_cron_job()
 
-    def install_idle(self, image: str, **settings: Any) -> None:
+    def voters(self) -> list[str]:
+        status = syzygy("status", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--output", "json")
+        return [
+            member["party"] for one in json.loads(status.out).get("rounds", []) for member in one.get("members", []) if member.get("absent")
+        ]
+
+    def install_idle(self, image: str, *flags: str, **settings: Any) -> None:
         values = {**self.values(image, regions=2, **settings), "replicas": 0}
-        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "orders", "example", values=values)
+        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "orders", "example", *flags, values=values)
 
     def test_the_images_must_confirm_the_release(self) -> None:
         self.migrate_to_v1()
@@ -336,22 +367,18 @@ class ApplicationTest(ClusterTest):
             self.assertEqual(self.votes(), expected)
 
     def test_old_code_that_the_gate_cannot_see_ends_the_vote(self) -> None:
-        def voters() -> list[str]:
-            status = syzygy("status", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--output", "json")
-            return [
-                member["party"] for one in json.loads(status.out)["rounds"] for member in one.get("members", []) if member.get("absent")
-            ]
-
         self.migrate_to_v1()
         self.install_idle("orders:2")
         self.assertTrue(self.votes())
+        (region,) = get_json(f"{self.daemon.url}/v1/targets/orders-prod")["target"]["regions"]
+        self.assertTrue(region.get("needsDeployed"), "the check counts as --deployed")
         self.create("Deployment", "starting", "orders:2")
         self.assert_no_vote("Deployment/starting needs 1 replicas")
-        self.assertEqual(voters(), ["eu-west"], "an unfinished rollout keeps the vote")
+        self.assertEqual(self.voters(), ["eu-west"], "an unfinished rollout keeps the vote")
 
         self.namespace.kubectl("set", "image", "deployment/orders", "orders=orders:1")
         self.assertIn("Deployment/orders is labelled as release 2, but runs orders:1 instead of orders:2", self.run_cron_job())
-        self.assertEqual(voters(), [])
+        self.assertEqual(self.voters(), [])
         self.assertNotIn("withdrew", self.run_cron_job())
 
         self.namespace.kubectl("delete", "deployment", "starting", "--cascade=foreground")
@@ -359,7 +386,57 @@ class ApplicationTest(ClusterTest):
         self.assertTrue(self.votes())
         self.create("Pod", "console", "orders:1")
         self.assertIn("withdrew", self.run_cron_job())
-        self.assertEqual(voters(), [])
+        self.assertEqual(self.voters(), [])
+
+    def test_a_rollback_without_a_ready_pod_ends_the_vote(self) -> None:
+        self.migrate_to_v1()
+        for image in ("orders:1", "orders:2"):
+            self.install_idle(image)
+            self.namespace.kubectl("rollout", "status", "deployment/orders")
+        for replicas, is_ready, voters in ((0, False, []), (1, False, []), (1, True, ["eu-west"])):
+            with self.subTest(replicas=replicas, is_ready=is_ready):
+                self.assertTrue(self.votes())
+                self.assertEqual(self.voters(), ["eu-west"])
+                self.namespace.kubectl("rollout", "undo", "deployment/orders")
+                self.namespace.kubectl("scale", "deployment/orders", f"--replicas={replicas}")
+                if is_ready:  # its sidecar closes the gate
+                    self.namespace.mark_ready(pod := self.namespace.new_pod(APPLICATION))
+                self.assertIn("Deployment/orders is configured for another release", self.run_cron_job())
+                self.assertEqual(self.voters(), voters)
+                self.namespace.kubectl("scale", "deployment/orders", "--replicas=0")
+                if is_ready:
+                    self.namespace.wait_until_terminating(pod)
+                    self.assertIn("withdrew", self.run_cron_job())
+                else:
+                    wait_until("the pods are gone", lambda: not self.namespace.items("pods", APPLICATION))
+                    self.namespace.kubectl("rollout", "undo", "deployment/orders")
+
+        with self.assertRaisesRegex(ValueError, "conflict"):
+            self.install_idle("orders:3")
+        self.install_idle("orders:3", "--force-conflicts")
+        self.assertEqual(pod_of(self.namespace.get("deployment", "orders"))["containers"][0]["image"], "orders:3")
+
+    def test_an_upgrade_during_a_waiting_run_keeps_the_vote(self) -> None:
+        self.install_v1_and_upgrade()
+        with ThreadPoolExecutor() as pool:
+            run = pool.submit(self.run_cron_job, WAIT_SECONDS="3600")
+            wait_until("the CronJob votes", lambda: run.done() or self.voters())
+            self.upgrade("orders:3")
+            self.assertIn("Deployment/orders is configured for another release", run.result())
+        self.assertEqual(self.voters(), ["eu-west"])
+
+    def test_the_check_reads_all_of_2000_pods(self) -> None:
+        self.migrate_to_v1()
+        self.install_idle("orders:2")
+        self.namespace.kubectl("delete", "quota", "requests")
+        spec = pod_of(self.namespace.get("deployment", "orders"))
+        # They have no controller, which would need minutes to create them.
+        cluster.create_pods(self.namespace.name, ({"metadata": {"name": f"orders-{index:04}"}, "spec": spec} for index in range(2000)))
+        self.assertTrue(self.votes())
+        self.assertEqual(self.voters(), ["eu-west"])
+        self.namespace.kubectl("set", "image", "pod/orders-1999", "orders=orders:1")
+        self.assertIn("pod orders-1999 is labelled as release 2, but runs orders:1", self.run_cron_job())
+        self.assertEqual(self.voters(), [])
 
     def test_a_vote_that_cannot_be_withdrawn_fails_the_run(self) -> None:
         self.install_idle(
