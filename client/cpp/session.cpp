@@ -296,6 +296,8 @@ std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response,
       diverged_heard_[round.value].assign(own->diverged().begin(), own->diverged().end());
     }
     renew_lost_.reset();
+    // The watch may have delivered this state already, when the caller did not yet know its round.
+    fresh_ = fresh_ || (waits && view_ != nullptr);
   }
   if (waits) set_lease(sent_at, response.lease_left(), &response.renew_after());
   merge(response.target(), nullptr, false);

@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include <atomic>
+#include <future>
 #include <random>
 #include <thread>
 
@@ -1134,15 +1135,19 @@ class SessionPrefixTest : public SessionTest {
  protected:
   SessionPrefixTest() {
     daemon.on_join = [this](grpc::ServerContext&, const v1::JoinRequest& request, v1::JoinResponse& response) {
-      const std::string id = "r" + std::to_string(daemon.count(daemon.joins));
-      daemon.move([&](v1::Target& target) { daemon.enrol(request, id, target); });
-      response.set_verdict(v1::VERDICT_WAIT);
-      response.set_round_id(id);
-      *response.mutable_target() = daemon.target();
-      response.mutable_lease_left()->set_seconds(60);
-      response.mutable_renew_after()->set_seconds(20);
-      return grpc::Status::OK;
+      return open_round(request, response);
     };
+  }
+
+  grpc::Status open_round(const v1::JoinRequest& request, v1::JoinResponse& response) {
+    const std::string id = "r" + std::to_string(daemon.count(daemon.joins));
+    daemon.move([&](v1::Target& target) { daemon.enrol(request, id, target); });
+    response.set_verdict(v1::VERDICT_WAIT);
+    response.set_round_id(id);
+    *response.mutable_target() = daemon.target();
+    response.mutable_lease_left()->set_seconds(60);
+    response.mutable_renew_after()->set_seconds(20);
+    return grpc::Status::OK;
   }
 
   SessionOptions accepting() {
@@ -1191,6 +1196,24 @@ TEST_F(SessionPrefixTest, JoinsWithThePrefixAndThenWithTheRest) {
     EXPECT_TRUE(join.accepts_prefix());
     EXPECT_EQ(join.manifest().floor(), "0001");
   }
+}
+
+// The caller decides on a change whether to wait in a round, so it must hear of one after each join.
+TEST_F(SessionPrefixTest, ReportsItsNewRoundAlthoughTheWatchHasOvertakenTheAnswer) {
+  std::promise<void> watched;
+  daemon.on_join = [this, answer = watched.get_future().share()](grpc::ServerContext&, const v1::JoinRequest& request,
+                                                                 v1::JoinResponse& response) {
+    grpc::Status status = open_round(request, response);
+    if (daemon.target().rounds_size() == 2) answer.wait_for(milliseconds(20'000) * slowness());
+    return status;
+  };
+  Session session(client_of(quick_client({daemon.endpoint()})), accepting());
+  await<Changed>(session);
+  end_round(1, v1::ROUND_STATE_SUPERSEDED, 1);
+  while (await<Changed>(session).view->rounds_size() < 2) {
+  }
+  watched.set_value();
+  EXPECT_EQ(await<Changed>(session).round, RoundId("r2"));
 }
 
 TEST_F(SessionPrefixTest, AFailedPrefixEndsTheSession) {
