@@ -535,8 +535,9 @@ void add_token_commands(CLI::App& app, TokenCommand& command) {
   CLI::App* add = one("add", "Create a token and print it once; the file stores only its hash", Kind::kAdd);
   add->add_option("name", command.name, "Name of the identity, e.g. eu-west")->required();
   add->add_option("--role", command.role,
-                  "viewer (reads status), party (joins rounds), operator (aborts and resolves rounds), admin")
-      ->check(CLI::IsMember({"viewer", "party", "operator", "admin"}))
+                  "viewer (reads status), reporter (reports instances), party (joins rounds), operator (aborts and "
+                  "resolves rounds), admin")
+      ->check(CLI::IsMember({"viewer", "reporter", "party", "operator", "admin"}))
       ->type_name("ROLE");
   add->add_option("--targets", command.targets, "The targets and barriers that it may use: orders-*,billing; all: '*'")
       ->type_name("PATTERNS");

@@ -23,11 +23,12 @@ TEST(Access, AStarStandsForAnyText) {
 
 TEST(Access, ARoleMayWhatThoseBeforeItMay) {
   for (const Rule& rule : kRules) {
-    for (const Role role : {Role::kViewer, Role::kParty, Role::kOperator, Role::kAdmin}) {
+    for (const Role role : {Role::kViewer, Role::kReporter, Role::kParty, Role::kOperator, Role::kAdmin}) {
       EXPECT_EQ(allow({"x", role, {"*"}}, rule.call, "orders").has_value(), role >= rule.role) << rule.does;
     }
   }
   EXPECT_EQ(rule_of(Call::kRead).role, Role::kViewer);
+  EXPECT_EQ(rule_of(Call::kReportInstance).role, Role::kReporter);
   EXPECT_EQ(rule_of(Call::kTakePart).role, Role::kParty);
   for (const Call call : {Call::kSever, Call::kResolve, Call::kSetTarget, Call::kSetGate, Call::kTakeOut}) {
     EXPECT_EQ(rule_of(call).role, Role::kOperator);

@@ -242,7 +242,7 @@ TEST(CheckRelease, NamesTheStepThatDecides) {
   expect({listed("0001", Stage::kPreDeploy, "edited"), second}, Kind::kChecksumDiffers, "0001");
 }
 
-TEST(CheckRelease, OnlyACallerThatMayTakePartRecordsTheRelease) {
+TEST(CheckRelease, OnlyACallerThatMayReportRecordsTheRelease) {
   using Kind = round::Compatibility::Kind;
   World w;
   list_history(w);
@@ -280,6 +280,22 @@ round::Attend instance_report(const std::string& party) {
   attend.party = PartyName{party};
   attend.release = ReleaseName{"v41"};
   return attend;
+}
+
+TEST(Reporter, ReportsInstancesAndTheirReleaseButTakesNoPart) {
+  World w;
+  list_history(w);
+  const Caller reporter = known(access::Role::kReporter, {"orders"});
+  EXPECT_EQ(w.submit("orders", instance_report("eu"), reporter).value().state->record.gate.presences.all().size(), 1U);
+  ReleaseQuery query = query_by_steps({listed("0001", Stage::kPreDeploy)});
+  query.release = ReleaseName{"v41"};
+  query.record = true;
+  ASSERT_TRUE(w.check_release(query, reporter));
+  EXPECT_EQ(w.check_release(query_by_name("v41"), reporter).value().kind, round::Compatibility::Kind::kLacksApplied);
+  EXPECT_EQ(w.submit("orders", post_deploy_join("eu"), reporter).error().reason, "ROLE_MISSING");
+  EXPECT_EQ(w.submit("orders", round::Vote{}, reporter).error().reason, "ROLE_MISSING");
+  EXPECT_EQ(w.submit("orders", round::SetGate{}, reporter).error().reason, "ROLE_MISSING");
+  EXPECT_EQ(w.submit("billing", instance_report("eu"), reporter).error().reason, "TARGET_FOREIGN");
 }
 
 TEST(RejectedReport, FromAKnownPartyClosesTheGate) {

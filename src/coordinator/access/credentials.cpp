@@ -89,7 +89,7 @@ Result<Entry> read_entry(std::string_view line) {
   identity.name = name;
   const auto known = std::ranges::find(kRoles, role);
   if (known == kRoles.end())
-    return wrong("has no valid role in its second field; use viewer, party, operator or admin");
+    return wrong("has no valid role in its second field; use viewer, reporter, party, operator or admin");
   identity.role = static_cast<Role>(known - kRoles.begin());
   for (std::string_view rest = targets; !rest.empty();) {
     const std::string_view pattern = rest.substr(0, rest.find(','));

@@ -10,10 +10,11 @@
 
 namespace syzygy::access {
 
-enum class Role : std::uint8_t { kViewer, kParty, kOperator, kAdmin };
+enum class Role : std::uint8_t { kViewer, kReporter, kParty, kOperator, kAdmin };
 
 enum class Call : std::uint8_t {
   kRead,
+  kReportInstance,
   kTakePart,
   kSever,
   kResolve,
@@ -32,6 +33,7 @@ struct Rule {
 
 inline constexpr std::array kRules = {
     Rule{Call::kRead, Role::kViewer, "view targets"},
+    Rule{Call::kReportInstance, Role::kReporter, "report instances"},
     Rule{Call::kTakePart, Role::kParty, "take part in rounds and barriers"},
     Rule{Call::kSever, Role::kOperator, "sever a round"},
     Rule{Call::kResolve, Role::kOperator, "resolve a round"},
@@ -50,7 +52,7 @@ static_assert([] {
   return kRules.back().call == Call::kOther;
 }());
 
-inline constexpr std::array<std::string_view, 4> kRoles = {"viewer", "party", "operator", "admin"};
+inline constexpr std::array<std::string_view, 5> kRoles = {"viewer", "reporter", "party", "operator", "admin"};
 constexpr std::string_view to_string(Role role) { return kRoles[static_cast<std::size_t>(role)]; }
 
 }  // namespace syzygy::access

@@ -30,9 +30,11 @@ struct CallOf {
     return leave.request.sequence >= kOperatorSequenceMin ? access::Call::kTakeOut : access::Call::kTakePart;
   }
   access::Call operator()(const round::SetGate&) const { return access::Call::kSetGate; }
-  template <OneOf<round::Join, round::Renew, round::Confirm, round::Progressed, round::Report, round::Vote,
-                  round::Attend, round::RegisterRelease, round::BeginStep>
-                C>
+  access::Call operator()(const round::Attend&) const { return access::Call::kReportInstance; }
+  access::Call operator()(const round::RegisterRelease&) const { return access::Call::kReportInstance; }
+  template <
+      OneOf<round::Join, round::Renew, round::Confirm, round::Progressed, round::Report, round::Vote, round::BeginStep>
+          C>
   access::Call operator()(const C& /*command*/) const {
     return access::Call::kTakePart;
   }

@@ -151,7 +151,7 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
     return done(std::unexpected(std::move(error)));
   }
   if (query.record && !query.applied && query.manifest && !query.release.empty() &&
-      authorise(caller, access::Call::kTakePart, query.target)) {
+      authorise(caller, access::Call::kReportInstance, query.target)) {
     return submit(caller, query.target, round::RegisterRelease{query.release, *std::move(query.manifest)},
                   [release = query.release, done = std::move(done)](Result<engine::TargetAnswer> answer) {
                     if (!answer) return done(std::unexpected(std::move(answer.error())));

@@ -46,7 +46,7 @@ struct ReleaseQuery {
   std::string target;
   ReleaseName release;
   std::optional<round::Manifest> manifest;
-  bool record = false;  // also register the manifest for the release, if the caller may take part
+  bool record = false;  // also register the manifest for the release, if the caller may report instances
   std::optional<std::vector<round::ListedStep>> applied = {};  // compare the manifest with this history instead
 };
 

@@ -4,7 +4,7 @@ const ACTOR_KEY = 'syzygy-actor';
 const DENIED_KEY = 'syzygy-may-only-look';
 
 // The daemon judges every request, and says which role asks. Whom a proxy refused once is not offered it again in this tab.
-const mayAct = () => !['viewer', 'party'].includes(role) && sessionStorage.getItem(DENIED_KEY) !== (sessionStorage.getItem(TOKEN_KEY) || '-');
+const mayAct = () => !['viewer', 'reporter', 'party'].includes(role) && sessionStorage.getItem(DENIED_KEY) !== (sessionStorage.getItem(TOKEN_KEY) || '-');
 
 const act = (what, words, details) => (mayAct() ? h('button', {type: 'button', class: 'act', 'data-do': 'act', 'data-act': what,
   ...Object.fromEntries(Object.entries(details || {}).map(([key, value]) => [`data-${key}`, value]))}, words) : null);
