@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,22 +22,65 @@ struct ActivityTotals {
   Duration longest_without_worker{0};
 };
 
-ActivityTotals activity_totals(const api::ActivityKeeper& keeper) {
-  const api::ActivityPage page =
-      keeper.list("", std::numeric_limits<std::size_t>::max(), [](const std::string&) { return true; });
-  ActivityTotals totals;
-  for (const api::ActivityPage::Target& target : page.targets) {
-    if (!target.record.holds.empty()) ++totals.held_targets;
-    for (const auto& entry : target.record.backfills) {
-      if (!entry.value.background || entry.value.finished()) continue;
-      ++totals.unfinished;
-      if (entry.value.state == activity::State::kFailed) ++totals.failed;
-      if (entry.value.state != activity::State::kQueued) continue;
-      totals.longest_without_worker = std::max(totals.longest_without_worker, page.now - entry.since);
-    }
+void add_activity(const api::ActivityPage::Target& target, Instant now, ActivityTotals& totals) {
+  if (!target.record.holds.empty()) ++totals.held_targets;
+  for (const auto& entry : target.record.backfills) {
+    if (!entry.value.background || entry.value.finished()) continue;
+    ++totals.unfinished;
+    if (entry.value.state == activity::State::kFailed) ++totals.failed;
+    if (entry.value.state != activity::State::kQueued) continue;
+    totals.longest_without_worker = std::max(totals.longest_without_worker, now - entry.since);
   }
-  return totals;
 }
+
+// Gauges with the label `target`. A healthy target has no series, so that their number follows the alerts.
+class TargetSeries {
+ public:
+  // Declares every family, also for a daemon without targets.
+  TargetSeries() {
+    add("", TargetGauges::Totals{});
+    add("", ActivityTotals{});
+  }
+
+  void add(const std::string& target, const TargetGauges::Totals& of) {
+    add(target, "indeterminate", "1 until an operator resolves an unknown outcome.", of.indeterminate_targets);
+    add(target, "incompatible", "1 while a release runs that is incompatible with the schema.",
+        of.incompatible_targets);
+    add(target, "stuck", "1 while the target counts in syzygy_stuck_targets.", of.stuck_targets);
+    add(target, "failed", "1 while the target counts in syzygy_failed_targets.", of.failed_targets);
+    add(target, "rejected_regions", "Regions whose sidecar reports are being rejected.", of.rejected_regions);
+    add(target, "silent_instances", "Instances that stopped reporting and may still be running.", of.silent_instances);
+    add(target, "wait_seconds", "Longest current wait of a party, excluding holds and pauses.", of.oldest_wait);
+    add(target, "pending_post_deploy_seconds",
+        "How long a post-deploy migration with a vote has been pending beyond its hold.",
+        of.oldest_pending_post_deploy);
+  }
+
+  void add(const std::string& target, const ActivityTotals& of) {
+    add(target, "failed_backfills", "Background backfills that have failed.", of.failed);
+    add(target, "backfill_without_worker_seconds", "Longest time that a background backfill has had no worker.",
+        of.longest_without_worker);
+  }
+
+  void append_to(std::vector<prometheus::MetricFamily>& families) && {
+    for (auto& [name, family] : families_) families.push_back(std::move(family));
+  }
+
+ private:
+  static double value_of(std::size_t count) { return static_cast<double>(count); }
+  static double value_of(Duration time) { return std::chrono::duration<double>(time).count(); }
+
+  void add(const std::string& target, const std::string& name, const char* help, auto value) {
+    const auto [family, is_new] = families_.try_emplace(name);
+    if (is_new) family->second = {"syzygy_target_" + name, help, prometheus::MetricType::Gauge, {}};
+    if (value_of(value) <= 0) return;
+    prometheus::ClientMetric& metric = family->second.metric.emplace_back();
+    metric.gauge.value = value_of(value);
+    metric.label = {{"target", target}};
+  }
+
+  std::map<std::string, prometheus::MetricFamily> families_;
+};
 
 class Metrics final : public prometheus::Collectable {
  public:
@@ -97,7 +141,18 @@ class Metrics final : public prometheus::Collectable {
         MetricType::Gauge, static_cast<double>(totals.rejected_regions));
     add("syzygy_silent_instances", "Instances that stopped reporting and may still be running.", MetricType::Gauge,
         static_cast<double>(totals.silent_instances));
-    const ActivityTotals reported = activity_totals(keeper_);
+    TargetSeries series;
+    for (const auto& [target, its] : targets_.by_target(Instant{now.count()})) series.add(target.value, its);
+    const api::ActivityPage page =
+        keeper_.list("", std::numeric_limits<std::size_t>::max(), [](const std::string&) { return true; });
+    ActivityTotals reported;
+    for (const api::ActivityPage::Target& target : page.targets) {
+      ActivityTotals its;
+      add_activity(target, page.now, its);
+      add_activity(target, page.now, reported);
+      series.add(target.name, its);
+    }
+    std::move(series).append_to(families);
     add("syzygy_unfinished_backfills", "Background backfills that are queued, running, paused or failed.",
         MetricType::Gauge, static_cast<double>(reported.unfinished));
     add("syzygy_failed_backfills", "Background backfills that have failed.", MetricType::Gauge,

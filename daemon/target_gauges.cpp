@@ -29,27 +29,36 @@ void TargetGauges::see(const engine::TargetState& state) {
   if (known.epoch != seen.epoch || known.revision <= seen.revision) known = std::move(seen);
 }
 
-TargetGauges::Totals TargetGauges::totals(Instant now) const {
+void TargetGauges::add(const Seen& seen, Instant now, Totals& all) {
   using Kind = api::Alert::Kind;
+  all.waiting_parties += seen.waiting_parties;
+  all.silent_instances += seen.silent_instances;
+  if (seen.indeterminate) ++all.indeterminate_targets;
+  bool stuck = false;
+  for (const api::Alert& alert : seen.alerts) {
+    const Duration age = now - alert.since;
+    if (alert.is_stuck() && alert.from <= now) stuck = true;
+    if (alert.kind == Kind::kFailed) ++all.failed_targets;
+    if (alert.kind == Kind::kIncompatible) ++all.incompatible_targets;
+    if (alert.kind == Kind::kRejected) ++all.rejected_regions;
+    if (alert.kind == Kind::kWaiting) all.oldest_wait = std::max(all.oldest_wait, age);
+    if (alert.kind == Kind::kOverdue) all.oldest_pending_post_deploy = std::max(all.oldest_pending_post_deploy, age);
+  }
+  if (stuck) ++all.stuck_targets;
+}
+
+TargetGauges::Totals TargetGauges::totals(Instant now) const {
   const std::lock_guard lock(mutex_);
   Totals all;
-  for (const auto& [target, seen] : targets_) {
-    all.waiting_parties += seen.waiting_parties;
-    all.silent_instances += seen.silent_instances;
-    if (seen.indeterminate) ++all.indeterminate_targets;
-    bool stuck = false;
-    for (const api::Alert& alert : seen.alerts) {
-      const Duration age = now - alert.since;
-      if (alert.is_stuck() && alert.from <= now) stuck = true;
-      if (alert.kind == Kind::kFailed) ++all.failed_targets;
-      if (alert.kind == Kind::kIncompatible) ++all.incompatible_targets;
-      if (alert.kind == Kind::kRejected) ++all.rejected_regions;
-      if (alert.kind == Kind::kWaiting) all.oldest_wait = std::max(all.oldest_wait, age);
-      if (alert.kind == Kind::kOverdue) all.oldest_pending_post_deploy = std::max(all.oldest_pending_post_deploy, age);
-    }
-    if (stuck) ++all.stuck_targets;
-  }
+  for (const auto& [target, seen] : targets_) add(seen, now, all);
   return all;
+}
+
+std::map<TargetName, TargetGauges::Totals> TargetGauges::by_target(Instant now) const {
+  const std::lock_guard lock(mutex_);
+  std::map<TargetName, Totals> each;
+  for (const auto& [target, seen] : targets_) add(seen, now, each[target]);
+  return each;
 }
 
 std::vector<TargetName> TargetGauges::with_silent_instances() const {

@@ -1,4 +1,4 @@
-// target_gauges.h - sums the waiting parties, alerts (api/alerts.h) and silent instances of all targets for /metrics.
+// target_gauges.h - counts the waiting parties, alerts (api/alerts.h) and silent instances of each target for /metrics.
 //
 // Called concurrently from engine threads. It blocks only on its own short lock.
 #pragma once
@@ -31,6 +31,7 @@ class TargetGauges {
     Duration oldest_pending_post_deploy{0};  // beyond its hold
   };
   [[nodiscard]] Totals totals(Instant now) const;
+  [[nodiscard]] std::map<TargetName, Totals> by_target(Instant now) const;
 
   // A silent instance can end without an event, so the caller must read these targets again from time to time.
   [[nodiscard]] std::vector<TargetName> with_silent_instances() const;
@@ -44,6 +45,8 @@ class TargetGauges {
     bool indeterminate = false;
     std::vector<api::Alert> alerts;
   };
+
+  static void add(const Seen& seen, Instant now, Totals& all);
 
   mutable std::mutex mutex_;
   std::map<TargetName, Seen> targets_;

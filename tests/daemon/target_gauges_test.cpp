@@ -60,6 +60,8 @@ TEST(TargetGauges, SilentInstancesAreRecountedWithoutANewRevision) {
   gauges.see(state_without_applier("billing"));
   EXPECT_EQ(gauges.totals(kGaugesStart).silent_instances, 1U);
   EXPECT_EQ(gauges.with_silent_instances(), std::vector{TargetName{"orders"}});
+  EXPECT_EQ(gauges.by_target(kGaugesStart).at(TargetName{"orders"}).silent_instances, 1U);
+  EXPECT_EQ(gauges.by_target(kGaugesStart).at(TargetName{"billing"}).silent_instances, 0U);
 
   state.record.gate.presences.change().erase("lost");
   state.record.revision = Revision{4};

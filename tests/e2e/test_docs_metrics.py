@@ -23,6 +23,8 @@ def table_of(metrics):
     rows = []
     for name, meaning, kind in sorted(re.findall(r"^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)", metrics, re.MULTILINE)):
         labels = sorted(set(re.findall(r'(\w+)="', "".join(re.findall(rf"^{name}{{.*}}", metrics, re.MULTILINE)))))
+        if name.startswith("syzygy_target_"):  # a healthy target has no series
+            labels = ["target"]
         component = "core" if f'"{name}"' in transport else "daemon"  # Server.MetricsAreTheDocumentedOnes reads this column
         rows.append(f"| `{name}` | {kind} | {component} | {', '.join(f'`{label}`' for label in labels)} | {meaning} |\n")
     return HEADER + "".join(rows)

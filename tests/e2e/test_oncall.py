@@ -221,7 +221,7 @@ class Secrets(unittest.TestCase):
             asked = set(re.findall(r"\b(syzygy_[a-z_]+)", file.read()))
         request = urllib.request.Request(f"{self.daemon.url}/metrics", headers={"Authorization": "Bearer first-0123456789abcdef"})
         with urllib.request.urlopen(request, timeout=BOUND, context=ssl.create_default_context(cafile=self.cert)) as answer:
-            served = set(re.findall(r"^(syzygy_[a-z_]+)", answer.read().decode(), re.MULTILINE))
+            served = set(re.findall(r"^(?:# TYPE )?(syzygy_[a-z_]+)", answer.read().decode(), re.MULTILINE))
         self.assertGreater(len(asked), 6)
         self.assertEqual(asked - served, set())
 

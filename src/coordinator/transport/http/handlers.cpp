@@ -399,7 +399,7 @@ struct Handlers::Impl {
     if (auto page = service.list_activity(request.caller, "", "", api::kPageSizeMax)) {
       collectables.push_back(backfill_metrics(*std::move(page)));
     }
-    ticket.respond(respond_with(metrics_text({stats, health, common.counters, collectables}),
+    ticket.respond(respond_with(metrics_text({stats, health, common.counters, collectables, request.caller.identity}),
                                 "text/plain; version=0.0.4; charset=utf-8"));
   }
 

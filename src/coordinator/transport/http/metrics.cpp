@@ -4,8 +4,10 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
+#include <algorithm>
 #include <limits>
 #include <span>
+#include <utility>
 
 namespace syzygy::http {
 
@@ -127,6 +129,15 @@ void http_families(Families& out, const Counters& c) {
   out.counter("syzygy_http_sent_bytes_total", "Bytes sent.", read(c.bytes_out));
 }
 
+void remove_foreign_targets(std::vector<MetricFamily>& families, const access::Identity& reader) {
+  const auto is_foreign = [&](const ClientMetric::Label& label) {
+    return label.name == "target" && !reader.sees(label.value);
+  };
+  for (MetricFamily& family : families) {
+    std::erase_if(family.metric, [&](const ClientMetric& one) { return std::ranges::any_of(one.label, is_foreign); });
+  }
+}
+
 }  // namespace
 
 std::string metrics_text(const Measured& m) {
@@ -134,7 +145,10 @@ std::string metrics_text(const Measured& m) {
   engine_families(out, m.stats, m.health);
   http_families(out, m.counters);
   for (const auto& collectable : m.collectables) {
-    if (collectable) out.append(collectable->Collect());
+    if (!collectable) continue;
+    std::vector<MetricFamily> families = collectable->Collect();
+    if (m.reader) remove_foreign_targets(families, *m.reader);
+    out.append(std::move(families));
   }
   return out.text();
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "access/identity.h"
 #include "engine/engine.h"
 #include "transport/http/counters.h"
 
@@ -20,6 +21,7 @@ struct Measured {
   const engine::Health& health;
   const Counters& counters;
   const std::vector<std::shared_ptr<prometheus::Collectable>>& collectables;
+  access::IdentityPtr reader = {};  // gets only the series whose label `target` it has access to
 };
 
 std::string metrics_text(const Measured& measured);
