@@ -175,6 +175,15 @@ namespace syzygy::round {
   X(any_vote_ends_suspension, "voting", "a scheduled vote ends a suspension") \
   X(rejoin_ends_suspension, "voting", "the repeated join of a waiting pipeline ends a suspension") \
   X(service_ends_suspension, "voting", "another service counts as the newer release") \
+  X(silent_release_runs, "voting", "a silent instance of the newer release prevents a suspension") \
+  X(silent_release_accompanies, "voting", "an old release is not alone beside a silent instance of the newer one") \
+  X(canary_ends_suspension, "voting", "an instance of the newer release ends the suspension of a deployer's vote") \
+  X(schedule_casts, "voting", "a vote without --deployed adds steps to a deployer's ballot") \
+  X(schedule_counts, "voting", "a deployer's member counts for steps that its ballot lacks") \
+  X(approval_casts, "DEPLOYED_REQUIRED", "an approval adds steps to a deployer's ballot") \
+  X(deployed_vote_expires, "voting", "the vote of a standby region expires during a long hold") \
+  X(pre_deploy_wins, "STAGE_DIFFERS", "a party applies a step that another copy of its release defers") \
+  X(corrected_stage_unheard, "STAGE_DIFFERS", "two parties that have corrected a stage refuse each other for ever") \
   X(old_code_renews, "voting", "an instance without the migration renews the vote for it") \
   X(fixed_vote_renewed, "voting", "instances renew a vote whose validity was given") \
   X(wrong_image_trusted, "gate", "an instance gets the present set of its name, whichever it started with") \

@@ -2,7 +2,8 @@ syzygy_test(round_test LINK syzygy_round SOURCES barrier_test.cpp releases_test.
 
 # The tests that need optimisation (cmake/unoptimized.cmake). The oracle is a naive model of the protocol, compared with the real code on random
 # stories. The walk visits every state that small worlds can reach.
-set(story_sources story.cpp oracle.cpp oracle_gate.cpp oracle_releases.cpp oracle_terms.cpp oracle_picture.cpp commands.cpp pipelines.cpp)
+set(story_sources story.cpp oracle.cpp oracle_gate.cpp oracle_releases.cpp oracle_terms.cpp oracle_picture.cpp commands.cpp pipelines.cpp
+  oracle_deployers.cpp)
 syzygy_test(round_random_test LINK syzygy_round PARTS oracle_test=Oracle.* walk_test=Walk.*
   SOURCES codec_test.cpp format_test.cpp oracle_test.cpp walk_test.cpp walk.cpp ${story_sources})
 

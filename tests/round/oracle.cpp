@@ -462,10 +462,9 @@ void Oracle::elect() {
     if (game.state != State::kGathering) continue;
     const std::size_t ready = usable(game.plan, std::min(steps_voted(game), steps_passing(game)));
     if (ready == 0) continue;
-    const std::set<PartyName> parties = counted(game);
     const Seat* chosen = nullptr;
     for (const Seat& seat : game.seats) {
-      if (!able(seat) || !parties.contains(seat.party)) continue;
+      if (!able(seat) || !may_be_elected(game, seat.party)) continue;
       bool newest = true;  // of its party
       for (const Seat& other : game.seats) {
         if (other.party == seat.party && waits(other) && other.arrival > seat.arrival) {
@@ -598,6 +597,7 @@ Reply Oracle::execute(const Command& command) {
   Reply reply = attempt();
   if (reply.verdict == Verdict::kRefused) {
     *this = as_it_was;
+    if (join != nullptr && reply.error->reason == "STAGE_DIFFERS" && !is_replaced(*join)) see_stages(*join);
     return reply;
   }
   Instant until = now_ + rules_.linger;
@@ -637,6 +637,8 @@ void Oracle::be_in(const Binding& binding) {
     opaque_done_.clear();
     see_history(std::vector<ListedStep>{});
     knows_history_ = false;
+    pipelines_.clear();
+    deferred_.clear();
     annul_all();
     opened_.reset();
     for (Game& game : games_) {
@@ -732,7 +734,7 @@ Oracle::Seat Oracle::new_seat(const Join& join, std::size_t has_from, std::uint6
   seat.hold = join.hold;
   seat.unattended = join.unattended;
   seat.accepts_prefix = join.accepts_prefix;
-  if (join.vote_for.count() > 0) seat.vote_until = now_ + join.vote_for;
+  if (join.vote_for.count() > 0) seat.vote_until = vote_ends(join);
   return seat;
 }
 
@@ -755,7 +757,7 @@ Reply Oracle::sit_down(Game& game, const Join& join, std::size_t has_from) {
     seat.standing = Standing::kLive;
     seat.absent = false;
     if (join.vote_for.count() > 0) {
-      seat.vote_until = now_ + join.vote_for;
+      seat.vote_until = vote_ends(join);
       if (seat.votes_since == Instant{}) seat.votes_since = now_;
     }
     reply.lease_until = seat.until;
@@ -784,6 +786,7 @@ Reply Oracle::sit_down(Game& game, const Join& join, std::size_t has_from) {
 }
 
 Reply Oracle::visit(const Join& join) {
+  if (runs_early(join)) return no("STAGE_DIFFERS");
   std::erase_if(guests_, [&](const Seat& guest) { return guest.who == join.request.incarnation; });
   const Game* held = holder();
   if (held != nullptr && held->state == State::kRecovering && held->run && join.may_apply && join.snapshot &&
@@ -813,13 +816,15 @@ bool Oracle::read_before(const Snapshot& snapshot, const Game& game) {
   return !snapshot.last_outcome || snapshot.last_outcome->token < game.outcome_token;
 }
 
+// "A replaced vote stays replaced."
+bool Oracle::is_replaced(const Join& join) const {
+  return join.vote_for.count() > 0 && votes_.contains(join.party) &&
+         std::ranges::count(votes_.at(join.party).replaced, join.request.incarnation) > 0;
+}
+
 Reply Oracle::run(const Join& join) {
   const bool votes = join.vote_for.count() > 0;
-  // "A replaced vote stays replaced."
-  if (votes && votes_.contains(join.party) &&
-      std::ranges::count(votes_[join.party].replaced, join.request.incarnation) > 0) {
-    return join.plan ? say(Verdict::kDone) : visit(join);
-  }
+  if (is_replaced(join)) return join.plan ? say(Verdict::kDone) : visit(join);
   Reply reply = join.plan ? route(join) : visit(join);
   if (reply.verdict == Verdict::kRefused) return reply;
   archived_ = false;
@@ -827,7 +832,9 @@ Reply Oracle::run(const Join& join) {
     const std::uint32_t asked = (pin_ ? *pin_ : join.quorum.value_or(Quorum{})).parties;
     callers_[join.party] = asked > 1 ? asked : callers_[join.party];
   }
-  const Contents contents = learn_contents(join);
+  see_stages(join);
+  see_pipeline(join);
+  const Contents contents = learn_contents(join, reply.verdict == Verdict::kWait);
   return votes ? vote_with(join, contents, reply) : reply;
 }
 
@@ -865,6 +872,7 @@ Reply Oracle::route(const Join& join) {
     return no("RELEASE_MISSING");
   }
   if (takes_an_id(join)) return no("STEP_ID_IN_USE");
+  if (runs_early(join)) return no("STAGE_DIFFERS");
   std::size_t gathering = 0;
   for (Game& game : games_) {
     if (game.state != State::kGathering) continue;
@@ -1312,7 +1320,7 @@ Instant Oracle::vote_anew(const Game& in, const Seat& now) {
 Reply Oracle::stay_or_go(Game& game, Seat& seat) {
   bool another = false;
   for (const Seat& other : game.seats) {
-    const bool electable = game.state != State::kGathering || counted(game).contains(other.party);
+    const bool electable = game.state != State::kGathering || may_be_elected(game, other.party);
     another = another || (other.party != seat.party && waits(other) && other.may_apply && electable);
   }
   const bool has_prefix = seat.accepts_prefix && usable(game.plan, steps_voted(game)) > 0;
@@ -1330,7 +1338,7 @@ Reply Oracle::stay_or_go(Game& game, Seat& seat) {
 Reply Oracle::vote_with(const Join& join, const Contents& contents, Reply reply) {
   Seat voter = new_seat(join, 0, 0);
   Quorum asked = pin_ ? *pin_ : join.quorum.value_or(Quorum{});
-  bool renews = !join.fixed_expiry && join.vote_for == rules_.vote_default;
+  bool renews = !join.fixed_expiry && join.vote_for == rules_.vote_default && !pipelines_.contains(join.party);
   if (before_deploy(join) && !contents.listed.empty()) {  // "with their quorum, hold and expiry"
     const LastVote& before = votes_.at(join.party);
     asked = before.asked;
@@ -1339,10 +1347,15 @@ Reply Oracle::vote_with(const Join& join, const Contents& contents, Reply reply)
     voter.vote_until = before.voter.vote_until;
     renews = before.renews;
   }
-  const bool changed = cast(voter, contents, asked, join.deployed && !before_deploy(join), renews);
+  const bool amends = adds_nothing(join);
+  const bool changed = amends ? amend(join, voter, contents, asked)
+                              : cast(voter, contents, asked, join.deployed && !before_deploy(join), renews);
   if (reply.verdict == Verdict::kWait) {
     Game& game = *find(*reply.round);
-    reply = stay_or_go(game, *std::ranges::find(game.seats, join.request.incarnation, &Seat::who));
+    Seat& seat = *std::ranges::find(game.seats, join.request.incarnation, &Seat::who);
+    if (amends) seat.vote_until = voter.vote_until;
+    reply = stay_or_go(game, seat);
+    if (amends && seat.absent && !may_count(game, join.party, 0)) unvote(seat);
   } else {
     for (Game& game : games_) {
       for (Seat& seat : game.seats) {
@@ -1379,6 +1392,7 @@ Reply Oracle::run(const Vote& vote) {
     chosen = &game;
   }
   if (chosen == nullptr) return no("PLAN_UNKNOWN");
+  if (!may_count(*chosen, vote.party, chosen->plan.steps.size() - 1)) return no("DEPLOYED_REQUIRED");
   if (chosen->seats.size() >= rules_.members_max) return no("PARTIES_LIMIT");
   std::erase_if(chosen->seats, [&](const Seat& seat) { return seat.who == vote.request.incarnation; });
   Seat seat;

@@ -138,6 +138,10 @@ class Oracle {
     ReleaseName vote_release = {};  // of the vote that it outlasted
     Contents voted = {};
   };
+  struct Pipeline {  // of a party that has voted with --deployed
+    Instant vote_until;
+    std::map<ReleaseName, Ended> alone;
+  };
   struct Era {  // of a name that has been redefined since
     Contents contents;
     Instant from;
@@ -209,10 +213,13 @@ class Oracle {
   bool has_all(const Contents& whole, const Contents& part) const;
   bool has_applied(const Contents& contents, const std::string& id) const;
   Contents learn_contents(const ReleaseName& name, const std::optional<Manifest>& manifest, const Plan* plan);
-  Contents learn_contents(const Join& join);
+  Contents learn_contents(const Join& join, bool waits);
   Contents retained_of(const LastVote& vote, const Contents& shipped) const;
-  void narrow(const Join& join, const Contents& shipped);
+  bool narrow(const Join& join, const Contents& shipped);
   bool takes_an_id(const Join& join) const;
+  bool is_replaced(const Join& join) const;
+  bool runs_early(const Join& join) const;
+  void see_stages(const Join& join);
   void define(const ReleaseName& name, const Contents& contents, bool exact);
   void forget_unused(const Contents& newest);
   void mark(const Migration& one, bool applied);
@@ -273,6 +280,19 @@ class Oracle {
   bool has_its_votes(const Game& game, std::size_t index) const;
   std::set<Change> lacking_votes() const;
   void note_quorums(const std::set<Change>& lacked);
+
+  static bool after_deploy(const Join& join);
+  bool adds_nothing(const Join& join) const;
+  Instant vote_ends(const Join& join) const;
+  bool may_count(const Game& game, const PartyName& party, std::size_t index) const;
+  bool may_be_elected(const Game& game, const PartyName& party) const;
+  void see_pipeline(const Join& join);
+  void forget_pipeline(const PartyName& party);
+  bool amend(const Join& join, const Seat& voter, const Contents& shipped, const Quorum& asked);
+  void expire_vote_at(LastVote& vote, Instant until);
+  const Contents* contents_then(const ReleaseName& name, Instant started) const;
+  void see_who_is_alone(const PartyName& party);
+  bool ran_alone(const Game& game, std::size_t index, const PartyName& party) const;
 
   void elect();
   void go_on(Game& game);
@@ -361,6 +381,8 @@ class Oracle {
   std::map<PartyName, std::vector<Ended>> ended_in_;  // in the order of their ends
   std::map<ReleaseName, std::vector<Era>> eras_;
   std::map<ReleaseName, Contents> originals_;
+  std::map<PartyName, Pipeline> pipelines_;
+  std::map<std::pair<PartyName, ReleaseName>, std::set<Migration>> deferred_;
   std::map<Change, Instant> completed_;  // when the quorum became complete, where the arrivals do not show it
 };
 

@@ -157,12 +157,15 @@ void Oracle::pass_time_at_gate() {
   std::erase_if(exempt_, [&](const auto& entry) { return entry.second <= now_; });
   if (opened_ && opened_->given + std::chrono::hours{24} <= now_) opened_.reset();
   std::vector<std::string> expired;
+  std::set<PartyName> fell_silent;
   for (auto& [id, instance] : instances_) {
     if (instance.until > now_) continue;
+    if (!instance.silent_since) fell_silent.insert(instance.party);
     if (!instance.silent_since) instance.silent_since = now_;
     const Instant counted_from = std::max(*instance.silent_since, expiry_from_);
     if (expire_after_.count() > 0 && counted_from + expire_after_ <= now_) expired.push_back(id);
   }
+  for (const PartyName& party : fell_silent) see_who_is_alone(party);
   for (const std::string& id : expired) gone(id);
   for (const auto& [party, until] : rejected_) {
     if (until <= now_ && !exempt_.contains(party)) rejections_ended_ = now_;
@@ -189,6 +192,7 @@ Reply Oracle::run(const Attend& attend) {
   }
   if (attend.ended) {
     if (known) gone(attend.instance);
+    if (known) see_who_is_alone(attend.party);
     return say(Verdict::kDone);
   }
   if (!known && instances_.size() >= rules_.presences_max) return no("PRESENCES_LIMIT");
@@ -199,8 +203,10 @@ Reply Oracle::run(const Attend& attend) {
     archived_ = false;
   }
   instance.until = now_ + rules_.presence_lease;
+  const bool appears = !known || instance.silent_since;
   instance.silent_since.reset();
   renew(instance);
+  if (appears) see_who_is_alone(attend.party);
   // "While a gated round holds the target and has named releases, a new instance that one of its steps breaks is held
   // back."
   const Game* held = holder();
@@ -321,6 +327,8 @@ Reply Oracle::run(const SetGate& set) {
     reporters_.erase(set.forget);
     ended_in_.erase(set.forget);
     rejected_.erase(set.forget);
+    forget_pipeline(set.forget);
+    std::erase_if(deferred_, [&](const auto& entry) { return entry.first.first == set.forget; });
   }
   if (!set.exempt.empty() && set.exempt_for.count() > 0) exempt_[set.exempt] = now_ + set.exempt_for;
   if (!set.exempt.empty() && set.exempt_for.count() <= 0) exempt_.erase(set.exempt);

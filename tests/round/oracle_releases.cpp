@@ -81,10 +81,11 @@ Oracle::Contents Oracle::learn_contents(const ReleaseName& name, const std::opti
 
 // Returns the set of the join's ballot: "the join's manifest or, without one, the steps of its gated plan. It is empty
 // for an opaque plan and a revert."
-Oracle::Contents Oracle::learn_contents(const Join& join) {
+Oracle::Contents Oracle::learn_contents(const Join& join, bool waits) {
   if (join.plan ? join.plan->opaque || reverts(*join.plan) : !join.manifest) return {};
   const bool counts = join.vote_for.count() > 0 && (join.manifest || gated(*join.plan));
-  const bool narrows = !counts && join.manifest && before_deploy(join);
+  const bool narrows =
+      !counts && join.manifest && (before_deploy(join) || (waits && adds_nothing(join) && gated(*join.plan)));
   if (!counts && !narrows && join.release.empty()) return {};
   const Contents contents = learn_contents(join.release, join.manifest, join.plan ? &*join.plan : nullptr);
   originals_.erase(join.release);
@@ -103,16 +104,17 @@ Oracle::Contents Oracle::retained_of(const LastVote& vote, const Contents& shipp
 }
 
 // "A pre-deploy join without a vote narrows the ballot."
-void Oracle::narrow(const Join& join, const Contents& shipped) {
+bool Oracle::narrow(const Join& join, const Contents& shipped) {
   LastVote& vote = votes_[join.party];
   const auto lacked = [&](const Migration& one) { return pending(one) && backs(vote, one) && !has(shipped, one); };
-  if (std::ranges::none_of(vote.contents.listed, lacked)) return;
+  if (std::ranges::none_of(vote.contents.listed, lacked)) return false;
   const Contents retained = retained_of(vote, shipped);
   const Instant until = vote.voter.vote_until;
   revoke(vote);
   vote.contents = retained;
   vote.voter.vote_until = until;
-  vote.voter.release = join.release;
+  if (before_deploy(join)) vote.voter.release = join.release;
+  return true;
 }
 
 // "A pre-deploy step is refused while another step under its ID is in a live instance's release, or in a ballot."
@@ -138,6 +140,34 @@ bool Oracle::takes_an_id(const Join& join) const {
     }
   }
   return false;
+}
+
+// "A pre-deploy step is also refused while another party's last manifest of the same release lists it as post-deploy."
+bool Oracle::runs_early(const Join& join) const {
+  std::set<Migration> early;
+  for (const Step& step : join.plan && !join.plan->opaque ? join.plan->steps : std::vector<Step>{}) {
+    if (step.stage == Stage::kPreDeploy && step.direction == Direction::kUp) early.insert(migration(step));
+  }
+  for (const ListedStep& step :
+       !join.plan && join.pre_deploy ? join.manifest.value_or(Manifest{}).steps : std::vector<ListedStep>{}) {
+    if (step.stage == Stage::kPreDeploy) early.emplace(step.id.value, step.checksum.substr(0, 16));
+  }
+  for (const auto& [copy, steps] : deferred_) {
+    if (copy.first == join.party || copy.second != join.release) continue;
+    if (std::ranges::any_of(steps, [&](const Migration& one) { return early.contains(one); })) return true;
+  }
+  return false;
+}
+
+void Oracle::see_stages(const Join& join) {
+  if (!join.manifest || join.release.empty() || (join.plan && (join.plan->opaque || reverts(*join.plan)))) return;
+  for (const ListedStep& step : join.manifest->steps) {
+    const Migration one{step.id.value, step.checksum.substr(0, 16)};
+    if (step.stage == Stage::kPostDeploy) deferred_[{join.party, join.release}].insert(one);
+    if (step.stage == Stage::kPreDeploy) deferred_[{join.party, join.release}].erase(one);
+  }
+  for (auto& [copy, steps] : deferred_)
+    std::erase_if(steps, [&](const Migration& one) { return is_applied(one.first); });
 }
 
 void Oracle::define(const ReleaseName& name, const Contents& contents, bool exact) {
@@ -314,6 +344,7 @@ bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& ask
   vote.renews = renews;
   if (deployed) {
     vote.deployed = now_;
+    if (pipelines_.contains(voter.party)) pipelines_.at(voter.party).alone.clear();
     for (Ended& ended : ended_in_[voter.party]) ended = {ended.name, ended.started, ended.at};
   }
   keep_newest(vote.casters, voter.who);
@@ -346,7 +377,8 @@ std::map<PartyName, const Oracle::Seat*> Oracle::backers(const Game& game, std::
     if (lends) found[party] = &vote.voter;
   }
   for (const Seat& seat : game.seats) {
-    if (seat.standing == Standing::kLive) found[seat.party] = speaker(game, seat.party);
+    if (seat.standing == Standing::kLive && may_count(game, seat.party, index))
+      found[seat.party] = speaker(game, seat.party);
   }
   for (const auto& [party, until] : excused_) found.erase(party);
   return found;
@@ -390,6 +422,7 @@ Oracle::Decided Oracle::quorum_since(const Game& game, std::size_t index) const 
     Instant since = seat->votes_since == Instant{} ? seat->came : seat->votes_since;
     const bool has_ballot = borrows(game.plan) && votes_.contains(party) && backs(votes_.at(party), one);
     if (has_ballot) since = std::min(since, backed_since(votes_.at(party), one));
+    if (has_ballot && pipelines_.contains(party)) since = backed_since(votes_.at(party), one);
     if (has_ballot || seat->vote_until != Instant{}) of_votes.insert(since);
     arrivals[since].insert(party);
   }

@@ -88,6 +88,7 @@ std::optional<bool> Oracle::ships(const Game& game, std::size_t index, const Rel
 // "A vote is suspended while its party is idle, and the last instance to stop there lacked the step and outlasted the
 // vote."
 bool Oracle::suspended(const Game& game, std::size_t index, const Seat& seat) const {
+  if (ran_alone(game, index, seat.party)) return true;
   if (reverts(game.plan) || !votes_.contains(seat.party) || !ended_in_.contains(seat.party)) return false;
   for (const auto& [id, instance] : instances_) {
     const std::optional<bool> has_step = ships(game, index, true_release(instance));

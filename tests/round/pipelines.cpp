@@ -19,7 +19,10 @@ Step numbered_step(std::size_t number, bool edited) {
 }  // namespace
 
 Pipelines::Pipelines(std::uint64_t seed, bool enabled)
-    : random_(seed * 0xD6E8FEB86659FD93ULL + 2), enabled_(enabled && chance(50)), untidy_(chance(50)) {}
+    : random_(seed * 0xD6E8FEB86659FD93ULL + 2),
+      enabled_(enabled && chance(50)),
+      untidy_(chance(50)),
+      deploys_(seed % 2 == 0) {}
 
 bool Pipelines::chance(int percent) { return static_cast<int>(random_() % 100) < percent; }
 std::size_t Pipelines::below(std::size_t n) { return static_cast<std::size_t>(random_() % n); }
@@ -93,7 +96,7 @@ void Pipelines::adjust(Join& join, const Record& record) {
   if (join.quorum && join.quorum->roster.empty() && chance(80)) join.quorum->parties = 2;
   if (chance(75)) join.vote_for = Duration{static_cast<std::int64_t>(1 + below(400'000))};
   if (join.vote_for.count() > 0 && chance(25)) join.vote_for = Settings{}.vote_default;
-  join.deployed = chance(30);
+  join.deployed = chance(30) && deploys_;
   join.fixed_expiry = chance(15);
   if (chance(10)) join.hold = Duration{static_cast<std::int64_t>(1 + below(30'000))};
 }

@@ -37,7 +37,8 @@ class Pipelines {
 
   std::mt19937_64 random_;
   bool enabled_;
-  bool untidy_;  // its stories have edited files, floors, reverts and reused names
+  bool untidy_;   // its stories have edited files, floors, reverts and reused names
+  bool deploys_;  // its pipelines sometimes pass --deployed
   std::uint64_t serial_ = 0;
 };
 

@@ -192,11 +192,12 @@ class Story {
       settings_.format = static_cast<std::size_t>(number(words.at(0)));
       return {};
     }
-    if (verb == "released-daemon") {  // it stored what has happened so far, and so has left out the annex's third entry
+    if (verb == "released-daemon") {  // it stored what has happened so far, and so has left out the later annexes
       Annex& annex = record_.annex;
       annex.terms.clear();
       annex.past_runs.clear();
       annex.decided.clear();
+      annex.deployers.clear();
       return {};
     }
     if (verb == "backup") {

@@ -14,6 +14,7 @@ constexpr Instant kAnnexKeptUntil{100'000'000'000'000'000};
 IncarnationId annex_key() { return IncarnationId{"\nannex 1"}; }
 IncarnationId deployments_key() { return IncarnationId{"\nannex 2"}; }
 IncarnationId terms_key() { return IncarnationId{"\nannex 3"}; }
+IncarnationId deployers_key() { return IncarnationId{"\nannex 4"}; }
 
 template <class... Values>
 Answered annex_entry(const Values&... values) {
@@ -54,14 +55,20 @@ auto third_entry(Annex& annex) {
   return std::tie(annex.terms, annex.past_runs, annex.decided, annex.reused_names, annex.failures);
 }
 
+auto fourth_entry(Annex& annex) { return std::tie(annex.deployers, annex.deferrals); }
+
 bool is_empty(const auto& fields) {
   return std::apply([](const auto&... field) { return (field.empty() && ...); }, fields);
 }
 
-bool unpack_third_entry(Record& record) {
-  const auto entry = record.answered.extract(terms_key());
+void pack_entry(Record& record, const IncarnationId& key, const auto& fields) {
+  if (is_empty(fields)) return;
+  record.answered[key] = std::apply([](auto&... field) { return annex_entry(std::exchange(field, {})...); }, fields);
+}
+
+bool unpack_entry(Record& record, const IncarnationId& key, const auto& fields) {
+  const auto entry = record.answered.extract(key);
   const auto read = [&](auto&... field) { return read_annex_entry(entry.mapped(), field...); };
-  const auto fields = third_entry(record.annex);
   return entry.empty() || (std::apply(read, fields) && !is_empty(fields));
 }
 
@@ -70,10 +77,8 @@ bool unpack_third_entry(Record& record) {
 Record pack_annex(Record record) {
   std::optional<Override> opened;
   if (record.gate.opened && record.gate.opened->annexed) opened = std::exchange(record.gate.opened, std::nullopt);
-  if (const auto fields = third_entry(record.annex); !is_empty(fields)) {
-    record.answered[terms_key()] =
-        std::apply([](auto&... field) { return annex_entry(std::exchange(field, {})...); }, fields);
-  }
+  pack_entry(record, terms_key(), third_entry(record.annex));
+  pack_entry(record, deployers_key(), fourth_entry(record.annex));
   const auto deployments = std::exchange(record.annex.deployments, {});
   const Annex annex = std::exchange(record.annex, {});
   if (opened || annex != Annex{}) record.answered[annex_key()] = annex_entry(annex, opened);
@@ -82,7 +87,9 @@ Record pack_annex(Record record) {
 }
 
 bool unpack_annex(Record& record) {
-  return unpack_first_entry(record) && unpack_deployments(record) && unpack_third_entry(record);
+  return unpack_first_entry(record) && unpack_deployments(record) &&
+         unpack_entry(record, terms_key(), third_entry(record.annex)) &&
+         unpack_entry(record, deployers_key(), fourth_entry(record.annex));
 }
 
 }  // namespace syzygy::round

@@ -153,16 +153,16 @@ Manifest retained_steps(const Record& record, const PartyName& party, const Step
   return retained;
 }
 
-void narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& release, const StepSet& shipped) {
+bool narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& release, const StepSet& shipped) {
   const auto found = draft.record.ballots.find(party);
-  if (found == draft.record.ballots.end()) return;
+  if (found == draft.record.ballots.end()) return false;
   Ballot& ballot = found->second;
   const auto is_lacked = [&](const auto& step) {
     const ReleaseCatalog& catalog = *draft.record.catalog;
     return ballot.steps.lists(step.second.number) && is_pending_and_gated(catalog, step.first, step.second) &&
            supports(catalog, ballot, step.first, draft.now) && !catalog.contains(shipped, step.first);
   };
-  if (std::ranges::none_of(draft.record.catalog->steps, is_lacked)) return;
+  if (std::ranges::none_of(draft.record.catalog->steps, is_lacked)) return false;
   const Ballot before = ballot;
   const Manifest retained = retained_steps(draft.record, party, shipped);
   StepSet steps = retained.steps.empty() ? StepSet{} : learn_release(draft, {}, retained, false);
@@ -172,10 +172,24 @@ void narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& rele
   ballot.steps = std::move(steps);
   ballot.since = before.since;
   ballot.voter.vote_until = before.voter.vote_until;
-  ballot.voter.release = release;
   Event& event = draft.note(EventKind::kVoteStands);
   event.party = party;
   event.text = why;
+  return true;
+}
+
+bool amend_ballot(Draft& draft, const Member& voter, const StepSet& shipped, const Quorum& asked) {
+  const auto found = draft.record.ballots.find(voter.party);
+  if (found == draft.record.ballots.end() || !found->second.is_current(draft.now)) return false;
+  Ballot& ballot = found->second;
+  std::erase(ballot.casters, voter.incarnation);  // or it would be dismissed with the others
+  const bool narrowed = narrow_ballot(draft, voter.party, voter.release, shipped);
+  append(ballot.casters, voter.incarnation);
+  ballot.voter.hold = voter.hold;
+  ballot.voter.unattended = voter.unattended;
+  set_vote_expiry(draft.record, ballot, voter.vote_until);
+  const bool other_quorum = std::exchange(ballot.asked, asked) != asked;
+  return narrowed || other_quorum;
 }
 
 void forget_old_ballots(Draft& draft) {

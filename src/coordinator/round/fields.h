@@ -208,6 +208,14 @@ void fields(Io& io, PastRun& v) {
   io(v.release, v.since, v.ended, v.vote_release, v.voted);
 }
 template <class Io>
+void fields(Io& io, Deployer& v) {
+  io(v.vote_until, v.alone);
+}
+template <class Io>
+void fields(Io& io, Deferral& v) {
+  io(v.party, v.release, v.client_version, v.steps);
+}
+template <class Io>
 void fields(Io& io, ReusedName::Former& v) {
   io(v.steps, v.from, v.until);
 }

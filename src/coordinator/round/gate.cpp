@@ -160,8 +160,9 @@ class Evaluator {
 
   void add_suspended_votes(const Step& step, Backers backers, GateView& view) const {
     for (const Support::Backer& backer : backers) {
-      const PastRun* run = suspending_run(record_, *backer.member, {round_.plan, step, named_});
-      if (run != nullptr) view.suspended.push_back(stopped(backer.member->party, *run));
+      const auto suspension = suspension_of(record_, *backer.member, {round_.plan, step, named_});
+      if (!suspension) continue;
+      view.suspended.emplace_back(stopped(backer.member->party, *suspension->run)).is_last = suspension->is_last;
     }
   }
 
@@ -345,7 +346,8 @@ std::string why_not_clear(const GateView& view) {
     add("the name " + abbreviated(*view.reused_names.begin()) + " has been used for images with different migrations");
   }
   for (const Stopped& last : first(view.suspended)) {
-    add("the vote of " + last.party.value + " is suspended, because " + release_text(last) + " ran there last");
+    add("the vote of " + last.party.value + " is suspended, because " + release_text(last) + " ran there " +
+        (last.is_last ? "last" : "alone"));
   }
   for (const PartyName& party : first(view.rejected)) {
     const auto address = view.rejected_from.find(party);

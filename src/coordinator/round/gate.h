@@ -56,6 +56,7 @@ struct Stopped {
   Instant since;
   Instant ended;
   bool reused_name = false;  // its name had other migrations then
+  bool is_last = true;       // see Suspension in vote_terms.h
 };
 
 // What the gate says of one step.
@@ -66,8 +67,8 @@ struct GateView {
   std::vector<PartyName> blind;     // parties that name a release, but of which no instance has ever reported
   std::vector<PartyName> rejected;  // parties whose reports the daemon is refusing
   std::map<PartyName, std::string> rejected_from;  // the callers' addresses, where known
-  std::vector<Stopped> suspended;      // what ran last in each idle party whose vote is suspended (vote_terms.h)
-  std::set<ReleaseName> reused_names;  // of `holds`: names that are in use for different migrations
+  std::vector<Stopped> suspended;                  // one for each party whose vote is suspended (vote_terms.h)
+  std::set<ReleaseName> reused_names;              // of `holds`: names that are in use for different migrations
   Instant voted_at;  // when the deciding party arrived; set if the step has a hold, and the round is gathering
   std::optional<Stopped> hold_restarted_by;  // set if the hold started at its end, after the quorum
   std::optional<Instant> hold_ends;

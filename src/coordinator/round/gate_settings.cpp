@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/step_order.h"
+#include "round/deployers.h"
 #include "round/gate.h"
 #include "round/rules.h"
 #include "round/support.h"
@@ -195,6 +196,8 @@ class GateChange {
     draft_.record.annex.rollouts.erase(set_.forget);
     draft_.record.annex.past_runs.erase(set_.forget);
     gate_.rejected.erase(set_.forget);
+    forget_deployer(draft_, set_.forget);
+    std::erase_if(record_.annex.deferrals, [&](const Deferral& one) { return one.party == set_.forget; });
     note("the reports of " + set_.forget.value + " were deleted", set_.forget);
   }
 

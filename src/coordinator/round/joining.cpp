@@ -7,6 +7,8 @@
 
 #include "base/join.h"
 #include "base/step_order.h"
+#include "round/deferrals.h"
+#include "round/deployers.h"
 #include "round/deployments.h"
 #include "round/display_state.h"
 #include "round/election.h"
@@ -176,7 +178,7 @@ Member make_member(const Draft& draft, const Join& join, std::size_t has_from) {
   member.unattended = join.unattended;
   member.accepts_prefix =
       join.accepts_prefix && join.plan && takes_ballots(*join.plan) && draft.settings.format >= kFormatOfReleaseSets;
-  if (join.vote_for.count() > 0) member.vote_until = draft.now + join.vote_for;
+  if (join.vote_for.count() > 0) member.vote_until = end_of_vote(draft, join);
   return member;
 }
 
@@ -255,6 +257,14 @@ std::string stage_notice(const Record& record, const Round& round, const Join& j
   return {};
 }
 
+std::string deployed_notice(const Record& record, const Round& round, const Join& join) {
+  const std::size_t counted = steps_of_member(record, round, join.party);
+  if (counted == round.plan.steps.size()) return {};
+  return "this run does not count for migration " + round.plan.steps[counted].id.value + ", because " +
+         join.party.value + " votes only with --deployed. After a deployment there, run migrate " +
+         (is_django(join.client_version) ? "" : "--post-deploy ") + "--deployed";
+}
+
 std::string and_also(std::string a, const std::string& b) {
   if (!a.empty() && !b.empty()) a += "; ";
   return a + b;
@@ -297,7 +307,7 @@ void rejoin(Draft& draft, Round& round, Member& member, const Join& join) {
     draft.note(EventKind::kPartyRevived, &round, member);
   }
   if (join.vote_for.count() > 0) {
-    member.vote_until = draft.now + join.vote_for;
+    member.vote_until = end_of_vote(draft, join);
     if (member.voted_since == Instant{}) member.voted_since = draft.now;
   }
 }
@@ -396,6 +406,7 @@ Reply open(Draft& draft, const Join& join, PlanHash hash) {
 // Records a party with nothing pending. It becomes a guest only if a round must be settled.
 Reply visit(Draft& draft, const Join& join) {
   Record& record = draft.record;
+  if (auto refusal = deferred_elsewhere(record, join)) return *refusal;
   if (!record.visits.contains(join.party) && record.visits.size() >= draft.settings.parties_max) {
     record.visits.erase(std::ranges::min_element(record.visits, {}, [](const auto& entry) { return entry.second.at; }));
   }
@@ -490,6 +501,7 @@ Reply route(Draft& draft, const Join& join) {
   }
   if (auto refusal = missing_release(record, join)) return *refusal;
   if (auto refusal = id_in_use(record, join)) return *refusal;
+  if (auto refusal = deferred_elsewhere(record, join)) return *refusal;
   for (Round& round : record.rounds) {
     if (round.state != State::kGathering || round.hash != hash || votes_apart(record, round, join)) continue;
     if (auto refusal = disagrees(record, round, join)) return *refusal;
@@ -522,25 +534,29 @@ void note_caller(Draft& draft, const Join& join) {
   note(join.party, pinned_or(join.quorum.value_or(Quorum{})));
 }
 
-// Learns what the joiner's release ships, and narrows the ballot of a party that is about to deploy it. Returns the
-// steps that its vote is for, if it votes.
-StepSet learn_set(Draft& draft, const Join& join) {
+// Learns what the joiner's release ships, and narrows the ballot of a party that is about to deploy it, or of a
+// deployer that waits with it. Returns the steps that its vote is for, if it votes.
+StepSet learn_set(Draft& draft, const Join& join, bool waits) {
   // A revert names the release to return to, but runs from the directory of a later one.
   if (join.plan && (join.plan->opaque || !is_forward(*join.plan))) return {};
   if (!join.manifest && !join.plan) return {};
   const bool votes = join.vote_for.count() > 0 && (join.manifest || is_gated(*join.plan));
-  const bool narrows = !votes && join.manifest && is_pre_deploy(join);
+  const bool adds_nothing = only_narrows(draft.record, join);
+  const bool narrows =
+      !votes && join.manifest && (is_pre_deploy(join) || (adds_nothing && waits && is_gated(*join.plan)));
   if (!votes && !narrows && join.release.empty()) return {};
   StepSet steps = learn_release(draft, join.release, join.manifest ? *join.manifest : manifest_of(*join.plan),
                                 join.manifest.has_value());
   confirm_release_set(draft.record, join.release);
   if (join.manifest && is_pre_deploy(join)) withdraw_failures(draft.record, join.party, steps);
-  if (narrows) narrow_ballot(draft, join.party, join.release, steps);
+  if (narrows && narrow_ballot(draft, join.party, join.release, steps) && is_pre_deploy(join)) {
+    draft.record.ballots.at(join.party).voter.release = join.release;
+  }
   if (join.manifest && (votes || narrows)) undo_votes(draft.record, join.party, steps);
   if (is_pre_deploy(join)) note_begun_release(draft.record, join.party, join.release);
   if (!votes) return {};
   if (!is_pre_deploy(join)) {
-    note_voted_release(draft.record, join.party, join.release);
+    if (!adds_nothing) note_voted_release(draft.record, join.party, join.release);
     return steps;
   }
   const Manifest retained = retained_steps(draft.record, join.party, steps);
@@ -617,11 +633,14 @@ Reply on_join(Draft& draft, const Join& join) {
     return reply;
   }
   Reply reply = join.plan ? route(draft, join) : visit(draft, join);
+  // Or two parties that have corrected their stages would each be refused for the other's earlier ones.
+  if (!reply.error || reply.error->reason == kStageDiffers) learn_deferrals(record, join);
   if (reply.verdict == Verdict::kRefused) return reply;
   record.archived = false;
   note_caller(draft, join);
   const bool entered = reply.verdict == Verdict::kWait;
-  StepSet steps = learn_set(draft, join);
+  update_deployer(draft, join);
+  StepSet steps = learn_set(draft, join, entered);
   learn_summaries(record, join.summaries);
   if (join.vote_for.count() > 0) {
     record_vote(draft, join, make_member(draft, join, 0), std::move(steps), reply);
@@ -629,7 +648,8 @@ Reply on_join(Draft& draft, const Join& join) {
   if (entered) {
     const Round& round = *draft.find(*reply.round);
     reply.notice = and_also(and_also(reply.notice, excuse_notice(record, round)), unseen_notice(draft, round, join));
-    reply.notice = and_also(reply.notice, stage_notice(record, round, join));
+    reply.notice =
+        and_also(and_also(reply.notice, stage_notice(record, round, join)), deployed_notice(record, round, join));
   }
   return reply;
 }

@@ -193,6 +193,7 @@ std::set<PartyName> known_parties(const Record& record) {
   for (const auto& [party, visit] : record.visits) names.insert(party);
   if (record.pin) names.insert(record.pin->quorum.roster.begin(), record.pin->quorum.roster.end());
   for (const auto& [party, ballot] : record.ballots) names.insert(party);
+  for (const auto& [party, deployer] : record.annex.deployers) names.insert(party);
   names.insert(record.gate.reporters.begin(), record.gate.reporters.end());
   return names;
 }

@@ -122,6 +122,8 @@ void forget_history(Draft& draft) {
   draft.record.catalog.assign(std::move(catalog));
   draft.record.annex.backfills.clear();
   draft.record.annex.failures.clear();
+  draft.record.annex.deployers.clear();
+  draft.record.annex.deferrals.clear();
 }
 
 Reply on_register(Draft& draft, const RegisterRelease& command) {

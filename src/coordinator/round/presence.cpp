@@ -4,6 +4,7 @@
 
 #include "base/reasons.h"
 #include "round/compatibility.h"
+#include "round/deployers.h"
 #include "round/deployments.h"
 #include "round/display_state.h"
 #include "round/format.h"
@@ -117,13 +118,16 @@ void hear_others(Draft& draft, const std::vector<Attend::Heard>& heard) {
 void fall_silent(Draft& draft) {
   ReleaseGate& gate = draft.record.gate;
   if (!gate.next_silence || *gate.next_silence > draft.now) return;
+  std::set<PartyName> parties;
   for (auto& [instance, presence] : gate.presences.change()) {
     if (presence.silent || presence.lease_until > draft.now) continue;
     presence.silent = true;
     if (gate.expire_after.count() > 0) presence.silent_since = draft.now;
     note_once(draft, EventKind::kReleaseSilent, presence);
+    parties.insert(presence.party);
   }
   gate.next_silence = first_to_end(gate);
+  for (const PartyName& party : parties) note_lone_releases(draft, party);
 }
 
 void expire_silent(Draft& draft) {
@@ -227,9 +231,12 @@ Reply on_attend(Draft& draft, const Attend& attend) {
     known = nullptr;
   }
   if (attend.ended) {
-    if (known != nullptr) remove(attend.instance);
+    if (known == nullptr) return done();
+    remove(attend.instance);
+    note_lone_releases(draft, attend.party);
     return done();
   }
+  const bool appears = known == nullptr || known->silent;
   if (known == nullptr) {
     if (gate.presences.all().size() >= draft.settings.presences_max) {
       return refused(ErrorCode::kResourceExhausted, reasons::kPresencesLimit,
@@ -264,6 +271,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
   // Recomputed early, so that it is never reached while all instances report: that would cost a wake-up and a write.
   if (*gate.next_silence < draft.now + draft.settings.presence_lease / 2) gate.next_silence = first_to_end(gate);
   renew_vote(draft, attend.party, release_of(record, presence));
+  if (appears) note_lone_releases(draft, attend.party);
 
   Reply reply = done();
   reply.lease_until = presence.lease_until;

@@ -29,7 +29,7 @@ void for_each_step(const Record& record, const auto& visit) {
       if (!is_gated(round.plan, step)) continue;
       const auto is_suspended = [&](const Support::Backer& backer) {
         return record.gate.mode == GateMode::kEnforce &&
-               suspending_run(record, *backer.member, {round.plan, step, named}) != nullptr;
+               suspension_of(record, *backer.member, {round.plan, step, named}).has_value();
       };
       const bool is_decided = index < voted && std::ranges::none_of(support.of(index), is_suspended);
       visit(tag_of(step), is_decided ? std::optional(support.deciding(index)) : std::nullopt);

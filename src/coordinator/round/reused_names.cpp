@@ -40,6 +40,16 @@ ReleaseName release_at(const Record& record, const ReleaseName& name, Instant si
   return has_returned ? name : ReleaseName{};
 }
 
+const StepSet* steps_at(const Record& record, const ReleaseName& name, Instant since) {
+  if (const Release* known = record.catalog->find(release_at(record, name, since))) return &known->steps;
+  const auto reused = record.annex.reused_names.find(name);
+  if (reused == record.annex.reused_names.end()) return nullptr;
+  for (const ReusedName::Former& former : reused->second.former) {
+    if (covers(former, since)) return &former.steps;
+  }
+  return nullptr;
+}
+
 void note_redefinition(Draft& draft, const ReleaseName& name, const Release& before) {
   Record& record = draft.record;
   retire_release_name(record.gate, name);

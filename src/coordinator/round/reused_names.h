@@ -14,6 +14,9 @@ inline constexpr std::size_t kFormerSetsMax = 8;  // of one name; the instances 
 // The release of an instance that started at `since`; empty if `name` had another set then than it has now.
 ReleaseName release_at(const Record& record, const ReleaseName& name, Instant since);
 
+// What `name` shipped at `since`; nullptr if that is not known.
+const StepSet* steps_at(const Record& record, const ReleaseName& name, Instant since);
+
 // The name gets another set now. `before` is what it meant.
 void note_redefinition(Draft& draft, const ReleaseName& name, const Release& before);
 

@@ -109,6 +109,8 @@ struct Member {
   friend bool operator==(const Member&, const Member&) = default;
 };
 
+inline bool is_django(std::string_view client_version) { return client_version.contains(", Django "); }
+
 // Whether the member is a waiting process with a live lease.
 inline bool is_present(const Member& member) { return member.standing == Standing::kLive && !member.absent; }
 
@@ -426,6 +428,24 @@ struct PastRun {
   friend bool operator==(const PastRun&, const PastRun&) = default;
 };
 
+// A party that has voted with --deployed (deployers.h).
+struct Deployer {
+  Instant vote_until;          // of its last such vote
+  std::vector<PastRun> alone;  // the old releases that have run alone there since; `ended` is when that was last seen
+
+  friend bool operator==(const Deployer&, const Deployer&) = default;
+};
+
+// The pending steps that are post-deploy in a party's copy of a release (deferrals.h).
+struct Deferral {
+  PartyName party;
+  ReleaseName release;
+  std::string client_version;
+  std::set<StepKey> steps;
+
+  friend bool operator==(const Deferral&, const Deferral&) = default;
+};
+
 // The earlier sets of a release name that has been redefined (reused_names.h).
 struct ReusedName {
   struct Former {
@@ -470,12 +490,15 @@ struct Annex {
   std::map<PartyName, Rollout> rollouts;             // for each of ReleaseGate::reporters; for display
   StepSummaries summaries;                           // for display
   std::map<PartyName, Deployments> deployments;      // stored in an entry of its own
-  // The rest is the third entry.
+  // The third entry.
   std::map<PartyName, VoteTerms> terms;
   std::map<PartyName, std::vector<PastRun>> past_runs;  // one per release, in the order of their ends
   std::map<std::string, Instant> decided;               // by tag_of(); see quorum_times.h
   std::map<ReleaseName, ReusedName> reused_names;
   std::vector<StepFailure> failures;  // newest last
+  // The fourth entry.
+  std::map<PartyName, Deployer> deployers;
+  std::vector<Deferral> deferrals;  // newest last
 
   friend bool operator==(const Annex&, const Annex&) = default;
 };

@@ -55,6 +55,9 @@ void reopen_with_votes(Draft& draft);
 
 // Replaces the party's ballot. False if the vote is the same as before. (ballots.cpp, as are the following)
 bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked, AskedTerms terms);
+// Takes a vote that may not add a step (deployers.h): the ballot gets its conditions, and loses the steps that
+// `shipped` lacks. False if the vote is the same as before.
+bool amend_ballot(Draft& draft, const Member& voter, const StepSet& shipped, const Quorum& asked);
 // Whether the join repeats a vote that a later one of its party has replaced.
 bool is_replaced(const Record& record, const Join& join);
 // Ends the ballot and the party's votes in gathering rounds, and dismisses the processes that cast it.
@@ -67,8 +70,8 @@ void revoke_ballots_for(Draft& draft, const Plan& plan);
 std::vector<PartyName> revoke_pending_ballots(Draft& draft);
 // What a pre-deploy vote for `shipped` keeps: the pending steps in it that the party's ballot supports.
 Manifest retained_steps(const Record& record, const PartyName& party, const StepSet& shipped);
-// The party is about to deploy `release`, which ships `shipped`. Its ballot loses the pending steps that this lacks.
-void narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& release, const StepSet& shipped);
+// The party's ballot loses the pending steps that `release`, which ships `shipped`, lacks. False if there are none.
+bool narrow_ballot(Draft& draft, const PartyName& party, const ReleaseName& release, const StepSet& shipped);
 void forget_old_ballots(Draft& draft);
 Instant forget_at(const Ballot& ballot);
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "round/deployers.h"
 #include "round/gate.h"
 #include "round/rules.h"
 #include "round/view.h"
@@ -17,6 +18,12 @@ bool meets(const Quorum& quorum, std::span<const Support::Backer> backers) {
     return quorum.roster.empty() || quorum.roster.contains(backer.member->party);
   };
   return static_cast<std::size_t>(std::ranges::count_if(backers, counts)) >= quorum.parties;
+}
+
+std::size_t supported_prefix(const Record& record, const Ballot& ballot, const Plan& plan) {
+  std::size_t count = 0;
+  while (count < plan.steps.size() && supports(*record.catalog, ballot, key_of(plan.steps[count]), record.now)) ++count;
+  return count;
 }
 
 }  // namespace
@@ -44,11 +51,17 @@ Instant supported_since(const ReleaseCatalog& catalog, const Ballot& ballot, con
 }
 
 bool may_borrow(const Record& record, const Round& round) {
-  return round.state == State::kGathering && !record.ballots.empty() && takes_ballots(round.plan);
+  const bool has_voters = !record.ballots.empty() || !record.annex.deployers.empty();
+  return round.state == State::kGathering && has_voters && takes_ballots(round.plan);
+}
+
+std::size_t steps_of_member(const Record& record, const Round& round, const PartyName& party) {
+  if (!needs_deployed(record, party) || !may_borrow(record, round)) return round.plan.steps.size();
+  const auto ballot = record.ballots.find(party);
+  return ballot == record.ballots.end() ? 0 : supported_prefix(record, ballot->second, round.plan);
 }
 
 Support::Support(const Record& record, const Round& round) : record_(record), round_(round) {
-  const std::vector<Step>& steps = round.plan.steps;
   std::map<PartyName, const Member*> members;
   const auto rank = [](const Member& member) { return std::pair{!member.absent, member.order}; };
   for (const Member& member : round.members) {
@@ -56,12 +69,12 @@ Support::Support(const Record& record, const Round& round) : record_(record), ro
     const Member*& counting = members[member.party];
     if (counting == nullptr || rank(member) > rank(*counting)) counting = &member;
   }
-  for (const auto& [party, member] : members) backers_.push_back({member, nullptr, steps.size()});
+  for (const auto& [party, member] : members)
+    backers_.push_back({member, nullptr, steps_of_member(record, round, party)});
   if (!may_borrow(record, round)) return;
   for (const auto& [party, ballot] : record.ballots) {
     if (members.contains(party) || record.excuses.contains(party)) continue;
-    std::size_t count = 0;
-    while (count < steps.size() && supports(*record.catalog, ballot, key_of(steps[count]), record.now)) ++count;
+    const std::size_t count = supported_prefix(record, ballot, round.plan);
     if (count > 0) backers_.push_back({&ballot.voter, &ballot, count});
   }
 }
@@ -113,7 +126,8 @@ Support::Arrival Support::arrival_of(const Member& member, const StepKey& key) c
   if (takes_ballots(round_.plan) && ballot != record_.ballots.end() &&
       supports(*record_.catalog, ballot->second, key, record_.now)) {
     is_vote = true;
-    since = std::min(since, supported_since(*record_.catalog, ballot->second, key));
+    const Instant voted = supported_since(*record_.catalog, ballot->second, key);
+    since = needs_deployed(record_, member.party) ? voted : std::min(since, voted);
   }
   if (!is_vote) return {since, Arrival::Kind::kProcess};
   const VoteTerms* terms = terms_of(record_, member.party);

@@ -66,6 +66,10 @@ class Support {
 // Whether any ballot could count for the round. If not, its members alone decide.
 bool may_borrow(const Record& record, const Round& round);
 
+// For how many steps from the start of the plan a member of `party` counts: all, unless the round is gathering and the
+// party is a deployer (deployers.h).
+std::size_t steps_of_member(const Record& record, const Round& round, const PartyName& party);
+
 // The length of the longest prefix of the plan that has its quorum; 0 if that prefix has no gated step and is not the
 // whole plan.
 std::size_t voted_steps(const Record& record, const Round& round);

@@ -63,7 +63,7 @@ std::vector<PartyName> counted(const Record& record, const Round& r) {
   for (const Member& member : r.members) {
     if (member.standing != Standing::kLive || record.excuses.contains(member.party)) continue;
     if (!r.effective.roster.empty() && !r.effective.roster.contains(member.party)) continue;
-    members.push_back(&member);
+    if (steps_of_member(record, r, member.party) == r.plan.steps.size()) members.push_back(&member);
   }
   if (may_borrow(record, r)) {
     for (const Support::Backer& backer : Support(record, r).of(r.plan.steps.size() - 1)) {

@@ -67,6 +67,26 @@ bool may_suspend(const Record& record, const Member& voter, const StepOfPlan& at
   return is_forward(at.plan) && terms_of(record, voter.party) != nullptr;
 }
 
+const PastRun* last_run_if_suspending(const Record& record, const Member& voter, const StepOfPlan& at) {
+  const PastRun* run = may_suspend(record, voter, at) ? last_if_lacking(record, voter.party, at) : nullptr;
+  if (run == nullptr) return nullptr;
+  const bool outlasted_vote = at.plan.opaque ? !voter.release.empty() && run->vote_release == voter.release
+                                             : record.catalog->contains(run->voted, key_of(at.step));
+  return outlasted_vote && is_idle(record, voter.party, at, run->ended) ? run : nullptr;
+}
+
+const PastRun* lone_run(const Record& record, const PartyName& party, const StepOfPlan& at) {
+  const auto deployer = record.annex.deployers.find(party);
+  if (deployer == record.annex.deployers.end() || !takes_ballots(at.plan)) return nullptr;
+  const VoteTerms* terms = terms_of(record, party);
+  for (const PastRun& run : deployer->second.alone) {
+    // A released daemon does not clear the list.
+    const bool deployed_since = terms != nullptr && terms->deployed_at > run.ended;
+    if (!deployed_since && fit_of(record, at, run.release, run.since) == Fit::kLacksStep) return &run;
+  }
+  return nullptr;
+}
+
 // Whether the ballot is for anything that is pending, and `release` has all of that.
 bool is_backed_by(const Record& record, const Ballot& ballot, const ReleaseName& release) {
   const ReleaseCatalog& catalog = *record.catalog;
@@ -102,15 +122,22 @@ void set_terms(Record& record, const PartyName& party, const std::optional<VoteT
   terms.renews = asked.renews;
   if (!asked.deployed) return;
   terms.deployed_at = record.now;
+  if (const auto deployer = record.annex.deployers.find(party); deployer != record.annex.deployers.end()) {
+    deployer->second.alone.clear();
+  }
   const auto runs = record.annex.past_runs.find(party);
   if (runs == record.annex.past_runs.end()) return;
   for (PastRun& run : runs->second) run = {run.release, run.since, run.ended, {}, {}};
 }
 
+Instant last_seen(const Draft& draft, const Presence& presence) {
+  return presence.silent ? presence.lease_until - draft.settings.presence_lease : draft.now;
+}
+
 void note_past_run(Draft& draft, const Presence& presence, bool overridden) {
   Record& record = draft.record;
   // The end of a silent instance may be confirmed long after other instances have come and gone.
-  const Instant ended = presence.silent ? presence.lease_until - draft.settings.presence_lease : draft.now;
+  const Instant ended = last_seen(draft, presence);
   PastRun run{presence.release, presence.since, ended, {}, {}};
   const VoteTerms* terms = terms_of(record, presence.party);
   if (terms != nullptr && !overridden && terms->deployed_at.value_or(ended) <= ended) {
@@ -126,6 +153,16 @@ void note_past_run(Draft& draft, const Presence& presence, bool overridden) {
   if (runs.size() > kPastRunsMax) runs.erase(runs.begin());
 }
 
+void set_vote_expiry(Record& record, Ballot& ballot, Instant until) {
+  const Instant before = std::exchange(ballot.voter.vote_until, until);
+  for (Round& round : record.rounds) {
+    if (is_final(round.state)) continue;
+    for (Member& member : round.members) {
+      if (member.party == ballot.voter.party && member.vote_until == before) member.vote_until = until;
+    }
+  }
+}
+
 void renew_vote(Draft& draft, const PartyName& party, const ReleaseName& release) {
   Record& record = draft.record;
   const VoteTerms* terms = terms_of(record, party);
@@ -134,29 +171,22 @@ void renew_vote(Draft& draft, const PartyName& party, const ReleaseName& release
   const Instant until = draft.now + draft.settings.vote_default;
   if (!ballot.is_current(draft.now) || ballot.voter.vote_until >= until || !is_backed_by(record, ballot, release))
     return;
-  const Instant before = std::exchange(ballot.voter.vote_until, until);
-  for (Round& round : record.rounds) {
-    if (is_final(round.state)) continue;
-    for (Member& member : round.members) {
-      if (member.party == party && member.vote_until == before) member.vote_until = until;
-    }
-  }
+  const Instant before = ballot.voter.vote_until;
+  set_vote_expiry(record, ballot, until);
   if (before.ms / kRenewalNotedEvery.count() == until.ms / kRenewalNotedEvery.count()) return;
   Event& event = draft.note(EventKind::kVoteStands);
   event.party = party;
   event.text = "renewed its vote, because release " + release.value + " is running";
 }
 
-const PastRun* suspending_run(const Record& record, const Member& voter, const StepOfPlan& at) {
-  const PastRun* run = may_suspend(record, voter, at) ? last_if_lacking(record, voter.party, at) : nullptr;
-  if (run == nullptr) return nullptr;
-  const bool outlasted_vote = at.plan.opaque ? !voter.release.empty() && run->vote_release == voter.release
-                                             : record.catalog->contains(run->voted, key_of(at.step));
-  return outlasted_vote && is_idle(record, voter.party, at, run->ended) ? run : nullptr;
+std::optional<Suspension> suspension_of(const Record& record, const Member& voter, const StepOfPlan& at) {
+  if (const PastRun* run = last_run_if_suspending(record, voter, at)) return Suspension{run, true};
+  if (const PastRun* run = lone_run(record, voter.party, at)) return Suspension{run, false};
+  return std::nullopt;
 }
 
 ReleaseName suspending_release(const Record& record, const Member& voter, const StepOfPlan& at) {
-  if (const PastRun* run = suspending_run(record, voter, at)) return run->release;
+  if (const auto suspension = suspension_of(record, voter, at)) return suspension->run->release;
   if (!may_suspend(record, voter, at)) return {};
   const Instances running = instances_in(record, voter.party, at);
   if (running.oldest_lacking == nullptr) return {};

@@ -26,8 +26,14 @@ struct AskedTerms {
 // The party's ballot has just been cast. `before` are the terms of the one that it replaced.
 void set_terms(Record& record, const PartyName& party, const std::optional<VoteTerms>& before, AskedTerms asked);
 
+// A silent instance counts as having stopped at its last report.
+Instant last_seen(const Draft& draft, const Presence& presence);
+
 // The instance has been removed. `overridden`: the gate was ignoring it.
 void note_past_run(Draft& draft, const Presence& presence, bool overridden);
+
+// Changes the expiry of the ballot, and of the same vote in the rounds that have not ended.
+void set_vote_expiry(Record& record, Ballot& ballot, Instant until);
 
 // Extends the party's vote if `release`, which is running there, has the pending steps that it is for.
 void renew_vote(Draft& draft, const PartyName& party, const ReleaseName& release);
@@ -39,8 +45,12 @@ struct StepOfPlan {
   const std::set<ReleaseName>& named;
 };
 
-// The instance that stopped last in the voter's party, if the party is idle and that instance suspends its vote.
-const PastRun* suspending_run(const Record& record, const Member& voter, const StepOfPlan& at);
+struct Suspension {
+  const PastRun* run = nullptr;
+  bool is_last = false;  // the party is idle, and it stopped last. Otherwise it has run alone in a deployer
+};
+// nullopt if the vote is not suspended for the step.
+std::optional<Suspension> suspension_of(const Record& record, const Member& voter, const StepOfPlan& at);
 // The release that suspends the vote, including one that is still running and so closes the gate by itself. Empty if
 // none does.
 ReleaseName suspending_release(const Record& record, const Member& voter, const StepOfPlan& at);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/sha256.h"
+#include "round/deployers.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -155,9 +156,8 @@ Reply withdraw_vote(Draft& draft, const Vote& vote) {
 void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply) {
   Record& record = draft.record;
   Quorum asked = record.pin ? record.pin->quorum : join.quorum.value_or(Quorum{});
-  // Released clients do not say whether --vote-for was given, but any other validity than the default shows it.
   AskedTerms terms{.deployed = join.deployed && !is_pre_deploy(join),
-                   .renews = !join.fixed_expiry && join.vote_for == draft.settings.vote_default};
+                   .renews = has_default_validity(draft, join) && !needs_deployed(record, join.party)};
   if (is_pre_deploy(join) && !steps.ranges.empty()) {  // the steps that it retains keep their conditions
     const Ballot& before = record.ballots.at(join.party);
     asked = before.asked;
@@ -167,12 +167,17 @@ void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Re
     const VoteTerms* terms_before = terms_of(record, join.party);
     terms.renews = terms_before != nullptr && terms_before->renews;
   }
-  reply.vote_changed = cast_ballot(draft, voter, std::move(steps), asked, terms);
+  const bool amends = only_narrows(record, join);
+  reply.vote_changed =
+      amends ? amend_ballot(draft, voter, steps, asked) : cast_ballot(draft, voter, std::move(steps), asked, terms);
   if (reply.verdict == Verdict::kWait) {
     Round& round = *draft.find(*reply.round);
     Member& member = *std::ranges::find(round.members, voter.incarnation, &Member::incarnation);
+    if (amends) member.vote_until = voter.vote_until;  // narrowing has ended all of the party's votes
     if (must_stay(record, round, member)) return;
     member.absent = true;
+    if (amends && steps_of_member(record, round, join.party) == 0)
+      end_vote(draft, round, member, "it lacks --deployed");
     reply.verdict = Verdict::kDone;
     reply.lease_until.reset();
     return;
@@ -185,7 +190,7 @@ void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Re
       if (member.party == join.party) end_vote(draft, round, member, "the party voted again");
     }
   }
-  if (reply.vote_changed) {
+  if (reply.vote_changed && !amends) {
     draft.note(EventKind::kVoteStands, nullptr, voter).text =
         join.release.empty() ? "voted" : "voted for release " + join.release.value;
   }
@@ -207,6 +212,12 @@ Reply on_vote(Draft& draft, const Vote& vote) {
     return refused(ErrorCode::kNotFound, "PLAN_UNKNOWN",
                    "target " + record.target.value + " has no waiting plan whose hash begins with " + vote.plan.value +
                        "; see syzygy status --target " + record.target.value);
+  }
+  if (steps_of_member(record, *chosen, vote.party) < chosen->plan.steps.size()) {
+    return refused(ErrorCode::kFailedPrecondition, "DEPLOYED_REQUIRED",
+                   vote.party.value +
+                       " votes only with --deployed. Once it has deployed a release with these migrations, run migrate "
+                       "--post-deploy --deployed there");
   }
   if (chosen->members.size() >= draft.settings.members_max ||
       weight(record) + weight_of_joining(nullptr) > draft.settings.record_bytes_max) {
