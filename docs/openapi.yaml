@@ -1412,6 +1412,24 @@ components:
         excuseWarning:
           type: string
           description: "what continuing without it would break, for people; empty: nothing is known"
+        needsDeployed:
+          type: boolean
+          description: "only a vote with `deployed` adds a step to its vote, or ends a suspension"
+        neverDeployed:
+          type: boolean
+          description: "it votes for releases, but never with `deployed`"
+    UnfinishedMigration:
+      type: object
+      description: "A migration that runs in steps, of which only the first are applied."
+      properties:
+        id:
+          type: string
+        stepsDone:
+          type: integer
+          minimum: 0
+        stepCount:
+          type: integer
+          minimum: 0
     PendingMigration:
       type: object
       properties:
@@ -1453,6 +1471,14 @@ components:
         pendingRelease:
           type: string
           description: "the newest deployed release that ships the last pending migration; empty: none is known"
+        unfinished:
+          type: array
+          description: "at most 20"
+          items:
+            $ref: "#/components/schemas/UnfinishedMigration"
+        mayHaveDropped:
+          type: boolean
+          description: "a recent post-deploy migration is applied, so `syzygy dropped` may list copies"
     Waiver:
       type: object
       description: "An operator's statement about the release gate."
@@ -1943,10 +1969,10 @@ components:
           description: "only pre-deploy steps were requested, so a vote does not count for post-deploy steps"
         deployed:
           type: boolean
-          description: "the party's pipeline has finished deploying `release`, which ends a suspension of its vote. Never set it on a schedule"
+          description: "the party's pipeline has finished deploying `release`; see needsDeployed of a region. Never set it on a schedule"
         fixedExpiry:
           type: boolean
-          description: "running instances do not renew the vote. False: they do if `vote_for` is 7 days"
+          description: "False: if `vote_for` is 7 days, running instances renew the vote, and one with `deployed` does not expire"
     Verdict:
       type: string
       description: "VERDICT_WAIT: the caller is a member of `round_id`: renew and watch. VERDICT_NOTHING_PENDING: the visit was recorded. VERDICT_APPLIED: already applied: by `round_id`, or recorded as an applied opaque plan. VERDICT_FAILED: this plan failed and the caller's party has not acknowledged it yet. VERDICT_INDETERMINATE: the target is blocked by a round whose outcome is unknown. VERDICT_SETTLE: nothing is pending, but a round's outcome must be determined: renew and watch, and claim if elected. VERDICT_PROCEED: Confirm: apply the steps from `from_step` on. VERDICT_STOP: Confirm: apply nothing; the round's state says why. VERDICT_DONE: accepted. VERDICT_EVIDENCE: Report, Leave: recorded without effect, because the token is stale."

@@ -197,6 +197,24 @@ TEST(Cause, OfTwoPlansTheMajorityComesFirstInBothRounds) {
   for (const round::Round& r : p.record.rounds) EXPECT_THAT(cause_of(p.record, r).text, HasSubstr(said));
 }
 
+TEST(Cause, OnlyTheMajorityIsOfferedToContinueWithoutAnotherPlan) {
+  Played p;
+  p.join("eu-west").join("us-east").join("ap-south", Played::plan("0042", "other"));
+  EXPECT_THAT(cause_of(p.record, p.record.rounds[0]).next.at(0).command, HasSubstr("excuse orders ap-south"));
+  EXPECT_TRUE(cause_of(p.record, p.record.rounds[1]).next.empty());
+}
+
+TEST(Cause, TheOddRegionSeesTheDifferenceAlsoAfterTheOthersHaveTimedOut) {
+  Played p;
+  p.release("0041").later(24h);
+  p.join("eu-west").join("us-east").later(30min).later(1min).join("ap-south", Played::plan("0042", "other"));
+  EXPECT_THAT(p.cause().text, HasSubstr("eu-west, us-east last joined with a different plan: step 0042: its checksum"));
+  EXPECT_TRUE(p.cause().next.empty());
+  p.later(30min);
+  EXPECT_THAT(p.cause().text, HasSubstr("ap-south had another plan than eu-west, us-east: step 0042"));
+  EXPECT_TRUE(p.cause().next.empty());
+}
+
 TEST(Cause, ASuccessBeatsARoundThatNobodyIsIn) {
   Played p;
   p.join("ap-south", Played::plan("0099"));
@@ -399,7 +417,8 @@ TEST(Cause, TheGateSaysWhatRunsAndWhatToType) {
   EXPECT_THAT(cause.text, HasSubstr("The release gate holds 0042: 1 instance of v41 in us-east is running"));
   EXPECT_THAT(cause.text, HasSubstr("Waiting for the rollout in us-east to finish"));
   const std::string inspect = "syzygy presence --target orders";
-  const std::string exempt = "syzygy presence exempt eu-west --for 24h --target orders --reason \"...\"";
+  const std::string exempt = "syzygy presence gate --expire-after 1h --target orders --reason \"...\"",
+                    "syzygy presence exempt eu-west --for 24h --target orders --reason \"...\"";
   EXPECT_THAT(commands_of(cause),
               ElementsAre(inspect, exempt, "syzygy presence compatible v41 --target orders --reason \"...\""));
   played.later(2min);

@@ -227,6 +227,46 @@ TEST_F(ReleaseState, ARefusedRollbackDoesNotChangeWhatARegionRuns) {
   EXPECT_EQ(regions_of(record(), record().now).back().runs, "v2");
 }
 
+TEST_F(ReleaseState, CopiesAreMentionedOnlyAfterAPostDeployMigration) {
+  call("eu", "v2");
+  EXPECT_FALSE(release_status(record()).may_have_dropped);
+  finish_release();
+  EXPECT_TRUE(release_status(record()).may_have_dropped);
+}
+
+TEST_F(ReleaseState, AMigrationInStepsIsUnfinishedFromItsFirstStepToItsLast) {
+  const auto unfinished_after = [&](std::size_t applied) {
+    round::Join join = join_of("eu", "v1");
+    join.release = ReleaseName{"v3"};
+    for (std::size_t number = 1; number <= 11; ++number) {
+      const std::string id = number == 1 ? "0002" : "0002+step" + std::to_string(number);
+      join.manifest->steps.push_back({StepId{id}, sha256_hex(id), number < 4 ? Stage::kPreDeploy : Stage::kPostDeploy});
+      if (number <= applied) join.snapshot->applied->push_back(join.manifest->steps.back());
+    }
+    say(std::move(join));
+    std::string text;
+    for (const UnfinishedMigration& one : release_status(record()).unfinished) {
+      text += one.id.value + ": " + std::to_string(one.steps_done) + " of " + std::to_string(one.step_count);
+    }
+    return text;
+  };
+  EXPECT_EQ(unfinished_after(0), "");
+  EXPECT_EQ(unfinished_after(2), "0002: 2 of 11");
+  EXPECT_EQ(unfinished_after(9), "0002: 9 of 11");
+  EXPECT_EQ(unfinished_after(11), "");
+}
+
+TEST_F(ReleaseState, TheFirstWordOfASilentInstanceNamesExpiryAndItsRisk) {
+  deploy("eu", "v2", "v1");
+  vote("eu");
+  vote("us");
+  wait(2min);
+  EXPECT_THAT(cause().text,
+              HasSubstr("With --expire-after, silent instances count as stopped, even one that is only cut off"));
+  EXPECT_THAT(cause().next.at(1).command, HasSubstr("confirm-gone us"));
+  EXPECT_THAT(cause().next.at(2).command, HasSubstr("presence gate --expire-after"));
+}
+
 TEST_F(ReleaseState, AnIncompatibleReleaseNeedsActionForAsLongAsItReports) {
   finish_release();
   start("us", "v1");

@@ -4,6 +4,7 @@ import contextlib
 import hashlib
 import json
 import os
+import re
 import subprocess
 import unittest
 import urllib.error
@@ -88,6 +89,8 @@ class ActivityTest(unittest.TestCase):
         self.assertEqual((one["name"], one["backfills"][0]["percent"]), ("orders", 37.5))
         self.assertEqual(one["holds"][0]["evidence"][0]["calls"], "1234")
         self.assertEqual([of["target"] for of in json.loads(status("--output", "json"))["activity"]], ["orders"])
+        report(daemon, "users", backfills=[backfill("RUNNING")])
+        self.assertRegex(status("--target", "users"), "^users: Backfilling\n\n  Backfill 0002_fill")
         self.assertIn("not found", syzygy("status", "--daemon", daemon.grpc, "--target", "other").err)
 
         metrics = fetch(daemon, "/metrics")
@@ -99,7 +102,7 @@ class ActivityTest(unittest.TestCase):
             f"syzygy_backfill_rows_per_second{{{labels}}} 8400",
             f"syzygy_backfill_remaining_seconds{{{labels}}} 720",
             f'syzygy_backfill_throttled{{{labels},reason="replica_lag"}} 1',
-            "syzygy_unfinished_backfills 2",
+            "syzygy_unfinished_backfills 3",
             "syzygy_targets_held_by_usage 1",
         ):
             self.assertIn(line, metrics.splitlines())
@@ -124,17 +127,19 @@ class ActivityTest(unittest.TestCase):
         self.assertIn("failed: invalid input syntax for type integer", broken["text"])
         self.assertNotIn("k7qx9", broken["text"] + fetch(daemon, "/v1/activity") + daemon.log())
         self.assertIn("syzygy_failed_backfills 1\n", fetch(daemon, "/metrics"))
+        self.assertEqual(re.findall(r"^syzygy_target_failed_backfills(.*)", fetch(daemon, "/metrics"), re.M), ['{target="broken"} 1'])
 
     def test_roles_and_targets_limit_reports_lists_and_metrics(self) -> None:
         tokens = self.scratch / "tokens"
-        identities = {"all": "party *", "team": "party orders", "viewer": "viewer *"}
+        identities = {"all": "party *", "team": "party orders", "viewer": "viewer *", "app": "reporter orders"}
         tokens.write_text("".join(f"{n} {may} sha256:{hashlib.sha256(n.encode()).hexdigest()}\n" for n, may in identities.items()))
         daemon = self.daemon("--token-file", str(tokens))
         queued = [backfill("QUEUED")]
         report(daemon, "orders", "team", backfills=queued)
         report(daemon, "payroll", "all", backfills=queued)
-        for token, target, code in (("", "orders", 401), ("viewer", "orders", 403), ("team", "payroll", 403)):
+        for token, target, code in (("", "orders", 401), ("viewer", "orders", 403), ("app", "orders", 403), ("team", "payroll", 403)):
             self.assertEqual(self.refusal(daemon, target, token=token, backfills=queued)[0], code)
+        wait_until("a series names the target", lambda: 'worker_seconds{target="payroll"}' in fetch(daemon, "/metrics", "viewer"))
         for path in ("/v1/activity", "/metrics"):
             self.assertIn('"orders"', fetch(daemon, path, "team"))
             self.assertNotIn("payroll", fetch(daemon, path, "team"))

@@ -153,17 +153,58 @@ class FailedRollouts(TwoRegions):
     def status(self, *said):
         return self.ends(0, self.shop.run("", "v2", "status"), *said).out
 
-    def test_a_vote_beside_a_failed_canary_counts_only_after_a_deployment(self):
+    def test_a_schedule_beside_a_canary_prints_the_command_that_votes(self):
         self.deploy("eu", "v2")
+        self.scale_to_zero("us")
         self.pre_deploy("us", "v2")
         canary = self.shop.instance("us", "v2")
-        self.post_deploy("us", "v2", "pending", "voted for v2")
-        self.status("v2 (suspended)")
+        said = self.post_deploy("us", "v2", "pending", "not voting, because us votes only with --deployed")["message"]
+        self.ends(0, self.shop.run("us", "v2", "migrate", "--post-deploy", "--timeout", "10m"), "not voting")
+        self.ends(81, self.shop.run("us", "v2", "migrate", "--post-deploy", "--vote=false", "--timeout", "1s"), "--deployed")
         self.stop(canary)
+        self.post_deploy("eu", "v2", "pending", "Waiting for region us")
+        self.assertEqual(self.applied(), BEFORE_THE_DROP)
+        advised = said.rpartition("run: syzygy ")[2].replace("$DATABASE_URL", self.shop.site.database)
+        self.ends(0, self.shop.run("", "v2", *shlex.split(advised), SYZYGY_RELEASE=""), "1 applied")
+
+    def test_only_the_pipeline_ends_a_suspension(self):
+        self.deploy("us", "v2")
         self.scale_to_zero("us")
+        self.stop(self.shop.instance("us", "v1"))
+        self.deploy("eu", "v2")
         self.post_deploy("eu", "v2", "pending", "the vote of us is suspended, because v1 ran there last")
         self.status("v1 (idle, rolled back from v2)", "syzygy withdraw 0003", "us last ran v1. Once it has deployed v2 again")
+        self.shop.instance("us", "v2")
+        self.post_deploy("us", "v2", "pending", "not voting", "--deployed")
+        self.status("v2 (suspended)", "v1 ran there alone", "us is running v2, but its vote is suspended")
         self.deployed("us", "v2", "1 applied")
+
+    def test_a_forgotten_region_votes_by_its_instances_again(self):
+        self.ends(0, self.shop.run("", "v2", "presence", "forget", "us", "--reason", "a test"))
+        self.scale_to_zero("us")
+        self.pre_deploy("us", "v2")
+        self.shop.instance("us", "v2")
+        self.post_deploy("us", "v2", "pending", "voted for v2")
+
+    def test_doctor_recommends_the_flag_where_it_was_never_passed(self):
+        self.shop.configure("v2", regions=["eu", "us", "ap"])
+        self.pre_deploy("ap", "v2")
+        self.shop.instance("ap", "v2")
+        self.post_deploy("ap", "v2", "pending", "voted for v2")
+        self.ends(0, self.shop.run("eu", "v2", "doctor"), "no pipeline passes --deployed in ap,")
+        self.deployed("ap", "v2")
+        self.assertNotIn("--deployed", self.shop.run("eu", "v2", "doctor").out)
+
+    def test_regions_that_disagree_on_a_stage_stop_until_the_other_is_rerun(self):
+        self.pre_deploy("eu", "v2")
+        with open(self.shop.checkout("v2") / "syzygy.toml", "a", encoding="utf-8") as settings:
+            settings.write('[stages.override]\n"0003" = "pre_deploy"\n')
+        refused = self.ends(82, self.shop.run("us", "v2", "migrate", "--pre-deploy"))
+        self.assertRegex(refused.err, r"0003 of release v2 is pre-deploy in us \(client .*\), but post-deploy in eu \(client ")
+        self.assertEqual(self.applied(), BEFORE_THE_DROP)
+        self.pre_deploy("eu", "v2")
+        self.pre_deploy("us", "v2")
+        self.assertEqual(self.applied(), AFTER_THE_DROP)
 
     def test_a_rolled_back_region_is_not_offered_an_excuse_and_one_says_what_it_breaks(self):
         self.deploy("eu", "v2")
@@ -180,7 +221,7 @@ class FailedRollouts(TwoRegions):
             self.deploy(region, "v2")
         self.ends(0, self.shop.run("us", "v1", "run", "--", "true"))
         self.post_deploy("eu", "v2", "pending", "because v1 last ran in us at ")
-        self.status("v1 ran again in us", "hold: v1 last ran in us at ")
+        self.status("On hold\n  The hold ends at ", "v1 ran again in us", "hold: v1 last ran in us at ")
         self.assertIn("v1 ran again in us", self.shop.run("eu", "v2", "doctor").out)
 
     def test_an_old_image_under_the_new_name_blocks_only_while_it_runs(self):
@@ -192,18 +233,21 @@ class FailedRollouts(TwoRegions):
         self.status("1 instance of v2 in eu is running; the name v2 has been used for images with different migrations")
         self.stop(wrong)
         self.post_deploy("us", "v2", "applied")
+        self.status("syzygy dropped")
 
-    def test_a_running_release_renews_the_vote_unless_its_validity_was_given(self):
+    def test_a_vote_lasts_until_it_is_replaced_unless_its_validity_was_given(self):
         def vote_until():
             return json.loads(self.shop.run("", "v2", "status", "--output", "json").out)["regions"][0]["voteUntil"]
 
         self.deploy("eu", "v2")
+        self.post_deploy("eu", "v2", "pending", "voted for v2")
+        self.assertGreater(vote_until(), "2100")
+        self.assertNotIn("expires", self.status())
+        self.ends(0, self.shop.run("eu", "v2", "migrate", "--post-deploy", "--deployed", "--vote-for", "7d"))
         before = vote_until()
+        self.assertLess(before, "2100")
         self.shop.instance("eu", "v2")
-        self.assertNotEqual(vote_until(), before)
-        self.ends(0, self.shop.run("eu", "v2", "migrate", "--post-deploy", "--vote-for", "7d"))
-        before = vote_until()
-        self.shop.instance("eu", "v2")
+        self.post_deploy("eu", "v2", "pending")
         self.assertEqual(vote_until(), before)
 
     def test_a_failure_stays_through_the_next_release_until_it_is_aborted(self):

@@ -65,6 +65,12 @@ Exit list(const Context& context) {
                                  : std::string("started while an incompatible migration was being applied"));
   });
   if (!read) return daemon_failure(context.settings, read.error());
+  const auto has_silent = [](const v1::Running& running) { return running.silent() > 0; };
+  if (std::ranges::any_of(target.running(), has_silent) && !target.has_expire_after()) {
+    fmt::print(
+        "A silent instance counts as running until presence confirm-gone. With presence gate --expire-after it counts "
+        "as stopped, even if it is only cut off from the daemon and still needs the old schema.\n");
+  }
   for (const std::string& note : gate_notes(target)) fmt::print("{}\n", note);
   for (const v1::Round& round : target.rounds()) {
     const v1::Gate& gate = round.gate();

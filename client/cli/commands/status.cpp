@@ -63,6 +63,18 @@ v1::TargetActivity to_show(v1::TargetActivity activity, Detail detail) {
   return activity;
 }
 
+// A target without a round is not idle while one of its backfills is unfinished. False if the heading stays.
+bool head_with_backfill(const v1::TargetActivity& activity, v1::Cause& heading) {
+  const auto attention = [](const v1::Backfill& backfill) { return backfill.status().cause().attention(); };
+  const auto first = std::ranges::min_element(activity.backfills(), {}, attention);
+  const bool is_idle = heading.attention() == v1::ATTENTION_QUIET || heading.attention() == v1::ATTENTION_UNSPECIFIED;
+  if (!is_idle || first == activity.backfills().end() || attention(*first) == v1::ATTENTION_QUIET) return false;
+  heading.Clear();
+  heading.set_attention(attention(*first));
+  if (first->state() == v1::Backfill::STATE_RUNNING) heading.set_label("Backfilling");
+  return true;
+}
+
 Exit one(const Context& context, Client& client, Detail detail) {
   const auto answer = workflow::get_target(client, context.settings.target, context.call_bound());
   if (!answer && answer.error().reason != "TARGET_UNKNOWN") return daemon_failure(context.settings, answer.error());
@@ -77,8 +89,10 @@ Exit one(const Context& context, Client& client, Detail detail) {
       target.mutable_cause()->set_text(in_region_terms(context.settings, target.cause().text()));
     }
     const auto complete = command_completer(context.settings);
-    fmt::print("{}{}{}", target_report(target, complete, detail), missing_votes_advice(context.settings, target),
-               activity_report(to_show(reported, detail), complete));
+    const std::string activity = activity_report(to_show(reported, detail), complete);
+    const bool leads = head_with_backfill(reported, *target.mutable_cause());
+    fmt::print("{}{}{}", target_report(target, complete, detail, leads ? activity : ""),
+               missing_votes_advice(context.settings, target), leads ? "" : activity);
     return kExitOk;
   }
   boost::json::value out = boost::json::parse(to_json(target));

@@ -209,7 +209,9 @@ void add_vote(Flags& flags, Settings& s) {
   flags.yes("--vote", s.vote,
             "Record that this region's rollout is complete. Exit immediately if other regions have not voted; the "
             "last voter applies the migrations");
-  flags.duration("--vote-for", s.vote_for, "How long the vote remains valid [7d, renewed while the release runs]");
+  flags.duration("--vote-for", s.vote_for,
+                 "How long the vote remains valid [with --deployed, until it is replaced; else 7d, renewed while the "
+                 "release runs]");
   flags.duration(
       "--hold", s.hold,
       "Delay post-deploy migrations for this long after the last instance of an older release has stopped [0]");

@@ -22,7 +22,8 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
     const Flags::Group gate(*flags, "Release gate");
     flags->yes("--deployed", args.deployed,
                "With --post-deploy: this pipeline has deployed the release, so vote even if no instance is running. "
-               "Never pass it to a scheduled run. Not allowed in syzygy.toml");
+               "From then on, only such a run votes in this region. Never pass it to a scheduled run. Not allowed in "
+               "syzygy.toml");
     flags->duration("--unused-for", args.unused_for,
                     "Hold a drop or rename until pg_stat_statements has shown no use of the object for this long, on "
                     "the primary and every --replica. The wait counts towards --timeout [0: no check]");
@@ -74,7 +75,8 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
 
 With --regions, --database defaults to DATABASE_URL. --pre-deploy applies at once, and fails if can-deploy would. --post-deploy votes,
 and exits 0 while its migrations are pending unless --timeout is set. Once instances report, it implies --unattended, and votes only
-with --deployed or for a release that the region is running. Without a vote, it still applies the migrations that are ready.
+with --deployed or, until the region first passes that flag, for a release that it is running. Without a vote, it still applies the
+migrations that are ready.
 
 )") + kExitCodesHelp);
 }
@@ -136,6 +138,7 @@ void declare_wait(CLI::App& app, Commands& commands, Settings& s) {
               "Instead of --dir: a file (- for standard input) with one migration per line, or with the output of "
               "manage.py migrate --plan or showmigrations --plan");
   flags->duration("--timeout", s.timeout, "How long to wait [30m]");
+  flags->text("--party,--region", s.party, "")->group("");  // unused, but the other commands of a pod take it
   flags
       ->one_of("--on-failure", args.on_failure, "What to do if the migrations fail: wait for the next attempt, or fail",
                {"wait", "fail"})

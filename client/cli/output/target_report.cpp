@@ -73,6 +73,10 @@ std::string report_heading(const v1::Target& target, const workflow::CommandComp
 
 std::string release_lines(const v1::ReleaseStatus& status) {
   std::string out;
+  for (const v1::UnfinishedMigration& one : status.unfinished()) {
+    out += fmt::format("  partial   {}: {} of {} steps are applied\n", escape_controls(one.id()), one.steps_done(),
+                       one.step_count());
+  }
   for (const v1::PendingMigration& one : status.pending()) {
     const std::string what = !one.summary().empty() ? one.id() + "  " + one.summary()
                              : one.name().empty()   ? one.id()
@@ -81,6 +85,8 @@ std::string release_lines(const v1::ReleaseStatus& status) {
   }
   if (status.pending_omitted() > 0) out += fmt::format("  pending   and {} more\n", status.pending_omitted());
   if (!status.rollback().empty()) out += "  rollback  " + escape_controls(status.rollback()) + "\n";
+  if (status.may_have_dropped())
+    out += "  dropped   If data was dropped, syzygy dropped lists the copies that were kept.\n";
   return out;
 }
 
@@ -104,9 +110,11 @@ std::string region_lines(const v1::Target& target) {
 
 std::string member_line(const v1::Member& member) {
   if (member.absent()) {
+    constexpr std::int64_t kTenYears = 315'360'000;  // longer than any --vote-for
+    const bool expires = member.vote_until().seconds() - member.joined_at().seconds() < kTenYears;
     return fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", escape_controls(member.party()),
                        escape_controls(member.host()), workflow::time_text(member.joined_at()),
-                       workflow::time_text(member.vote_until()),
+                       expires ? workflow::time_text(member.vote_until()) : "it is replaced",
                        member.release().empty() ? "" : "  rolled out " + escape_controls(abbreviated(member.release())),
                        member.reason().empty() ? "" : "  (" + escape_controls(member.reason()) + ")");
   }
@@ -166,9 +174,10 @@ std::string listed_state(const v1::TargetSummary& target) {
 
 }  // namespace
 
-std::string target_report(const v1::Target& target, const workflow::CommandCompleter& complete, Detail detail) {
+std::string target_report(const v1::Target& target, const workflow::CommandCompleter& complete, Detail detail,
+                          const std::string& first) {
   std::string out = report_heading(target, complete);
-  for (const std::string& section : {release_lines(target.release_status()), region_lines(target),
+  for (const std::string& section : {first, release_lines(target.release_status()), region_lines(target),
                                      detail == Detail::kVerbose ? verbose_rounds(target) : brief_rounds(target)}) {
     if (!section.empty()) out += "\n" + section;
   }

@@ -12,8 +12,9 @@ namespace syzygy::cli {
 // kVerbose adds identifiers, the rounds that have ended, and each round's processes.
 enum class Detail : std::uint8_t { kBrief, kVerbose };
 
+// `first` is a section that follows the heading.
 std::string target_report(const v1::Target& target, const workflow::CommandCompleter& complete,
-                          Detail detail = Detail::kBrief);
+                          Detail detail = Detail::kBrief, const std::string& first = {});
 
 // A target's line in `syzygy status` and `syzygy target list`.
 std::string target_line(const v1::TargetSummary& target);

@@ -57,6 +57,7 @@ class RoundEnded(SyzygyError):
 
 _CODES = {
     "QUORUM_MISMATCH": 82,
+    "STAGE_DIFFERS": 82,
     "TARGET_MISMATCH": 82,
     "NAME_BOUND": 82,
     "TARGET_NAME_DIFFERS": 82,

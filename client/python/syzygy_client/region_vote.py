@@ -28,7 +28,11 @@ def rollout_of(view: Message, party: str, release: str, deployed: bool = False) 
     if not view.get("running") and not any(one.get("hasReported") for one in view.get("regions", [])):
         return Rollout()
     region, live = _region(view, party), _live_releases(view, party)
-    if release in region.get("barredReleases", []):
+    barred = release in region.get("barredReleases", [])
+    # Without --deployed, a run beside its release may only remove migrations from the region's vote. The daemon sees to that.
+    if region.get("needsDeployed") and not deployed and (barred or release not in live):
+        return Rollout(True, _needs_deployed(party, release))
+    if barred:
         return Rollout(
             True,
             f"a later pipeline ended the vote of {party} for {release}, and the release last seen running there lacks its migrations. "
@@ -50,6 +54,16 @@ def rollout_of(view: Message, party: str, release: str, deployed: bool = False) 
         f"no instance in {party} is reporting. {later}. If {party} can scale to zero, pass --deployed in the pipeline that deploys it, "
         "but not on a schedule",
     )
+
+
+def why_uncounted(view: Message, round_: Message, party: str, release: str) -> str:
+    """For a run that has joined the round. Empty if the region's vote counts, or the region does not need --deployed."""
+    if not _region(view, party).get("needsDeployed") or round_.get("electedAt"):
+        return ""
+    standings = {one.get("standing") for one in round_.get("members", []) if one.get("party") == party}
+    is_expected = party in ((round_.get("quorum") or {}).get("roster") or [party])
+    is_missing = is_expected and not standings & {"STANDING_COUNTED", "STANDING_EXCUSED"}
+    return _needs_deployed(party, release) if is_missing or party in (round_.get("gate") or {}).get("suspended", []) else ""
 
 
 def may_be_unseen_rollback(view: Message, party: str, release: str) -> bool:
@@ -84,6 +98,13 @@ def has_voted(view: Message, party: str) -> bool:
 def has_same_vote(view: Message, before: Message) -> bool:
     region = _region(view, str(before.get("party")))
     return _has_current_vote(view, region) and all(region.get(name) == before.get(name) for name in ("voteRelease", "votedAt"))
+
+
+def _needs_deployed(party: str, release: str) -> str:
+    return (
+        f"{party} votes only with --deployed. Once {party} has finished deploying {release or 'this release'}, "
+        "run there: python manage.py migrate --deployed"
+    )
 
 
 def _region(view: Message, party: str) -> Message:

@@ -19,6 +19,7 @@ from .errors import Refused, RoundEnded, SyzygyError, Unavailable
 from .optional_fields import OF_CONFIRM_AND_REPORT, OF_JOIN, OF_PROGRESS, OptionalFields
 from .plan import Plan
 from .progress import Progress
+from .region_vote import why_uncounted
 
 REREAD_SECONDS = 30.0  # how often a waiting process checks that its plan is still current
 WATCH_SECONDS = 5.0  # the longest that one request waits for a change
@@ -190,7 +191,12 @@ class Session:
         if rules.has_quorum(one) and not (one.get("gate") or {}).get("shut"):
             return None
         self.leave("a later run applies the migrations")
-        return Applied(rules.pending_line(one), voted=True)
+        return self._voted(view, one)
+
+    def _voted(self, view: Message, one: Message) -> Applied:
+        if why := why_uncounted(view, one, self._party, str(self._about.get("release") or "")):
+            return Applied(f"not voting, because {why}", voted=True)
+        return Applied(rules.pending_line(one) if self._exits_when_pending else f"voted, {rules.votes_line(one)}", voted=True)
 
     def _follow(self, view: Message, offered: Optional[Plan]) -> None:
         self.prefix = offered
@@ -298,9 +304,7 @@ class Session:
             raise SyzygyError(VOTES_UNKNOWN)
         if verdict == "VERDICT_DONE":
             one = rules.find_round(view, round_id)
-            if one and self._exits_when_pending:
-                return Applied(rules.pending_line(one), voted=True)
-            return Applied(f"voted, {rules.votes_line(one)}" if one else "voted", voted=True)
+            return self._voted(view, one) if one else Applied("voted", voted=True)
         if self._member:
             self._tell_joined()
             if self._keeper is None:

@@ -1,6 +1,7 @@
 #include "api/cause.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <string_view>
 
@@ -221,6 +222,11 @@ Cause expired(const round::Record& record, const round::Round& r) {
     out.missing.clear();
     out.text =
         "Timed out: " + names_of(waited) + " stopped waiting before anything was applied. Run the pipelines again.";
+    return out;
+  }
+  if (const auto others = parties_with_other_plan(record, r); !others.empty()) {
+    out.text = "Timed out: " + names_of(waited) + " had another plan than " + names_of(std::views::keys(others)) +
+               ": " + others.begin()->second + ". Run the pipelines again with the same migrations in all regions.";
     return out;
   }
   out.text = "Timed out: " + names_of(waited) + " waited for " +

@@ -11,6 +11,7 @@
 #include "base/step_order.h"
 #include "round/election.h"
 #include "round/last_outcome.h"
+#include "round/view.h"
 
 namespace syzygy::api {
 namespace {
@@ -125,6 +126,27 @@ std::optional<std::string> classification_difference(const round::Record& record
   if (first.step == nullptr || first.members.empty() || second.members.empty()) return std::nullopt;
   if (second.step != nullptr && second.step->id == first.step->id) return classified_differently(record, first, second);
   return omitted_from_stage(record, first, second);
+}
+
+std::map<PartyName, std::string> parties_with_other_plan(const round::Record& record, const round::Round& r) {
+  std::map<PartyName, std::string> parties;
+  const auto add = [&](const round::Round& other, bool is_past) {
+    if (other.state != round::State::kExpired || other.hash == r.hash || other.plan.stage != r.plan.stage) return;
+    const std::string difference =
+        classification_difference(record, r, other).value_or(round::first_difference(r.plan, other.plan));
+    for (const round::Member& member : other.members) {
+      const bool waited =
+          is_past ? member.standing == round::Standing::kLive : round::waited_until_deadline(other, member);
+      if (waited) parties.try_emplace(member.party, difference);
+    }
+  };
+  for (const round::Round& other : record.rounds) add(other, false);
+  if (record.past) add(*record.past, true);
+  const bool is_past = record.past && &r == &*record.past;  // then it also lists the parties that were missing
+  for (const round::Member& member : r.members) {
+    if (!is_past || member.standing == round::Standing::kLive) parties.erase(member.party);
+  }
+  return parties;
 }
 
 NextCommand suggest(std::vector<std::string> arguments, std::string does) {

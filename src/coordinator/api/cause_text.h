@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -29,7 +30,7 @@ std::string names_of(const Names& names) {
   return text;
 }
 
-inline bool is_django(const round::Member& member) { return member.client_version.contains(", Django "); }
+inline bool is_django(const round::Member& member) { return round::is_django(member.client_version); }
 
 std::string count_of(std::size_t n, const char* one, const char* many);
 // Ends the text with a full stop unless it has one.
@@ -42,6 +43,10 @@ std::string step_called(const round::Record& record, const round::Round& r, cons
 // does not affect the text.
 std::optional<std::string> classification_difference(const round::Record& record, const round::Round& a,
                                                      const round::Round& b);
+
+// The parties that came with another plan than `r` in a recent round that has timed out, and that `r` does not have.
+// The value describes the first difference.
+std::map<PartyName, std::string> parties_with_other_plan(const round::Record& record, const round::Round& r);
 
 // A syzygy command with these arguments.
 NextCommand suggest(std::vector<std::string> arguments, std::string does);

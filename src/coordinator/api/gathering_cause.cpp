@@ -1,5 +1,6 @@
 // The cause of a gathering round: which parties are missing and why, or what holds a round that has its quorum.
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "base/join.h"
 #include "base/release_name.h"
 #include "base/step_order.h"
+#include "round/deployers.h"
 #include "round/election.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
@@ -33,10 +35,12 @@ class Gathering {
     for (const round::Member& member : r_.members) {
       if (member.standing != round::Standing::kLive) continue;
       const Instant ends = member.absent ? member.vote_until : member.deadline;
-      out_.gives_up_at = std::min(out_.gives_up_at.value_or(ends), ends);
-      if (member.absent && round::counting_member(r_, member.party)->absent) ++votes;
+      if (!round::is_unlimited(ends, record_.now)) out_.gives_up_at = std::min(out_.gives_up_at.value_or(ends), ends);
     }
-    for (const PartyName& party : out_.here) votes += round::counting_member(r_, party) == nullptr ? 1 : 0;
+    for (const PartyName& party : out_.here) {
+      const round::Member* member = round::counting_member(r_, party);
+      if (member == nullptr || member->absent) ++votes;
+    }
     if (votes > 0) out_.counts.push_back(std::to_string(votes) + " voted");
     has_votes_ = votes > 0;
     if (round::voted_steps(record_, r_) > 0) {
@@ -130,6 +134,10 @@ class Gathering {
 
   void explain_suspension(const round::GateView& gate) {
     if (!gate.paused) out_.label = "Suspended";
+    if (round::needs_deployed(record_, gate.suspended.front().party) && !r_.plan.opaque) {
+      out_.text += " It counts again once its pipeline votes with --deployed.";
+      return;
+    }
     out_.text += " It counts again once the newer release runs there alone";
     out_.text += r_.plan.opaque ? "." : ", or its pipeline votes with --deployed.";
   }
@@ -163,7 +171,11 @@ class Gathering {
     if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
     if (!gate.stale_backfill.empty()) out_.attention = Attention::kNeedsSomebody;
     const bool expires = record_.gate.expire_after.count() > 0;
-    if (!silent.empty() && expires) out_.text += " Silent instances expire without any action.";
+    if (std::ranges::any_of(gate.holds, [](const round::Running& running) { return running.silent > 0; })) {
+      out_.text += expires ? " Silent instances expire without any action."
+                           : " With --expire-after, silent instances count as stopped, even one that is only cut off "
+                             "from the daemon and still needs the old schema.";
+    }
     if ((!silent.empty() && !expires) || !gate.blind.empty() || !gate.rejected.empty() || gate.unconfirmed) {
       out_.attention = Attention::kNeedsSomebody;
     }
@@ -181,6 +193,9 @@ class Gathering {
     for (const PartyName& party : first_few(silent)) {
       offer({"confirm-gone", party.value},
             "After checking that the silent instances in " + party.value + " have stopped");
+    }
+    if (!silent.empty() && record_.gate.expire_after.count() == 0) {
+      offer({"gate", "--expire-after", "1h"}, "If crashes are routine, and no network partition lasts that long");
     }
     for (const PartyName& party : first_few(gate.blind)) {
       offer({"exempt", party.value, "--for", "24h"}, "After checking that no old code is running in " + party.value);
@@ -224,6 +239,8 @@ class Gathering {
     explain_divergence();
     explain_departures();
     explain_visits();
+    const bool is_outvoted =
+        explain_earlier_plans(absent) + explained_.size() >= std::max<std::size_t>(here_.size(), 1);
     for (const PartyName& party : explained_) absent.erase(party);
     const std::size_t unexplained = lacks > explained_.size() ? lacks - explained_.size() : 0;
     if (unexplained > 0) out_.counts.insert(out_.counts.begin(), std::to_string(unexplained) + " missing");
@@ -238,6 +255,7 @@ class Gathering {
     if (!excusable.empty() && round::is_gated(r_.plan) && (has_votes_ || !record_.gate.reporters.empty())) {
       out_.next.push_back(suggest_inspection(record_, "See which release each region runs and has voted for"));
     }
+    if (is_outvoted) return;  // going on alone would apply a plan that the other regions may never be able to follow
     std::erase_if(excusable, [&](const PartyName& party) { return !may_be_down(record_, party); });
     for (const PartyName& party : first_few(excusable)) out_.next.push_back(suggest_excuse(record_, party));
   }
@@ -326,6 +344,17 @@ class Gathering {
         out_.counts.emplace_back("1 joined with a different plan and left");
       }
     }
+  }
+
+  // Returns how many of the `absent` parties had another plan before this round opened. They may since have changed it.
+  std::size_t explain_earlier_plans(const std::set<PartyName>& absent) {
+    auto others = parties_with_other_plan(record_, r_);
+    std::erase_if(others, [&](const auto& entry) {
+      return !absent.contains(entry.first) || explained_.contains(entry.first) || is_behind(entry.first);
+    });
+    if (others.empty()) return 0;
+    because(names_of(std::views::keys(others)) + " last joined with a different plan: " + others.begin()->second + ".");
+    return others.size();
   }
 
   void explain_visits() {

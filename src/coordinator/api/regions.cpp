@@ -6,6 +6,7 @@
 
 #include "base/join.h"
 #include "base/release_name.h"
+#include "round/deployers.h"
 #include "round/deployments.h"
 #include "round/support.h"
 #include "round/vote_terms.h"
@@ -31,7 +32,8 @@ void add_gate(const round::Record& record, const round::Round& r, Instant now, R
           abbreviated(old.release) + (old.live > 0 ? " is running" : " may still be running"));
   }
   for (const round::Stopped& last : gate.suspended) {
-    block(regions, last.party, step, "its vote is suspended; " + round::release_text(last) + " ran last");
+    block(regions, last.party, step,
+          "its vote is suspended; " + round::release_text(last) + (last.is_last ? " ran last" : " ran alone"));
   }
   const std::set<ReleaseName> named = round::named_releases(record, r);
   for (const round::Support::Backer& backer : round::Support(record, r).of(gate.step)) {
@@ -66,6 +68,14 @@ std::string runs_text(const round::Record& record, const Region& region) {
   return text.empty() ? "none" : text;
 }
 
+// An approval asks for no quorum and an opaque plan lists no step. Neither can have --deployed.
+bool has_never_deployed(const round::Record& record, const Region& region) {
+  if (region.ballot == nullptr || region.ballot->asked.parties == 0 || region.ballot->steps.ranges.empty())
+    return false;
+  const round::VoteTerms* terms = round::terms_of(record, region.party);
+  return !region.needs_deployed && (terms == nullptr || !terms->deployed_at);
+}
+
 }  // namespace
 
 std::vector<Region> regions_of(const round::Record& record, Instant now) {
@@ -74,6 +84,7 @@ std::vector<Region> regions_of(const round::Record& record, Instant now) {
     regions[party].ballot = &ballot;
     regions[party].release = ballot.voter.release;
   }
+  for (const auto& [party, deployer] : record.annex.deployers) regions.try_emplace(party);
   for (const PartyName& party : record.gate.reporters) regions.try_emplace(party);
   for (const auto& [party, rejection] : record.gate.rejected) regions[party].rejected = true;
   if (regions.empty()) return {};
@@ -98,6 +109,8 @@ std::vector<Region> regions_of(const round::Record& record, Instant now) {
     region.barred = round::barred_releases(record, party);
     region.idle_release = idle_release(record, party);
     region.excuse_warning = excuse_warning(record, party);
+    region.needs_deployed = round::needs_deployed(record, party);
+    region.never_deployed = has_never_deployed(record, region);
   }
   for (const RegionRollback& rollback : rollbacks_of(record)) regions[rollback.party].rollback = rollback;
   // The shortest plan has the oldest pending step.

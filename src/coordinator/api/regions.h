@@ -27,6 +27,8 @@ struct Region {
   ReleaseName suspended_by;         // see round/vote_terms.h
   ReleaseName idle_release;
   std::string excuse_warning;
+  bool needs_deployed = false;  // see round/deployers.h
+  bool never_deployed = false;
 };
 
 // Sorted by party. Empty if no party has voted or reported.

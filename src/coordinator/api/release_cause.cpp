@@ -31,7 +31,9 @@ Cause with_deferred(const round::Record& record, Cause idle) {
   out.step = pending.front().step.id.value;
   out.text = escape_controls("Post-deploy migration " + describe(pending.front()) +
                              (one ? " is" : " and " + std::to_string(pending.size() - 1) + " more are") +
-                             " waiting for syzygy migrate --post-deploy, which each region runs after its deployment.");
+                             " waiting for syzygy migrate --post-deploy" +
+                             (record.annex.deployers.empty() ? "" : " --deployed") +
+                             ", which each region runs after its deployment.");
   if (record.gate.paused) {
     out.text += " Post-deploy migrations are paused.";
     out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));

@@ -1,13 +1,16 @@
 #include "api/release_status.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
 #include <ranges>
+#include <string_view>
 #include <utility>
 
+#include "api/cause.h"
 #include "base/name.h"
 #include "base/release_name.h"
 #include "round/gate.h"
@@ -38,11 +41,16 @@ std::set<ReleaseName> running_releases(const round::Record& record) {
   return names;
 }
 
+auto last_registered(const round::Record& record) {
+  return std::ranges::max_element(record.catalog->releases, {},
+                                  [](const auto& entry) { return entry.second.registered_at; });
+}
+
 // The releases that run, and the one that was registered last if it has not started yet but could.
 std::set<ReleaseName> current_releases(const round::Record& record) {
   std::set<ReleaseName> names = running_releases(record);
   const auto& known = record.catalog->releases;
-  const auto last = std::ranges::max_element(known, {}, [](const auto& entry) { return entry.second.registered_at; });
+  const auto last = last_registered(record);
   if (last != known.end() && !names.contains(last->first) && !record.gate.gone.contains(last->first) &&
       round::compatibility(record, last->first).kind == round::Compatibility::Kind::kCompatible) {
     names.insert(last->first);
@@ -99,6 +107,60 @@ class PendingList {
   std::vector<PendingMigration> pending_;
 };
 
+// Collects the pending steps of split migrations. The steps of "0042" are "0042", "0042+step2" and so on.
+class StepCounter {
+ public:
+  void add_pending(const StepId& step) {
+    constexpr std::string_view kInfix = "+step";
+    const std::size_t at = step.value.rfind(kInfix);
+    std::size_t number = 1;
+    if (at != std::string::npos) {
+      std::from_chars(step.value.data() + at + kInfix.size(), step.value.data() + step.value.size(), number);
+    }
+    pending_[round::StepKey{StepId{step.value.substr(0, at)}, ""}].insert(number);
+  }
+
+  [[nodiscard]] std::vector<UnfinishedMigration> unfinished() const {
+    std::vector<UnfinishedMigration> all;
+    for (const auto& [key, numbers] : pending_) {
+      const std::size_t next = *numbers.begin();
+      if (next > 1 && all.size() < kPendingListedMax) all.push_back({key.id, next - 1, *numbers.rbegin()});
+    }
+    return all;
+  }
+
+ private:
+  std::map<round::StepKey, std::set<std::size_t>> pending_;
+};
+
+// Also considers the release that was registered last, which cannot start if one of its pre-deploy steps has failed.
+std::vector<UnfinishedMigration> unfinished_migrations(const round::Record& record, std::set<ReleaseName> releases,
+                                                       std::span<const PendingMigration> pending) {
+  const round::ReleaseCatalog& catalog = *record.catalog;
+  if (!catalog.has_history) return {};
+  if (!catalog.releases.empty()) releases.insert(last_registered(record)->first);
+  StepCounter counter;
+  for (const PendingMigration& one : pending) {
+    if (one.step.direction == Direction::kUp) counter.add_pending(one.step.id);
+  }
+  std::set<round::StepKey> in_run;  // the catalog learns of these only when the run ends
+  if (const round::Round* running = round::holder(record)) {
+    for (const Step& step : running->plan.steps) in_run.insert(round::key_of(step));
+  }
+  for (const auto& [key, entry] : catalog.steps) {
+    if (entry.applied || catalog.is_applied(key.id) || in_run.contains(key)) continue;
+    const auto ships = [&](const ReleaseName& name) { return catalog.find(name)->steps.lists(entry.number); };
+    if (std::ranges::any_of(releases, ships)) counter.add_pending(key.id);
+  }
+  return counter.unfinished();
+}
+
+bool last_applied_post_deploy(const round::Record& record) {
+  const round::Round* last = foremost(record);
+  return last != nullptr && last->state == round::State::kSucceeded && round::takes_ballots(last->plan) &&
+         std::ranges::count(last->plan.steps, Stage::kPostDeploy, &Step::stage) > 0;
+}
+
 // The releases before the newest current one, newest first. Where instances report, only those that have run.
 std::vector<ReleaseName> earlier_releases(const round::Record& record, const std::set<ReleaseName>& current) {
   const round::ReleaseCatalog& catalog = *record.catalog;
@@ -134,6 +196,7 @@ void add_rollback_window(const round::Record& record, const std::vector<ReleaseN
     }
     if (!status.rollback_to.empty()) break;
     status.rollback = "A rollback to " + abbreviated(release) + why_no_rollback(found) + ".";
+    status.may_have_dropped = found.kind == round::Compatibility::Kind::kLacksApplied;
     return;
   }
   if (status.rollback_to.empty()) return;
@@ -230,6 +293,8 @@ ReleaseStatus release_status(const round::Record& record) {
   status.pending = PendingList(record).collect(current);
   if (record.catalog->has_history) add_rollback_window(record, earlier_releases(record, current), status);
   status.rollback = escape_controls(status.rollback);
+  status.unfinished = unfinished_migrations(record, current, status.pending);
+  status.may_have_dropped = status.may_have_dropped || last_applied_post_deploy(record);
   if (!status.pending.empty()) status.pending_release = release_of_pending(record, current, status.pending.back().step);
   if (status.pending.size() > kPendingListedMax) {
     status.pending_omitted = status.pending.size() - kPendingListedMax;

@@ -32,6 +32,13 @@ std::string describe(const PendingMigration& pending);
 // being deployed.
 std::vector<PendingMigration> pending_migrations(const round::Record& record);
 
+// A migration that runs in steps, of which only the first are applied.
+struct UnfinishedMigration {
+  StepId id;
+  std::size_t steps_done = 0;
+  std::size_t step_count = 0;
+};
+
 struct ReleaseStatus {
   std::vector<PendingMigration> pending;
   std::size_t pending_omitted = 0;
@@ -39,6 +46,8 @@ struct ReleaseStatus {
   StepId rollback_until;                 // the pending migration that rules out the first of them; empty: none
   std::string rollback;                  // the same in a sentence; empty: no earlier release is known
   ReleaseName pending_release;           // the newest deployed release that ships the last pending migration
+  std::vector<UnfinishedMigration> unfinished;
+  bool may_have_dropped = false;  // a post-deploy migration ran last, or rules out the previous release
 };
 
 ReleaseStatus release_status(const round::Record& record);

@@ -130,6 +130,17 @@ class Doctor {
     }
   }
 
+  void recommend_deployed(const v1::Target& target) {
+    std::vector<std::string> regions;
+    for (const v1::Region& region : target.regions()) {
+      if (region.never_deployed()) regions.push_back(escape_controls(region.party()));
+    }
+    if (regions.empty()) return;
+    skipped("votes of " + escape_controls(target.name()),
+            "no pipeline passes --deployed in " + joined(regions) + ", so a canary can be taken for a deployment there",
+            "syzygy migrate --post-deploy --deployed   # in the pipeline, after each deployment; never on a schedule");
+  }
+
   [[nodiscard]] Result<v1::GetTargetResponse> read_target(const std::string& name) const {
     return get_target(*client_, name, context_.within(kProbeMax));
   }
@@ -163,6 +174,7 @@ class Doctor {
       if (const auto answer = read_target(summary.name())) {
         const v1::Target& target = answer->target();
         if (!waits_routinely(target) && !is_about_instances(target)) check_cause(summary.name(), target.cause());
+        recommend_deployed(target);
         return check_instances(target);
       }
     }
@@ -315,6 +327,7 @@ class Doctor {
         plain.clear_next();
         good("target " + config_.target, cause_text(plain, command_completer(config_)));
       }
+      recommend_deployed(*target_);
       return check_instances(*target_);
     }
     for (const auto& round : target_->rounds()) {  // a daemon of 0.1.0

@@ -106,8 +106,12 @@ Ended end_of_vote(const happening::Finished& finished, const Config& config) {
     return from_round(finished, Outcome::kVoteReplaced,
                       "this vote no longer counts: it was replaced, withdrawn or aborted");
   }
-  if (config.exits_when_pending) return pending_end(config, *finished.round);
-  Ended ended = from_round(finished, Outcome::kVoted, "voted, " + votes_text(*finished.round));
+  const v1::Target& target = finished.view != nullptr ? *finished.view : v1::Target::default_instance();
+  if (config.exits_when_pending) return pending_end(config, target, *finished.round);
+  const std::string uncounted = uncounted_vote_text(config, target, *finished.round);
+  Ended ended =
+      from_round(finished, Outcome::kVoted,
+                 uncounted.empty() ? "voted, " + votes_text(*finished.round) : "not voting, because " + uncounted);
   ended.applier_party.clear();  // the round has not ended
   return ended;
 }
@@ -171,7 +175,7 @@ struct RoundLoop {
         round->state() == v1::ROUND_STATE_EXPIRED)
       return;  // the final line reports the outcome
     if (config.exits_when_pending && is_left_to_later_run(*view, *round)) {
-      deferred = pending_end(config, *round);
+      deferred = pending_end(config, *view, *round);
       return;
     }
     // The applier announces its own election.

@@ -61,6 +61,13 @@ std::string barred_text(const Config& config) {
          " again, rerun this command once an instance of " + release + " has started there.";
 }
 
+std::string needs_deployed_text(const Config& config) {
+  const std::string region = escape_controls(config.party);
+  return region + " votes only with --deployed.\nOnce " + region + " has finished deploying " +
+         (config.release.empty() ? "this release" : escape_controls(config.release)) + ", run: " +
+         migration::suggest(migration::suggested::kMigrate, command_flags(config), {"--post-deploy", "--deployed"});
+}
+
 // Whether the region's current vote is known to contain the steps that the round has votes for.
 bool backs_round(const v1::Round& round, const v1::Region& region) {
   const bool gathers = round.state() == v1::ROUND_STATE_GATHERING;
@@ -108,12 +115,18 @@ struct MissingVote {
   std::string condition;  // follows the region's name, and ends with "run"
 };
 
+MissingVote suspended_vote(const v1::Region& region) {
+  const std::string old = shown_release(region.suspended_by());
+  const bool ran_last = region.idle_release() == region.suspended_by() || !region.needs_deployed();
+  // The pipeline of an idle region votes only for its latest release.
+  const std::string& release =
+      region.release().empty() || region.release() == region.suspended_by() ? region.vote_release() : region.release();
+  return {release, (ran_last ? "last ran " + old : "has run " + old + " alone") + ". Once it has deployed " +
+                       shown_release(release) + (release == region.vote_release() ? " again, run" : ", run")};
+}
+
 std::optional<MissingVote> vote_of_idle_region(const v1::Target& target, const v1::Region& region, bool is_awaited) {
-  if (!region.suspended_by().empty()) {
-    return MissingVote{region.vote_release(), "last ran " + shown_release(region.suspended_by()) +
-                                                  ". Once it has deployed " + shown_release(region.vote_release()) +
-                                                  " again, run"};
-  }
+  if (!region.suspended_by().empty()) return suspended_vote(region);
   const std::string& release = region.release();
   const bool is_unvoted = !release.empty() && release != region.vote_release();
   if (!is_awaited && !is_unvoted) return std::nullopt;
@@ -136,15 +149,21 @@ bool runs_old_code(const v1::Target& target, const std::string& party) {
   });
 }
 
-// A schedule casts this vote only if it runs on the same commit.
-std::optional<MissingVote> vote_of_live_region(const v1::Target& target, const v1::Region& region) {
+// A schedule casts this vote only if it runs on the same commit, and the region does not need --deployed.
+std::optional<MissingVote> vote_of_live_region(const v1::Target& target, const v1::Region& region, bool is_awaited) {
   const std::vector<std::string> live = live_releases(target, region.party());
-  if (live.size() != 1 || target.release_status().pending().empty() || runs_old_code(target, region.party()) ||
-      (live.front() == region.vote_release() && has_current_vote(target, region))) {
+  if (live.size() != 1 || target.release_status().pending().empty() || runs_old_code(target, region.party())) {
     return std::nullopt;
   }
-  return MissingVote{live.front(), "is running " + shown_release(live.front()) +
-                                       ", but has no vote for it. If its pipeline has ended, run"};
+  const std::string runs = "is running " + shown_release(live.front());
+  const std::string when =
+      region.needs_deployed() ? "If that deployment has finished, run" : "If its pipeline has ended, run";
+  if (region.needs_deployed() && !region.suspended_by().empty()) {
+    return MissingVote{live.front(), runs + ", but its vote is suspended. " + when};
+  }
+  const bool has_voted = live.front() == region.vote_release() && has_current_vote(target, region);
+  if (has_voted && !(is_awaited && region.needs_deployed())) return std::nullopt;
+  return MissingVote{live.front(), runs + ", but has no vote for it. " + when};
 }
 
 }  // namespace
@@ -152,9 +171,12 @@ std::optional<MissingVote> vote_of_live_region(const v1::Target& target, const v
 Rollout rollout_of(const Config& config, bool deployed, const v1::Target& target) {
   if (!has_reports(target)) return {};
   const v1::Region* known = find_region(target, config.party);
-  if (known != nullptr && is_barred(*known, config.release)) return {true, barred_text(config)};
+  const bool barred = known != nullptr && is_barred(*known, config.release);
   const std::vector<std::string> live = live_releases(target, config.party);
-  if (std::ranges::count(live, config.release) > 0) return {true, ""};
+  // Without --deployed, this may only remove migrations from the region's vote. The daemon sees to that.
+  if (!barred && std::ranges::count(live, config.release) > 0) return {true, ""};
+  if (!deployed && known != nullptr && known->needs_deployed()) return {true, needs_deployed_text(config)};
+  if (barred) return {true, barred_text(config)};
   if (deployed && !config.release.empty()) {
     return {true, is_latest_pipeline(config, known) ? "" : superseded_text(config, *known)};
   }
@@ -164,6 +186,20 @@ Rollout rollout_of(const Config& config, bool deployed, const v1::Target& target
   if (!live.empty()) return {true, region + " is running " + joined(live) + ", not " + release + later + "."};
   return {true, "no instance in " + region + " is reporting" + later + " under syzygy run or a sidecar. If " + region +
                     " can scale to zero, pass --deployed in the pipeline that deploys it, but not on a schedule."};
+}
+
+std::string uncounted_vote_text(const Config& config, const v1::Target& target, const v1::Round& round) {
+  const v1::Region* region = find_region(target, config.party);
+  if (region == nullptr || !region->needs_deployed() || round.has_elected_at()) return "";
+  const auto counts = [&](const v1::Member& member) {
+    return member.party() == config.party &&
+           (member.standing() == v1::Member::STANDING_COUNTED || member.standing() == v1::Member::STANDING_EXCUSED);
+  };
+  const auto& roster = round.quorum().roster();
+  const bool is_expected = roster.empty() || std::ranges::count(roster, config.party) > 0;
+  const bool is_suspended = std::ranges::count(round.gate().suspended(), config.party) > 0;
+  return is_suspended || (is_expected && std::ranges::none_of(round.members(), counts)) ? needs_deployed_text(config)
+                                                                                        : "";
 }
 
 bool may_be_unseen_rollback(const Config& config, const v1::Target& target) {
@@ -219,8 +255,8 @@ std::string missing_votes_advice(const Config& config, const v1::Target& target)
   for (const v1::Region& region : target.regions()) {
     const v1::Quorum* awaited = quorum_awaiting(target, region.party());
     const bool is_idle = live_releases(target, region.party()).empty();
-    const auto missing =
-        is_idle ? vote_of_idle_region(target, region, awaited != nullptr) : vote_of_live_region(target, region);
+    const auto missing = is_idle ? vote_of_idle_region(target, region, awaited != nullptr)
+                                 : vote_of_live_region(target, region, awaited != nullptr);
     Config there = config;
     if (there.regions.empty() && awaited != nullptr) {
       there.regions.assign(awaited->roster().begin(), awaited->roster().end());
@@ -229,7 +265,7 @@ std::string missing_votes_advice(const Config& config, const v1::Target& target)
     there.party = region.party();
     there.release = missing->release;
     std::vector<std::string> arguments{"--post-deploy"};
-    if (is_idle) arguments.emplace_back("--deployed");
+    if (is_idle || region.needs_deployed()) arguments.emplace_back("--deployed");
     text += "  " + escape_controls(region.party()) + " " + missing->condition + " in that release's checkout:\n    " +
             migration::suggest(migration::suggested::kMigrate, command_flags(there), arguments) + "\n";
   }

@@ -25,6 +25,10 @@ struct Rollout {
 // `deployed` is --deployed.
 Rollout rollout_of(const Config& config, bool deployed, const v1::Target& target);
 
+// Why the region's vote does not count for `round` although this run has joined it, with the command that votes. Empty
+// if it counts, or the region does not need --deployed.
+std::string uncounted_vote_text(const Config& config, const v1::Target& target, const v1::Round& round);
+
 // Whether a --deployed run that may not vote could be a rollback whose --pre-deploy did not reach the daemon: the
 // region's latest pipeline or vote is for another release, which is not running there.
 bool may_be_unseen_rollback(const Config& config, const v1::Target& target);

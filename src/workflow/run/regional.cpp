@@ -244,11 +244,15 @@ bool is_left_to_later_run(const v1::Target& target, const v1::Round& round) {
   return round.gate().shut() || awaited == WaitsFor::kParties || awaited == WaitsFor::kAgreement;
 }
 
-Ended pending_end(const Config& config, const v1::Round& round) {
+Ended pending_end(const Config& config, const v1::Target& target, const v1::Round& round) {
   Ended ended{kExitOk, Outcome::kPending};
   ended.round_id = round.id();
   ended.plan_hash = round.plan_hash();
   for (const v1::Step& step : round.plan().steps()) ended.pending.push_back(step.id());
+  if (const std::string why = uncounted_vote_text(config, target, round); !why.empty()) {
+    ended.message = pending_count_text(ended.pending) + "; not voting, because " + why;
+    return ended;
+  }
   ended.message = "voted" + (config.release.empty() ? "" : " for " + escape_controls(config.release)) + "; " +
                   pending_count_text(ended.pending) + "\n" + waiting_reason(config, round);
   if (round.state() == v1::ROUND_STATE_GATHERING) {

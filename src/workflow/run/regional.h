@@ -49,6 +49,6 @@ Ended after_applying(Ended applied, const Ended& unvoted);
 bool is_left_to_later_run(const v1::Target& target, const v1::Round& round);
 
 // The result of a voter that leaves `round` to a later run. Pure.
-Ended pending_end(const Config& config, const v1::Round& round);
+Ended pending_end(const Config& config, const v1::Target& target, const v1::Round& round);
 
 }  // namespace syzygy::workflow

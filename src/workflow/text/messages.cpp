@@ -282,7 +282,7 @@ std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete)
     return at.substr(from) + ".";
   };
   if (cause.state() == v1::ROUND_STATE_GATHERING) {
-    if (cause.has_next_attempt_at()) text += " The hold ends at " + moment_text(cause.next_attempt_at());
+    if (cause.has_next_attempt_at()) text = "The hold ends at " + moment_text(cause.next_attempt_at()) + " " + text;
     if (cause.has_gives_up_at()) text += " Times out at " + moment_text(cause.gives_up_at());
   }
   for (const auto& next : cause.next()) text += "\n  " + safe(next.does()) + ": " + complete(next);
@@ -311,6 +311,9 @@ VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const
   const std::string stale = "the previous vote of " + escape_controls(party);
   for (const v1::Region& region : view.regions()) {
     if (region.party() != party || !region.has_voted_at()) continue;
+    const bool is_current = region.vote_until().seconds() > view.now().seconds();
+    if (region.needs_deployed() && (region.vote_release() != release || !is_current))
+      return {};  // it may lack the flag
     if (region.vote_release() != release) return {"; a later vote has replaced this one", ""};
     return {release.empty() ? "; voted" : "; voted for release " + escape_controls(release), ""};
   }

@@ -10,7 +10,8 @@ REGIONS = ["ap-south", "eu-west", "us-east"]
 CREATE = listed("0041", "STAGE_PRE_DEPLOY")
 DROP = {**listed("0042"), "summary": "drop users.fax"}
 OLD, NEW = "3f9c2ab7d41e08c65b7a90de12f3456789abcdef", "b81e5d04a7c93f2e6d10b8c4a5f7e9d3c2b1a098"
-SHIPS = {"v41": [CREATE], "v42": [CREATE, DROP], OLD: [CREATE], NEW: [CREATE, DROP]}
+STEPS = [listed("0042", "STAGE_PRE_DEPLOY"), listed("0042+step2", "STAGE_PRE_DEPLOY"), listed("0042+step3"), listed("0042+step4")]
+SHIPS = {"v41": [CREATE], "v42": [CREATE, DROP], "v43": [CREATE, *STEPS], OLD: [CREATE], NEW: [CREATE, DROP]}
 SCREENS = ((390, 844), (1280, 800))
 
 
@@ -127,8 +128,9 @@ class Release(DashboardCase):
     def test_a_hold_is_paused_and_resumed_in_billing(self):
         for region in REGIONS:
             self.deploy(region)
-            self.vote(region, hold="7200s")
+            self.vote(region, hold="7200s", deployed=True)
         self.first_screen("On hold", "until the hold ends", "v42 in ap-south, eu-west, us-east", "A rollback to v41")
+        self.assertRegex(self.browser.text(".cause"), "^The hold ends at ")
         self.assertEqual(self.offers()[0], "pause")
         self.confirm("pause")
         self.browser.wait_text(".head .pill", "Paused")
@@ -145,6 +147,28 @@ class Release(DashboardCase):
         self.first_screen("Action required", "1 instance of v41 in ap-south is running", "no longer safe")
         self.browser.wait_text('#targets [data-attention="NEEDS_SOMEBODY"]', self.target)
         self.browser.wait_text("[data-incompatible] .hosts", "web-v41.ap-south")
+
+    def test_a_migration_in_steps_and_its_drop_in_users(self):
+        for region in REGIONS:
+            self.deploy(region, "v43")
+        self.applied = [CREATE, *STEPS[:2]]
+        self.call("eu-west", "v43")
+        self.first_screen("Pending", "0042: 2 of 4 steps")
+        self.assertEqual(self.browser.text("[data-applied]"), "0041")
+        self.assertEqual(self.browser.all("[data-dropped]"), [])
+        self.applied = [CREATE, *STEPS]
+        self.call("eu-west", "v43")
+        self.first_screen("Idle", "syzygy dropped")
+        self.assertEqual(self.browser.text("[data-applied]"), "0042, 0041")
+
+    def test_a_canary_does_not_vote_in_cart(self):
+        self.call("us-east", "v41", voteFor="604800s", deployed=True)
+        for region in REGIONS:
+            self.deploy(region)
+            self.vote(region, deployed=region != "us-east")
+        self.first_screen("Rolling out", "Waiting for us-east to vote")
+        self.assertIn("--deployed --target cart-prod --region us-east --release v42", self.browser.text(".regions"))
+        self.assertNotRegex(self.browser.text("main"), "valid until|counts until|expires at")
 
     def test_the_end_of_a_hold_needs_no_action_in_stock(self):
         for region in REGIONS:

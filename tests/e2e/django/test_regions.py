@@ -57,10 +57,10 @@ class RegionsTest(RegionsCase):
             self.migrate(region, "v2", "--deployed")
 
     def stop_v1(self):
-        """v2 runs last in `us`, or its vote would be suspended."""
+        """v2 outlasts it in `us`, or its vote would be suspended."""
+        self.report("us", "v2", instance="us-last")
         self.report("us", "v1", ended=True)
-        for ended in (False, True):
-            self.report("us", "v2", ended, instance="us-last")
+        self.report("us", "v2", ended=True, instance="us-last")
 
     def test_a_schedule_applies_what_is_ready_from_a_commit_that_is_not_deployed(self):
         self.deploy_v2("eu", "us")
@@ -97,6 +97,25 @@ class RegionsTest(RegionsCase):
         self.assertIn("the latest pipeline in eu was for v2", self.migrate("eu", "v1", "--deployed"))
         self.stop_v1()
         self.assertIn("eu is missing", self.migrate("us", "v2", "--deployed"))
+
+    def test_a_schedule_beside_a_canary_does_not_vote_once_the_region_has_passed_deployed(self):
+        self.migrate("eu", "v1", "--deployed")
+        self.deploy_v2("us")
+        self.stop_v1()
+        self.migrate("eu", "v2", "--pre-deploy")
+        self.report("eu", "v2")
+        self.assertRegex(self.migrate("eu", "v2"), "not voting, because eu votes only with --deployed.*manage.py migrate --deployed")
+        self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_size"])
+        self.migrate("eu", "v2", "--deployed")
+        self.assertEqual(self.shop.recorded(), list(V2))
+
+    def test_a_region_may_not_apply_what_another_copy_of_the_release_defers(self):
+        self.migrate("eu", "v2", "--pre-deploy")
+        self.images["v2"].write(
+            "settings.py", SETTINGS + 'SYZYGY = {"regions": ["eu", "us"]}\nMIGRATION_STAGES_OVERRIDE = {"shop.0003_less": "pre_deploy"}\n'
+        )
+        self.assertRegex(self.migrate("us", "v2", "--pre-deploy", code=82), r"0003_less .* pre-deploy in us .* post-deploy in eu \(client ")
+        self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_size"])
 
     def test_a_hotfix_ends_the_vote_before_its_own_migration_runs(self):
         self.deploy_v2("eu", "us")

@@ -27,6 +27,7 @@ WEIGHTS = {
     "new_environment": 1,
     "failed_canary": 1,
     "long_idle": 1,
+    "idle_turmoil": 2,
     "rollback_without_pipeline": 1,
     "old_cron_job": 1,
     "catch_up": 4,
@@ -333,6 +334,49 @@ class Team:
         self.production.roll_out(region, before)
         self.pipeline(self.production, self.latest, others)
         self.leave_idle(region, others[0])
+
+    def idle_turmoil(self) -> None:
+        """An idle region fails to take a drop in every way, in random order, while the others are ready and schedules run.
+
+        Each rollback runs a pipeline or an instance, and precedes the drop. Otherwise nothing promises that the old release can start.
+        """
+        production = self.production
+        before, region, others = self.merge_drop()
+        self.pipeline(production, self.latest, others)
+
+        def schedule(where: Region, share: float = 1) -> None:
+            if self.random.random() < share:
+                production.schedule(self.recipe(), where, self.latest)
+
+        def canary(scheduled: float) -> None:
+            production.fail_canary(self.recipe(), region, self.latest, lambda: schedule(region, scheduled))
+
+        def deploy_and_roll_back(with_pipeline: bool) -> None:
+            self.pipeline(production, self.latest, [region])
+            if not self.pending(self.latest):
+                return
+            if with_pipeline:
+                self.pipeline(production, before, [region])
+            else:
+                self.world.log(f"  an operator returns {region.name} to {before}")
+                production.roll_out(region, before)
+                production.run_cron_job(region, before)
+            if self.random.random() < 0.5:
+                production.scale_to_zero(region)
+                canary(0.5)
+
+        moves = [lambda: canary(0), lambda: canary(1), lambda: deploy_and_roll_back(False), lambda: deploy_and_roll_back(True)]
+        for move in self.random.sample(moves, len(moves)):
+            if not self.pending(self.latest):
+                break
+            if self.random.random() < 0.3:
+                production.wake(region)
+            production.scale_to_zero(region)
+            move()
+            advice.await_hold(production)
+            schedule(self.random.choice(production.regions))
+            schedule(others[0])
+        self.catch_up()
 
     def long_idle(self) -> None:
         """Nothing has run for longer than the hold when a drop is deployed. A rollback must still be possible for that long."""

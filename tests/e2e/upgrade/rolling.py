@@ -13,7 +13,8 @@ from .fleet import Fleet, Region, Released, run
 
 FORMAT_OF_GATE = 4
 NEWEST_FORMAT = 6
-WITH_DEPLOYED = ("074d409",)  # the releases whose client has --deployed
+KEEPS_DEPLOYED = "074d409"  # its client has --deployed, but does not send it
+SENDS_DEPLOYED = "0110e06"
 UPGRADE = "syzygyd store upgrade"
 
 
@@ -114,13 +115,43 @@ class RollingUpgrade(unittest.TestCase):
         us.daemon.start()
         self.assertEqual(self.gate(us)["suspended"], ["eu"])
 
-        # A released client cannot end the suspension, but an instance of the release does.
+        # A released client cannot end the suspension. Once eu no longer needs --deployed, it votes again.
         released = dataclasses.replace(eu, program=us.program)
         self.exits(0, us.run(*us.vote("v3", "--voter-only")))
         self.exits(0, released.run(*released.vote("v3", "--voter-only", "--deployed")))
         self.assertEqual(self.gate(us)["suspended"], ["eu"])
+        self.exits(0, eu.run("presence", "forget", "eu", "--reason", "its client is older"))
         released.pod("v3")
         self.exits(0, released.run(*released.vote("v3")))
+        self.assertEqual(self.fleet.columns(), ["id", "colour"])
+
+    def test_a_stored_vote_counts_and_the_next_deployment_shuts_out_canaries(self) -> None:
+        us, hold = self.us, ("--hold", "2h")
+        self.exits(0, us.run(*us.migrate("v2", "--pre-deploy", "--release", "v2")))
+        us.pod("v2").stop(signal.SIGTERM)
+        self.exits(0, us.run(*us.vote("v3", *hold, "--deployed")))
+
+        # The released client votes through the new daemon, and the released daemon then writes the record.
+        eu = dataclasses.replace(self.fleet.add_upgraded_region(), program=us.program)
+        eu.pod("v2").stop(signal.SIGTERM)
+        self.exits(0, eu.run(*eu.vote("v2", "--deployed")))
+        us.pod("v3")
+        canary = eu.pod("v3")
+        self.assertIn("--deployed", self.exits(0, eu.run(*eu.vote("v3"))).err)
+        canary.stop(signal.SIGTERM)
+        self.exits(0, us.run(*us.vote("v3", *hold)))
+        self.assertEqual(self.fleet.columns(), ["id", "fax", "colour"])
+
+        self.exits(0, eu.run(*eu.vote("v3", "--deployed", "--voter-only")))
+        hold_end = self.gate(eu)["opensAt"]
+        self.assertEqual(self.gate(us)["opensAt"], hold_end)
+        self.assert_nothing_frozen(us.daemon)
+        us.daemon.kill()
+        us.daemon.program = os.environ["SYZYGYD"]
+        us.daemon.start()
+        regions = get_json(f"{us.daemon.url}/v1/targets/{self.fleet.site.target}")["target"]["regions"]
+        self.assertEqual([one["party"] for one in regions if one.get("needsDeployed")], ["eu"])
+        self.exits(0, us.run(*us.vote("v3")))  # without the hold
         self.assertEqual(self.fleet.columns(), ["id", "colour"])
 
     def gate(self, region: Region) -> dict:
@@ -133,5 +164,6 @@ class RollingUpgrade(unittest.TestCase):
 def cases(old: Released, store: str) -> list[RollingUpgrade]:
     """Those that the release has the commands for."""
     methods = unittest.defaultTestLoader.getTestCaseNames(RollingUpgrade)
-    lacks = {"rollback": old.record_format < FORMAT_OF_GATE, "pending_vote": old.directory.name not in WITH_DEPLOYED}
-    return [RollingUpgrade(name, old, store) for name in methods if not any(lacked and word in name for word, lacked in lacks.items())]
+    name = old.directory.name
+    lacks = {"rollback": old.record_format < FORMAT_OF_GATE, "pending_vote": name != KEEPS_DEPLOYED, "stored_vote": name != SENDS_DEPLOYED}
+    return [RollingUpgrade(test, old, store) for test in methods if not any(lacked and word in test for word, lacked in lacks.items())]

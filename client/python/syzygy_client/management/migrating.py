@@ -44,6 +44,7 @@ if STAGED:
     from syzygy.constants import Stage
     from syzygy.management.commands.migrate import PreDeployMigrationExecutor
 
+CLIENT_VERSION = f"syzygy-client {__version__}, Django {django.get_version()}"
 VOTE_DEFAULT = "7d"
 VOTE_MAX = 365 * 86400.0
 

@@ -5,11 +5,10 @@ import sys
 from contextlib import contextmanager, suppress
 from typing import Any, Dict, Iterator, List, Optional, Set
 
-import django
 from django.core.management.base import BaseCommand
 from django.db.utils import DatabaseError, InterfaceError
 
-from .. import __version__, regions, rules
+from .. import regions, rules
 from ..coded import coded
 from ..compare import Claim, compare
 from ..daemon import Daemon, Message
@@ -24,7 +23,7 @@ from ..region_vote import Ready, has_same_vote, has_voted, may_be_unseen_rollbac
 from ..session import VOTES_UNKNOWN, Applied, Elected, GateClosed, Pending, RunRevoked, Session
 from ..settings import BARRIER, RoundSettings
 from ..stages.planning import guessed_steps, refuse_guesses, step_stages
-from .migrating import Migrate, voting
+from .migrating import CLIENT_VERSION, Migrate, voting
 
 
 class _Unasked(Exception):
@@ -88,7 +87,7 @@ class Round(Migrate):
         if not rollout.obstacle:
             self.regional.update({"unattended": True} if rollout.has_reports else {})
             return True
-        text = f"not voting, because {rollout.obstacle}" + (f". Still pending: {', '.join(pending)}" if pending else "")
+        text = f"not voting, because {rollout.obstacle}" + (f"\nStill pending: {', '.join(pending)}" if pending else "")
         if waits:
             raise RoundEnded(f"timed out after {self.options['quorum_timeout']} s: {text}", rules.EXIT_GATE)
         self.say(text)
@@ -144,7 +143,7 @@ class Round(Migrate):
                     hurried=lambda: self.interrupts.heard,
                     about={
                         "host": socket.gethostname(),
-                        "clientVersion": f"syzygy-client {__version__}, Django {django.get_version()}",
+                        "clientVersion": CLIENT_VERSION,
                         "release": self.release,
                         "preDeploy": self.pre_deploy,
                         **voting(self.options),

@@ -141,6 +141,8 @@ void write_gate(const round::Record& record, Instant now, v1::Target* message) {
     row.set_suspended_by(region.suspended_by.value);
     row.set_idle_release(region.idle_release.value);
     row.set_excuse_warning(region.excuse_warning);
+    row.set_needs_deployed(region.needs_deployed);
+    row.set_never_deployed(region.never_deployed);
     if (region.rollback) {
       row.set_rolled_back_from(region.rollback->from.value);
       *row.mutable_rolled_back_at() = to_proto(region.rollback->at);

@@ -124,7 +124,10 @@ void write(const round::Record& record, const round::Round& r, const round::Memb
   message->set_host(member.host);
   message->set_client_version(member.client_version);
   message->set_release(member.release.value);
-  message->set_standing(value_of(round::standing_of(record, r, member)));
+  const round::MemberStanding standing = round::standing_of(record, r, member);
+  const bool lacks_vote = standing == round::MemberStanding::kCounted &&
+                          round::steps_of_member(record, r, member.party) < r.plan.steps.size();
+  message->set_standing(lacks_vote ? v1::Member::STANDING_SURPLUS : value_of(standing));
   message->set_may_apply(member.may_apply);
   *message->mutable_joined_at() = to_proto(member.joined_at);
   if (round::is_present(member)) *message->mutable_lease_left() = to_proto(left(member.lease_until, now));
@@ -293,6 +296,13 @@ void write(const api::ReleaseStatus& status, v1::ReleaseStatus* message) {
   message->set_rollback_until(status.rollback_until.value);
   message->set_rollback(status.rollback);
   message->set_pending_release(status.pending_release.value);
+  for (const api::UnfinishedMigration& migration : status.unfinished) {
+    v1::UnfinishedMigration* added = message->add_unfinished();
+    added->set_id(migration.id.value);
+    added->set_steps_done(static_cast<std::uint32_t>(migration.steps_done));
+    added->set_step_count(static_cast<std::uint32_t>(migration.step_count));
+  }
+  message->set_may_have_dropped(status.may_have_dropped);
 }
 
 Result<void> accepted(const engine::TargetAnswer& answer) {

@@ -20,12 +20,12 @@ from syzygy_client import chain, regions, rules
 from syzygy_client.daemon import Daemon, segment
 from syzygy_client.database_defaults import preserving_defaults
 from syzygy_client.dropped.keeper import Keeper
-from syzygy_client.errors import ConfigurationError, RoundEnded, SyzygyError
+from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, SyzygyError
 from syzygy_client.executor import WAITING, Lost, Run
 from syzygy_client.fence import Changed, Target, Unfinished
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.kept import drop_kept, has_kept
-from syzygy_client.management.migrating import STAGED, Migrate, is_pre_deploy, voting, watching
+from syzygy_client.management.migrating import CLIENT_VERSION, STAGED, Migrate, is_pre_deploy, voting, watching
 from syzygy_client.management.migrating import VOTE_MAX as VOTE_MAX  # a released name
 from syzygy_client.management.round import Round
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
@@ -85,10 +85,11 @@ class Command(_Base):
         parser.add_argument(
             "--deployed",
             action="store_true",
-            help="This pipeline has deployed the release, so vote even if no instance is running. Never pass it to a scheduled run.",
+            help="This pipeline has deployed the release, so vote. From then on, only such a run votes in this region. Never pass it on a schedule.",
         )
         parser.add_argument(
-            "--vote-for", help="How long the vote remains valid. Without it: 7 days after an instance of the release last ran."
+            "--vote-for",
+            help="How long the vote remains valid. Default: with --deployed, until it is replaced; else 7 days after the release last ran.",
         )
         parser.add_argument(
             "--hold",
@@ -322,12 +323,14 @@ class _Alone(Migrate):
             return
         body = {**regions.visit(self.rounds.link), "binding": target.binding(snapshot), "snapshot": self.snapshot_json(snapshot)}
         if manifest is not None:
-            body.update(release=self.release, manifest=manifest, preDeploy=self.pre_deploy)
+            body.update(release=self.release, manifest=manifest, preDeploy=self.pre_deploy, clientVersion=CLIENT_VERSION)
         try:
             path, daemon = f"/v1/targets/{segment(self.target_name)}/join", Daemon(self.rounds.link)
             OptionalFields(OF_JOIN).send(body, lambda known: daemon.ask(path, known, patience=2.0))
             target.bind()
         except Exception as error:  # waiting parties also poll the database
+            if isinstance(error, Refused) and error.reason == "STAGE_DIFFERS" and not is_done:
+                raise
             if is_done:
                 self.warn(
                     f"could not report the result to the daemon: {error}. The migrations are applied, and waiting regions will see that in the database"

@@ -15,6 +15,8 @@ function command(text) {
     h('button', {type: 'button', class: 'plain', 'data-do': 'copy', 'data-text': text, 'aria-label': `Copy: ${text}`}, text === copied ? 'Copied' : 'Copy'));
 }
 
+const isOnHold = (cause, round) => Boolean(round && round.gate && round.gate.onHold) && Date.parse(cause.nextAttemptAt) > now();
+
 function clocks(cause, round) {
   const until = (words, timestamp) => {
     const left = timestamp ? Date.parse(timestamp) - now() : -1;
@@ -26,7 +28,7 @@ function clocks(cause, round) {
   return [
     cause.since ? h('li', null, how, clock(cause.since), h('span', {class: 'quiet'}, `, ${ago(cause.since)}`)) : null,
     until(onlyVotes ? 'The first vote expires at' : 'Times out at', cause.givesUpAt),
-    until(key !== 'GATHERING' ? 'Next attempt at' : round.gate && round.gate.onHold ? 'The hold ends at' : 'The gate opens at', cause.nextAttemptAt),
+    isOnHold(cause, round) ? null : until(key === 'GATHERING' ? 'The gate opens at' : 'Next attempt at', cause.nextAttemptAt),
     until('Resynchronisation ends at', known.target.resync && known.target.resync.until),
   ].filter(Boolean);
 }
@@ -57,6 +59,11 @@ function failure(round) {
   ];
 }
 
+// The end of a hold is what the reader has come for, so it precedes the explanation.
+function holdEnd({nextAttemptAt: end}) {
+  return h('p', {class: 'clocks lead'}, 'The hold ends at ', clock(end), `, in ${span(Date.parse(end) - now())}`);
+}
+
 function causeSection(target) {
   const cause = causeOf(target);
   const summary = known.summaries.get(target.name);
@@ -70,6 +77,7 @@ function causeSection(target) {
   const counts = cause.counts || [];
   const times = clocks(cause, round);
   return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Status and next steps'},
+    isOnHold(cause, round) ? holdEnd(cause) : null,
     failed ? failure(round) : h('p', {class: 'sentence'}, text),
     counts.length ? h('ul', {class: 'counts'}, counts.map((count) => h('li', null, count))) : null,
     times.length ? h('ul', {class: 'clocks'}, times) : null,

@@ -34,8 +34,7 @@ function instanceBar(running) {
 }
 
 // Newest first. The daemon knows only their IDs.
-function appliedList({standing = [], standingAll}) {
-  const ids = [...standing].reverse();
+function appliedList(ids, standingAll) {
   const newest = h('span', {class: 'mono'}, ids.slice(0, APPLIED_SHOWN).join(', '));
   if (ids.length <= APPLIED_SHOWN) return newest;
   return h('details', {'data-key': 'applied', open: known.open.has('applied')},
@@ -52,20 +51,24 @@ function failedSteps(target) {
 
 // proto: ReleaseStatus
 function releaseSection(target) {
-  const {pending: waiting = [], pendingOmitted = 0, rollback, pendingRelease} = target.releaseStatus || {};
+  const {pending: waiting = [], pendingOmitted = 0, rollback, pendingRelease, unfinished = [], mayHaveDropped} = target.releaseStatus || {};
   const pending = waiting.length ? waiting : failedSteps(target);
   const deployed = deployments(target.regions || [], pendingRelease);
-  const hasApplied = (target.standing || []).length > 0;
-  if (!pending.length && !rollback && !deployed.length && !hasApplied) return null;
+  const applied = (target.standing || []).filter((id) => !isLaterStep(id) && !unfinished.some((one) => one.id === id)).reverse();
+  if (!pending.length && !rollback && !deployed.length && !applied.length && !unfinished.length) return null;
   const more = Math.max(0, pending.length - PENDING_SHOWN) + pendingOmitted;
   const item = (one) => h('li', {'data-pending': one.id}, h('span', {class: 'mono'}, one.summary ? one.id : stepName(one)), ' ', one.summary,
     one.running ? [' ', pill('Running', 'work')] : null);
   return h('dl', {class: 'card release', 'data-key': 'release'},
     deployed.length ? [h('dt', null, 'Deployed'), h('dd', null, h('ul', null, deployed))] : null,
+    unfinished.length ? [h('dt', null, 'Partial'), h('dd', null, h('ul', null, unfinished.map((one) =>
+      h('li', {'data-unfinished': one.id}, h('span', {class: 'mono'}, one.id), `: ${one.stepsDone} of ${one.stepCount} steps are applied`))))] : null,
     h('dt', null, 'Pending'),
     h('dd', null, pending.length ? h('ul', null, pending.slice(0, PENDING_SHOWN).map(item), more ? h('li', {class: 'quiet'}, `and ${more} more`) : null) : 'Nothing'),
     rollback ? [h('dt', null, 'Rollback'), h('dd', {'data-rollback': true}, rollback)] : null,
-    hasApplied ? [h('dt', null, 'Applied'), h('dd', {'data-applied': true}, appliedList(target))] : null);
+    mayHaveDropped ? [h('dt', null, 'Dropped'),
+      h('dd', {'data-dropped': true}, 'If data was dropped, ', h('span', {class: 'mono'}, 'syzygy dropped'), ' lists the copies that were kept.')] : null,
+    applied.length ? [h('dt', null, 'Applied'), h('dd', {'data-applied': true}, appliedList(applied, target.standingAll))] : null);
 }
 
 function runningText(running) {
@@ -89,6 +92,7 @@ function voteText(region) {
   if (!region.votedAt) return h('span', {class: 'quiet'}, 'none');
   const vote = region.voteRelease ? ['for ', releaseName(region.voteRelease)] : 'voted';
   if (region.suspendedBy) return [vote, h('small', {class: 'rolled-back'}, 'suspended by ', releaseName(region.suspendedBy))];
+  if (!expires(region.voteUntil)) return vote;
   return Date.parse(region.voteUntil) > now() ? [vote, h('small', {class: 'quiet'}, 'valid until ', clock(region.voteUntil))]
     : h('span', {class: 'quiet'}, vote, h('small', null, 'ended at ', clock(region.voteUntil)));
 }
@@ -112,11 +116,13 @@ function regionRow(region, blocking, target) {
       running.some((group) => group.silent && blocks(group)) ? act('gone', 'Confirm stopped…', {party: region.party, target: target.name}) : null));
 }
 
-// No schedule votes for an idle region, so its pipeline must, once it has deployed a release with the pending migrations.
+// No schedule votes for an idle region or one that needs --deployed, so its pipeline must, once it has deployed a release with the pending migrations.
 function voteCommands(target) {
   const {pendingRelease} = target.releaseStatus || {};
   const word = (text) => (/^[\w.:@/+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
-  const next = (target.regions || []).filter((region) => region.idleRelease && region.blocksStep && !region.rejected && pendingRelease).map((region) => ({
+  const isSettled = (region) => region.needsDeployed && (region.running || []).every((group) => !group.lacksPending);
+  const lacksVote = (region) => region.blocksStep && (region.idleRelease || isSettled(region));
+  const next = (target.regions || []).filter((region) => lacksVote(region) && !region.rejected && pendingRelease).map((region) => ({
     does: `Once ${region.party} has deployed ${abbreviated(pendingRelease)}, vote from that release's checkout`,
     command: `syzygy migrate --post-deploy --deployed --target ${word(target.name)} --region ${word(region.party)} --release ${word(pendingRelease)}`}));
   return nextCommands({next});

@@ -101,6 +101,8 @@ function partiesSection(round, target) {
   const urgent = attentionOf({cause}) === 'NEEDS_SOMEBODY';
   const offered = offersExcuse(cause);  // beside the sentence, already
 
+  const mayExcuse = (name) => (cause.next || []).some((next) => beginsWith(next, 'target', 'excuse', target.name, name));
+
   const absent = new Set([...(round.missing || []), ...(cause.missing || [])]);
   const timedOut = state(round.state).key === 'EXPIRED' ? cause.here || [] : [];
   for (const name of timedOut) absent.delete(name);
@@ -112,7 +114,7 @@ function partiesSection(round, target) {
     const visit = visits.get(name);
     if (gathers && elsewhere.has(name)) {
       const conflicts = (round.diverged || []).length > 0;  // otherwise it may only be a release behind
-      tiles.push(party(name, conflicts && urgent ? 'bad' : 'wait', [h('b', null, conflicts ? 'has a different plan' : 'waits for other migrations')], {action: offered ? null : excuseButton(target, name)}));
+      tiles.push(party(name, conflicts && urgent ? 'bad' : 'wait', [h('b', null, conflicts ? 'has a different plan' : 'waits for other migrations')], {action: offered || !mayExcuse(name) ? null : excuseButton(target, name)}));
       continue;
     }
     tiles.push(party(name, over ? 'neutral' : urgent ? 'bad' : 'wait', [
@@ -135,7 +137,7 @@ function partiesSection(round, target) {
       [m.host, abbreviated(m.release), m.joinedAt ? ['joined ', clock(m.joinedAt, true)] : ''].filter(Boolean).flatMap((part, i) => (i ? [' · ', part] : [part])),
       m.lent ? 'its vote for another plan includes these migrations' : '',
       m.mayApply || m.absent ? '' : 'votes only',
-      m.absent && m.voteUntil && !over ? ['counts until ', clock(m.voteUntil)] : '',
+      m.absent && expires(m.voteUntil) && !over ? ['counts until ', clock(m.voteUntil)] : '',
       m.reason || '',
     ], {applier: applies && !over});
   };
@@ -144,7 +146,7 @@ function partiesSection(round, target) {
   tiles.push(...here.slice(0, TILES_SHOWN).map(tile));
   const rest = here.slice(TILES_SHOWN);
 
-  const words = {SURPLUS: 'not a required region', EXCUSED: 'excused', REPLACED: 'was replaced by a newer process', LAPSED: 'took part', LEFT: 'took part'};
+  const words = {SURPLUS: 'does not count', EXCUSED: 'excused', REPLACED: 'was replaced by a newer process', LAPSED: 'took part', LEFT: 'took part'};
   for (const m of members.values()) {
     if (standing(m) === 'COUNTED' || absent.has(m.party)) continue;
     const ran = over && outcome.applierParty === m.party;
@@ -187,11 +189,12 @@ function stepsSection(round) {
       h('span', {class: 'tags'}, tags));
   });
   const rest = steps.length - first - STEPS_SHOWN;
+  const count = steps.some((step) => isLaterStep(step.id)) ? plural(steps.length, 'step', 'steps') : plural(steps.length, 'migration', 'migrations');
   if (first > 0) list.unshift(h('li', {class: 'more'}, `${first} earlier`));
   if (rest > 0) list.push(h('li', {class: 'more'}, `${rest} more`));
   return h('section', null,
-    h('h2', null, `Plan: ${done} of ${plural(steps.length, 'migration', 'migrations')} done`),
-    h('progress', {'data-tone': s.tone, max: steps.length, value: done, 'aria-label': `${done} of ${steps.length} migrations done`}),
+    h('h2', null, `Plan: ${done} of ${count} done`),
+    h('progress', {'data-tone': s.tone, max: steps.length, value: done, 'aria-label': `${done} of ${count} done`}),
     h('ol', {class: 'steps'}, list),
     h('p', {class: 'quiet mono plan-id'}, `plan ${String(round.planHash || '').slice(0, 12)} · run ${round.id || ''}`));
 }

@@ -90,6 +90,12 @@ function badge(of) {
 // A step by the name that its file has, where the daemon knows it.
 const stepName = (step) => step.name || step.id;
 
+// The steps of a split migration are "0042", "0042+step2" and so on.
+const isLaterStep = (id) => /\+step\d+$/.test(id);
+
+// A vote with --deployed lasts until it is replaced, which the daemon shows as a date decades ahead.
+const expires = (voteUntil) => Date.parse(voteUntil) - now() < 10 * 365 * 86400e3;
+
 // A commit hash in the name of a release, as Git shortens it. The same as base/release_name.h.
 const abbreviated = (release) => String(release || '').replace(/(?<![0-9a-f])([0-9a-f]{7})(?:[0-9a-f]{57}|[0-9a-f]{33})(?![0-9a-f])/g, '$1');
 
