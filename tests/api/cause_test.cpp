@@ -417,14 +417,14 @@ TEST(Cause, TheGateSaysWhatRunsAndWhatToType) {
   EXPECT_THAT(cause.text, HasSubstr("The release gate holds 0042: 1 instance of v41 in us-east is running"));
   EXPECT_THAT(cause.text, HasSubstr("Waiting for the rollout in us-east to finish"));
   const std::string inspect = "syzygy presence --target orders";
-  const std::string exempt = "syzygy presence gate --expire-after 1h --target orders --reason \"...\"",
-                    "syzygy presence exempt eu-west --for 24h --target orders --reason \"...\"";
+  const std::string exempt = "syzygy presence exempt eu-west --for 24h --target orders --reason \"...\"";
   EXPECT_THAT(commands_of(cause),
               ElementsAre(inspect, exempt, "syzygy presence compatible v41 --target orders --reason \"...\""));
   played.later(2min);
   cause = cause_of(played.record);
   EXPECT_THAT(commands_of(cause),
-              ElementsAre(inspect, "syzygy presence confirm-gone us-east --target orders --reason \"...\"", exempt));
+              ElementsAre(inspect, "syzygy presence confirm-gone us-east --target orders --reason \"...\"",
+                          "syzygy presence gate --expire-after 1h --target orders --reason \"...\"", exempt));
 }
 
 TEST(Cause, ARolloutInProgressOffersOnlyAnInspection) {
