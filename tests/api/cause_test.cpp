@@ -197,6 +197,24 @@ TEST(Cause, OfTwoPlansTheMajorityComesFirstInBothRounds) {
   for (const round::Round& r : p.record.rounds) EXPECT_THAT(cause_of(p.record, r).text, HasSubstr(said));
 }
 
+TEST(Cause, OnlyTheMajorityIsOfferedToContinueWithoutAnotherPlan) {
+  Played p;
+  p.join("eu-west").join("us-east").join("ap-south", Played::plan("0042", "other"));
+  EXPECT_THAT(cause_of(p.record, p.record.rounds[0]).next.at(0).command, HasSubstr("excuse orders ap-south"));
+  EXPECT_TRUE(cause_of(p.record, p.record.rounds[1]).next.empty());
+}
+
+TEST(Cause, TheOddRegionSeesTheDifferenceAlsoAfterTheOthersHaveTimedOut) {
+  Played p;
+  p.release("0041").later(24h);
+  p.join("eu-west").join("us-east").later(30min).later(1min).join("ap-south", Played::plan("0042", "other"));
+  EXPECT_THAT(p.cause().text, HasSubstr("eu-west, us-east last joined with a different plan: step 0042: its checksum"));
+  EXPECT_TRUE(p.cause().next.empty());
+  p.later(30min);
+  EXPECT_THAT(p.cause().text, HasSubstr("ap-south had another plan than eu-west, us-east: step 0042"));
+  EXPECT_TRUE(p.cause().next.empty());
+}
+
 TEST(Cause, ASuccessBeatsARoundThatNobodyIsIn) {
   Played p;
   p.join("ap-south", Played::plan("0099"));
@@ -405,7 +423,8 @@ TEST(Cause, TheGateSaysWhatRunsAndWhatToType) {
   played.later(2min);
   cause = cause_of(played.record);
   EXPECT_THAT(commands_of(cause),
-              ElementsAre(inspect, "syzygy presence confirm-gone us-east --target orders --reason \"...\"", exempt));
+              ElementsAre(inspect, "syzygy presence confirm-gone us-east --target orders --reason \"...\"",
+                          "syzygy presence gate --expire-after 1h --target orders --reason \"...\"", exempt));
 }
 
 TEST(Cause, ARolloutInProgressOffersOnlyAnInspection) {
