@@ -306,21 +306,39 @@ case grantee when 0 then 'PUBLIC' else grantee::regrole::text end
 
 --- description
 -- Of the copy in "take copy". It is a stored format, which src/database/dropped/description.h reads. It has no value of any row.
+select ({table description}) || jsonb_build_object(
+  'oid', copy::oid, 'application', request -> 'application', 'migration', request -> 'migration', 'direction', request -> 'direction',
+  'loss', request -> 'loss', 'rows', row_count, 'copied_at', extract(epoch from now())::bigint, 'expires_at', floor(extract(epoch from expires_at)),
+  'storage', (select jsonb_object_agg(oid, relfilenode) from pg_class where oid = any (tree)),
+  'key', (select jsonb_build_object('columns', key, 'index', indexrelid, 'constraint', k.oid, 'primary', case when indisprimary then k.conname end)
+    from pg_index left join pg_constraint k on k.conrelid = indrelid and k.conindid = indexrelid and k.contype in ('p', 'u')
+    where indexrelid = (request ->> 'key')::oid))
+
+--- describe table
+-- The table with the OID $1 as it is now, in the same format, for comparing it with a copy.
+select /* syzygy */ jsonb_strip_nulls(({table description})) from pg_class source, lateral (select '{}'::int[], '{}'::int[], array(
+  select attnum::int from pg_attribute where attrelid = source.oid and attnum > 0 and not attisdropped)) everything (lost, key, copied)
+where source.oid = $1
+
+--- policy
+-- The description of a row of pg_policy.
+jsonb_build_object('name', polname, 'tree', md5(row(polcmd, polpermissive, polroles, polqual, polwithcheck)::text), 'definition', concat_ws(' ',
+  case when not polpermissive then 'AS RESTRICTIVE' end,
+  'FOR ' || case polcmd when 'r' then 'SELECT' when 'a' then 'INSERT' when 'w' then 'UPDATE' when 'd' then 'DELETE' else 'ALL' end,
+  (select 'TO ' || string_agg({grantee}, ', ') from unnest(polroles) grantee),
+  'USING (' || pg_get_expr(polqual, polrelid) || ')', 'WITH CHECK (' || pg_get_expr(polwithcheck, polrelid) || ')'))
+
+--- table description
+-- Of the row `source` of pg_class, with the columns in `copied`. If `lost` and `key` list columns, it has only what depends on `lost`.
 with dependents as (
   select classid, objid from pg_depend
   where refclassid = 'pg_class'::regclass and refobjid = source.oid and (lost = '{}' or key = '{}' or refobjsubid = any (lost)))
 select jsonb_build_object(
-  'oid', copy::oid, 'application', request -> 'application', 'migration', request -> 'migration', 'direction', request -> 'direction',
-  'loss', request -> 'loss', 'rows', row_count, 'copied_at', extract(epoch from now())::bigint, 'expires_at', floor(extract(epoch from expires_at)),
   'relation', source.oid, 'schema', (select nspname from pg_namespace where oid = source.relnamespace), 'table', source.relname,
-  'storage', (select jsonb_object_agg(oid, relfilenode) from pg_class where oid = any (tree)),
   'owner', source.relowner::regrole::text, 'row_security', source.relrowsecurity, 'forces_row_security', source.relforcerowsecurity,
   'grants', (select {grants} from (select source.relacl) privileges (acl)), 'comment', obj_description(source.oid, 'pg_class'),
   'partition_key', pg_get_partkeydef(source.oid), 'partition_bound', pg_get_expr(source.relpartbound, source.oid),
   'parent', (select min(inhparent::regclass::text) from pg_inherits where inhrelid = source.oid),
-  'key', (select jsonb_build_object('columns', key, 'index', indexrelid, 'constraint', k.oid, 'primary', case when indisprimary then k.conname end)
-    from pg_index left join pg_constraint k on k.conrelid = indrelid and k.conindid = indexrelid and k.contype in ('p', 'u')
-    where indexrelid = (request ->> 'key')::oid),
   'columns', (select jsonb_agg(jsonb_build_object(
       'name', attname, 'number', attnum, 'is_lost', attnum = any (lost), 'type', format_type(atttypid, atttypmod), 'is_text', not {is built in},
       'collation', (select format('%s.%I', collnamespace::regnamespace, collname) from pg_collation where oid = attcollation and oid <> y.typcollation),
@@ -343,12 +361,10 @@ select jsonb_build_object(
         where refclassid = 'pg_class'::regclass and refobjid = attrelid and refobjsubid = attnum order by s.oid limit 1)) order by attnum)
     from pg_attribute join pg_type y on y.oid = atttypid left join pg_attrdef on adrelid = attrelid and adnum = attnum
     where attrelid = source.oid and attnum = any (copied)),
-  'policies', (select jsonb_agg(jsonb_build_object('name', polname, 'definition', concat_ws(' ',
-      case when not polpermissive then 'AS RESTRICTIVE' end,
-      'FOR ' || case polcmd when 'r' then 'SELECT' when 'a' then 'INSERT' when 'w' then 'UPDATE' when 'd' then 'DELETE' else 'ALL' end,
-      (select 'TO ' || string_agg({grantee}, ', ') from unnest(polroles) grantee),
-      'USING (' || pg_get_expr(polqual, polrelid) || ')', 'WITH CHECK (' || pg_get_expr(polwithcheck, polrelid) || ')')) order by polname)
-    from pg_policy p where polrelid = source.oid and (p.tableoid, p.oid) in (select * from dependents)),
+  'policies', (select jsonb_agg({policy} order by polname) from pg_policy p
+    where polrelid = source.oid and (p.tableoid, p.oid) in (select * from dependents)),
+  'other_policies', (select coalesce(jsonb_agg({policy} order by polname), '[]') from pg_policy p
+    where polrelid = source.oid and (p.tableoid, p.oid) not in (select * from dependents)),
   'constraints', (select jsonb_agg(jsonb_build_object('name', conname, 'definition', pg_get_constraintdef(k.oid),
       'table', nullif(conrelid, source.oid)::regclass::text) order by contype = 'f', conname)
     from pg_constraint k where contype in ('c', 'f', 'p', 'u', 'x') and (conparentid = 0 or conrelid = source.oid and contype <> 'f')

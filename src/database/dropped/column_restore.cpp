@@ -13,6 +13,7 @@
 #include "dropped/definitions.h"
 #include "dropped/destination.h"
 #include "dropped/filler.h"
+#include "dropped/protection.h"
 
 namespace syzygy::dropped {
 namespace {
@@ -59,6 +60,7 @@ class ColumnRestore {
     SYZYGY_TRY(find_table());
     SYZYGY_TRY(find_key());
     SYZYGY_TRY(options_.into_existing ? choose_existing() : choose_new());
+    SYZYGY_TRY(require_protection(copy_, table_, &column_, name_));
     SYZYGY_TRY(require_fit(session_, copy_, column_, target_.type));
     const bool skips_triggers = SYZYGY_TRY(must_skip_triggers(session_, table_, target_.name, options_));
     restored_.forecast = SYZYGY_TRY(forecast());
@@ -242,7 +244,6 @@ class ColumnRestore {
     ColumnPlace place{table_.sql, table_.owner, name_};
     place.has_sequence = SYZYGY_TRY(has_sequence(session_, column_));
     StatementGroups groups = column_attributes(column_, place);
-    if (name_ == column_.name) groups.push_back(policies_of(copy_, table_.sql, table_.parts));
     restored_.not_recreated.clear();
     if (target_.type != column_.type) {
       const std::string retype = alter_column() + " TYPE " + column_.type;
@@ -263,7 +264,7 @@ class ColumnRestore {
       restored_.notes.push_back("It was generated as " + column_.generated + ", and is now an ordinary column.");
     // They are written for the original name, and a copy of whole rows does not say which are this column's.
     if (name_ != column_.name || !column_.is_lost) return;
-    if (options_.into_existing) restored_.not_recreated = policies_of(copy_, table_.sql, table_.parts);
+    std::ranges::move(missing_policies(copy_, copy_.policies, table_), std::back_inserter(restored_.not_recreated));
     std::ranges::move(remaining_definitions(copy_, table_.parts), std::back_inserter(restored_.not_recreated));
   }
 

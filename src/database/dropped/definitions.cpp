@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/escaping.h"
+#include "base/join.h"
 #include "db/quote.h"
 
 namespace syzygy::dropped {
@@ -43,6 +45,10 @@ void add_sequence(const KeptColumn& column, const KeptSequence& sequence, const 
 }
 
 }  // namespace
+
+std::string script_of(const Statements& statements) {
+  return join_text(statements, "", [](const std::string& one) { return "\n  " + sanitize_text(one) + ";"; });
+}
 
 StatementGroups column_attributes(const KeptColumn& column, const ColumnPlace& place) {
   const std::string name = sql_name(place.name);

@@ -13,6 +13,9 @@ using Statements = std::vector<std::string>;
 // Each group is applied as a whole or not at all, and may fail because a role, function or table has gone.
 using StatementGroups = std::vector<Statements>;
 
+// Each on a line of its own, indented, to follow a sentence.
+std::string script_of(const Statements& statements);
+
 // Where a column has been restored.
 struct ColumnPlace {
   std::string table;  // as SQL

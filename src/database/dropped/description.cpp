@@ -16,6 +16,7 @@ class DescriptionFields {
       : object_(value == nullptr ? nullptr : value->if_object()) {}
 
   explicit operator bool() const { return object_ != nullptr; }
+  [[nodiscard]] bool has(const char* key) const { return find(key) != nullptr; }
   [[nodiscard]] DescriptionFields object(const char* key) const { return DescriptionFields(find(key)); }
   [[nodiscard]] std::string text(const char* key) const { return text_of(find(key)); }
   [[nodiscard]] std::int64_t number(const char* key) const { return number_of(find(key)); }
@@ -54,7 +55,7 @@ KeptGrant read_grant(const boost::json::value* value) {
 
 KeptDefinition read_definition(const boost::json::value* value) {
   const DescriptionFields one(value);
-  return {one.text("name"), one.text("definition"), one.text("table"), one.flag("is_unique")};
+  return {one.text("name"), one.text("definition"), one.text("table"), one.flag("is_unique"), one.text("tree")};
 }
 
 int read_column_number(const boost::json::value* value) {
@@ -111,6 +112,8 @@ void read_original(const DescriptionFields& fields, Copy& copy) {
   copy.constraints = fields.list("constraints", read_definition);
   copy.indexes = fields.list("indexes", read_definition);
   copy.triggers = fields.list("triggers", DescriptionFields::text_of);
+  copy.is_fully_described = fields.has("other_policies");
+  copy.other_policies = fields.list("other_policies", read_definition);
 }
 
 }  // namespace
@@ -134,6 +137,8 @@ const KeptColumn* Copy::only_column() const {
   const auto lost = std::ranges::find_if(columns, &KeptColumn::is_lost);
   return key && lost != columns.end() ? &*lost : nullptr;
 }
+
+bool Copy::has_lost_columns() const { return std::ranges::any_of(columns, &KeptColumn::is_lost); }
 
 std::string Copy::name_of(std::string_view column_name) const {
   return (schema == "public" ? "" : schema + ".") + table + (column_name.empty() ? "" : "." + std::string(column_name));

@@ -64,6 +64,7 @@ struct KeptDefinition {
   std::string text;   // what follows the name and the table in the statement that creates it
   std::string table;  // of a foreign key that refers to the original from another table
   bool is_unique = false;
+  std::string tree = {};  // a digest of a policy that does not depend on the names of columns
 };
 
 // How far a restore has come.
@@ -120,11 +121,15 @@ struct Copy {
   std::vector<KeptDefinition> constraints;
   std::vector<KeptDefinition> indexes;
   std::vector<std::string> triggers;
+  bool is_fully_described = false;  // earlier versions did not record the fields below
+  std::vector<KeptDefinition> other_policies;
 
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
   [[nodiscard]] std::vector<const KeptColumn*> key_columns() const;
   // The one column whose values it has by key; nullptr if it has whole rows.
   [[nodiscard]] const KeptColumn* only_column() const;
+  [[nodiscard]] bool has_lost_columns() const;
+  [[nodiscard]] bool is_of_dropped_table() const { return loss == "drop" && !has_lost_columns(); }
   // "users", "archive.users.fax": the table, or one of its columns.
   [[nodiscard]] std::string name_of(std::string_view column_name) const;
   // The names of what was lost.

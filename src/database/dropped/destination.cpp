@@ -10,6 +10,7 @@
 #include "db/postgres/keeping.h"
 #include "db/postgres/message.h"
 #include "db/quote.h"
+#include "db/shared_sql.h"
 
 namespace syzygy::dropped {
 namespace {
@@ -114,7 +115,7 @@ const LiveColumn* LiveTable::column(std::string_view column_name) const {
 
 const LiveColumn* LiveTable::successor_of(const Copy& copy, const KeptColumn& kept) const {
   const auto same = std::ranges::find(columns, kept.number, &LiveColumn::number);
-  return copy.has_original_oids && oid == copy.relation && same != columns.end() ? &*same : column(kept.name);
+  return is_original(copy) && same != columns.end() ? &*same : column(kept.name);
 }
 
 std::string table_named(const std::string& sql_name) { return "to_regclass(" + db::quoted_literal(sql_name) + ")"; }
@@ -133,7 +134,10 @@ Result<std::optional<LiveTable>> read_table(CopySession& session, const std::str
                  .is_published = row[5] == "t",
                  .root = row[7],
                  .columns = {},
-                 .parts = {}};
+                 .parts = {},
+                 .described = {}};
+  const auto described = SYZYGY_TRY(session.read(kDoing, db::expanded_sql("describe table"), {live.oid}));
+  if (!described.empty()) live.described = read_description(described.front().front(), "").value_or(Copy{});
   const auto columns = SYZYGY_TRY(session.read(kDoing, fmt::format(kColumnsQuery, live.oid)));
   for (const db::Row& column : columns) live.columns.push_back(live_column_of(column));
   const auto parts = SYZYGY_TRY(session.read(kDoing, fmt::format(kPartsQuery, live.oid)));

@@ -34,7 +34,9 @@ struct LiveTable {
   std::string root;  // of a partition: the table at the top, as SQL
   std::vector<LiveColumn> columns;
   std::set<std::string> parts;  // the names of its constraints, indexes and policies, and its triggers' definitions
+  Copy described;               // as a copy of it would describe it
 
+  [[nodiscard]] bool is_original(const Copy& copy) const { return copy.has_original_oids && oid == copy.relation; }
   [[nodiscard]] const LiveColumn* column(std::string_view column_name) const;
   // If this is still the table that was copied, it follows a rename of the column.
   [[nodiscard]] const LiveColumn* successor_of(const Copy& copy, const KeptColumn& kept) const;

@@ -44,8 +44,8 @@ struct Restored {
 };
 
 // Errors: COPY_LOST, COPY_UNUSED, COPY_BUSY, RESTORE_NEEDS_TABLE, RESTORE_NO_DESTINATION, RESTORE_EXISTS,
-// RESTORE_KEY_CHANGED, RESTORE_TYPE_MISSING, RESTORE_DOES_NOT_FIT, RESTORE_FIRES_TRIGGERS and RESTORE_PUBLISHED, with
-// which nothing has changed; and those of CopySession::write().
+// RESTORE_EXPOSES, RESTORE_KEY_CHANGED, RESTORE_TYPE_MISSING, RESTORE_DOES_NOT_FIT, RESTORE_FIRES_TRIGGERS and
+// RESTORE_PUBLISHED, with which nothing has changed; and those of CopySession::write().
 Result<Restored> restore(CopySession& session, const Chosen& chosen, const RestoreOptions& options,
                          const RestoreObserver& observer);
 

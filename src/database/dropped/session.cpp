@@ -73,12 +73,13 @@ Result<void> CopySession::write(std::string_view doing, const std::function<db::
   });
 }
 
-Result<db::Rows> CopySession::read(std::string_view doing, const std::string& query) {
+Result<db::Rows> CopySession::read(std::string_view doing, const std::string& query,
+                                   const std::vector<std::string>& params) {
   db::Rows rows;
   const auto read_rows = [&]() -> db::Sql<void> {
     SYZYGY_TRY(db_->begin_read());
     SYZYGY_TRY(db_->keeping()->prepare());
-    rows = SYZYGY_TRY(db_->query(query));
+    rows = SYZYGY_TRY(db_->query(query, params));
     return db_->end_read(false);
   };
   SYZYGY_TRY(run(doing, read_rows));

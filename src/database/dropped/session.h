@@ -29,7 +29,7 @@ class CopySession {
   // Connection::require() is false, STOPPED, and those of db::to_error().
   Result<void> write(std::string_view doing, const std::function<db::Sql<void>()>& body);
   // One query in a transaction of that kind that only reads.
-  Result<db::Rows> read(std::string_view doing, const std::string& query);
+  Result<db::Rows> read(std::string_view doing, const std::string& query, const std::vector<std::string>& params = {});
 
   // ---- inside write()
   db::Sql<void> execute(const std::string& statement);

@@ -15,6 +15,7 @@
 #include "dropped/definitions.h"
 #include "dropped/destination.h"
 #include "dropped/filler.h"
+#include "dropped/protection.h"
 
 namespace syzygy::dropped {
 namespace {
@@ -107,6 +108,7 @@ class TableRestore {
       }
       if (!live->is_generated) SYZYGY_TRY(require_fit(session_, copy_, column, live->type));
     }
+    SYZYGY_TRY(require_protection(copy_, table_, nullptr, name_));
     restored_.forecast.resumes = filler_.can_resume();
     SYZYGY_TRY(require_free_keys());
     skips_triggers_ = SYZYGY_TRY(must_skip_triggers(session_, table_, "", options_));

@@ -65,6 +65,13 @@ class DroppedTest(ProjectTest):
     def follow(self, ended, command):
         return self.ends(0, self.app.shell(self.suggestion(ended, command)))
 
+    def run_script(self, ended):
+        """Runs the statements with which a message ends, if it has any."""
+        text = ended.err if ended.code else ended.out
+        _, found, script = text.partition(":\n  ")
+        if found:
+            self.sql(script)
+
     def faxes(self, column="fax"):
         return self.sql(f"SELECT id, {column} FROM users ORDER BY id")
 

@@ -20,7 +20,7 @@ INSERT INTO things (feel, moods, n, p, r, j) VALUES
 
 
 class Columns(DroppedTest):
-    def test_a_column_returns_with_its_default_grants_and_policy(self):
+    def test_a_column_returns_with_its_default_and_grants(self):
         reader = self.role("reader")
         self.migrate(
             USERS + f"GRANT SELECT (fax) ON users TO {reader}; CREATE POLICY has_fax ON users USING (fax <> '');"
@@ -34,10 +34,10 @@ class Columns(DroppedTest):
         self.sql("ALTER TABLE users RENAME key TO id; INSERT INTO users (name) VALUES ('ed')")
         self.assertEqual(self.faxes(), [(1, "111"), (2, None), (4, None), (5, "none")])
         self.assertEqual(
-            self.sql(f"SELECT has_column_privilege('{reader}', 'users', 'fax', 'select'), polname FROM pg_policy"), [(True, "has_fax")]
+            self.sql(f"SELECT has_column_privilege('{reader}', 'users', 'fax', 'select'), count(*) FROM pg_policy"), [(True, 0)]
         )
         statements = [line for line in said.out.splitlines() if line.startswith("  ")]
-        self.assertEqual(len(statements), 2)
+        self.assertEqual(len(statements), 3)
         self.sql("".join(statements))
         self.assertEqual(self.states(), ["restored"])
 
