@@ -15,7 +15,7 @@ from .sql_files import read_statements
 
 LAYOUT = 2  # the newest version of the tables that this package supports
 
-_SQL = {**read_statements("ledger.sql"), **read_statements("steps.sql")}
+_SQL = {**read_statements("shared_sql/ledger.sql"), **read_statements("steps.sql")}
 
 
 class Ledger:

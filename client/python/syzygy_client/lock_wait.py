@@ -26,7 +26,7 @@ BRIEF_PAUSES = (0.01, 0.25)  # seconds between attempts, growing: after a short 
 LONG_PAUSES = (0.1, 5.0)  # and after a whole lock timeout
 TELL_EVERY_SECONDS = (10.0, 60.0)  # growing; the daemon escalates a wait that is reported as 10 s or longer
 
-_SQL = read_statements("locks.sql")
+_SQL = read_statements("shared_sql/locks.sql")
 _HOLDERS = _SQL["holders"].format_map(_SQL).replace("$1", "%s")
 _OPAQUE = r"(?i)(?:ALTER|DROP|REINDEX|CLUSTER|DO)\b"  # may take strong locks that table_locks() does not see
 # The previous timeout is kept in the server, which saves a round trip.

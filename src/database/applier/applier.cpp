@@ -24,7 +24,7 @@ class StepLoop {
       options_.last = index_ + 1 == plan.size();
       options_.allows_filtered_rows = request_.allow_filtered_rows.contains(plan[index_].id);
       const auto keep = request_.keep.find(plan[index_].id);
-      options_.keep = keep == request_.keep.end() ? KeepMode::kOff : keep->second;
+      options_.keep = keep == request_.keep.end() ? KeepOptions{} : keep->second;
       if (index_ > 0) options_.predecessor = plan[index_ - 1];
       if (observer_.on_step) observer_.on_step(index_);
       SYZYGY_KILL_POINT("applier.before_step");

@@ -31,7 +31,7 @@ struct RunRequest {
   Duration retry_delay_min{200};  // before repeating a step; jittered and growing
   Duration retry_delay_max{5'000};
   std::set<StepId> allow_filtered_rows;  // the steps that get ApplyOptions::allows_filtered_rows
-  std::map<StepId, KeepMode> keep;       // for ApplyOptions; kOff for any other step
+  std::map<StepId, KeepOptions> keep;    // for ApplyOptions; kOff for any other step
 };
 
 // Each callback is optional. `index` is the step's position in the plan.

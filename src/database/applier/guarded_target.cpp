@@ -119,8 +119,9 @@ class GuardedTarget final : public Target {
   }
 
   bool had_copies() override { return session_.db().keeping() != nullptr && session_.db().keeping()->had_copies(); }
-  Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step) override {
-    return applier::foresee_copies(session_, step);
+  Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step,
+                                                  const KeepOptions& keep) override {
+    return applier::foresee_copies(session_, step, keep);
   }
 
   Result<db::DdlGuard> ddl_guard() override { return ddl_guard_.ddl_guard(); }

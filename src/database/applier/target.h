@@ -34,6 +34,7 @@
 #include "history/records.h"
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/plan.h"
+#include "migration/sql/generated/moved_columns.h"
 
 namespace syzygy::applier {
 
@@ -149,13 +150,18 @@ enum class KeepMode : std::uint8_t {
   kErase,  // the migration wants no copy to exist
 };
 
+struct KeepOptions {
+  KeepMode mode = KeepMode::kOff;
+  std::vector<migration::MovedColumn> moved = {};  // by the earlier steps of its migration
+};
+
 struct ApplyOptions {
   bool last = false;  // writes SUCCEEDED for the round, in the step's own transaction
   // The plan's step before this one. If a failover has lost it, the result is Changed. Each step checks one
   // predecessor, which has checked its own.
   std::optional<Step> predecessor = std::nullopt;
   bool allows_filtered_rows = false;  // otherwise a statement fails if row-level security would filter its rows
-  KeepMode keep = KeepMode::kOff;
+  KeepOptions keep = {};
   // Asked after copying, which may have taken long, with no transaction open. If false, the result is Cancelled.
   std::function<bool()> may_start = {};
 };
@@ -364,7 +370,8 @@ class Target : public StepTarget {
   // Whether the database may have copies of dropped data from earlier runs. Costs no round trip.
   virtual bool had_copies() = 0;
   // Why the step could not keep its copies if it ran now. Only reads.
-  virtual Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step) = 0;
+  virtual Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step,
+                                                          const KeepOptions& keep) = 0;
 
   // Environment for a wrapped tool: the names of round and token, and the session settings (not through a pooler, which
   // would refuse them). `pgoptions` is the value that the environment has now.

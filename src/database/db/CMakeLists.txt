@@ -1,10 +1,11 @@
-set(package ${CMAKE_SOURCE_DIR}/client/python/syzygy_client)
+set(shared_sql ledger locks copies plan_copies take_copy description)
+list(TRANSFORM shared_sql REPLACE ".+" "${CMAKE_SOURCE_DIR}/client/python/syzygy_client/shared_sql/\\0.sql")
+list(TRANSFORM shared_sql PREPEND "kSharedSql=" OUTPUT_VARIABLE constants)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/shared_sql_files.cpp)
 add_custom_command(OUTPUT ${embedded}
-  COMMAND ${CMAKE_COMMAND} -D OUT=${embedded} -D HEADER=db/shared_sql.h -D NAMESPACE=syzygy::db
-    "-DFILES=kLedgerSql=${package}/ledger.sql;kLocksSql=${package}/locks.sql;kDroppedSql=${package}/dropped.sql"
+  COMMAND ${CMAKE_COMMAND} -D OUT=${embedded} -D HEADER=db/shared_sql.h -D NAMESPACE=syzygy::db "-DFILES=${constants}"
     -P ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
-  DEPENDS ${package}/ledger.sql ${package}/locks.sql ${package}/dropped.sql ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
+  DEPENDS ${shared_sql} ${CMAKE_SOURCE_DIR}/src/coordinator/transport/http/embed.cmake
   VERBATIM)
 add_custom_target(shared_sql_files DEPENDS ${embedded})
 add_dependencies(generated shared_sql_files)

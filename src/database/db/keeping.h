@@ -1,6 +1,6 @@
 // keeping.h - copies of the data that a step destroys (docs/dropped.md). A capability as in capabilities.h.
 //
-// client/python/syzygy_client/dropped.sql decides what to copy and how. Except where noted, each call needs a
+// The shared SQL (shared_sql.h) decides what to copy and how. Except where noted, each call needs a
 // transaction that has begun with prepare().
 #pragma once
 
@@ -26,6 +26,7 @@ struct Loss {
     kConvert,
     kRewrite,  // new storage with the same values
     kRekey,    // `part` is updated or is a dropped constraint, so it may no longer identify a row
+    kMove,     // an earlier step has verified that the column `into` has the values of `part`
   };
   Kind kind = Kind::kDrop;
   migration::ObjectName object;
@@ -34,6 +35,11 @@ struct Loss {
   std::vector<std::string> casts = {};  // kConvert: the types in order; empty if the values are computed
   bool only = false;
   bool cascade = false;
+  // kMove: as in migration::MovedColumn.
+  std::string into = {};
+  std::string value = {};
+  std::string reverse = {};
+  bool is_cast = false;
 
   friend auto operator<=>(const Loss&, const Loss&) = default;
 };

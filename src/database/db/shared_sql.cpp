@@ -8,7 +8,8 @@ namespace {
 
 using NamedStatements = std::map<std::string, std::string>;
 
-void read_statements(std::string_view file, NamedStatements& statements) {
+NamedStatements read_statements(std::string_view file) {
+  NamedStatements statements;
   std::string* current = nullptr;
   for (std::size_t from = 0; from < file.size();) {
     const std::size_t end = std::min(file.find('\n', from), file.size());
@@ -20,14 +21,11 @@ void read_statements(std::string_view file, NamedStatements& statements) {
       current->append(line.substr(0, line.find("--"))).push_back('\n');
     }
   }
+  return statements;
 }
 
 const NamedStatements& all_statements() {
-  static const NamedStatements kAll = [] {
-    NamedStatements statements;
-    for (const std::string_view file : {kLedgerSql, kLocksSql, kDroppedSql}) read_statements(file, statements);
-    return statements;
-  }();
+  static const NamedStatements kAll = read_statements(kSharedSql);
   return kAll;
 }
 

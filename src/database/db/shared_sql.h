@@ -1,5 +1,5 @@
-// shared_sql.h - the SQL that the Django client runs too. Its files are in client/python/syzygy_client, because that
-// package has to contain them. Any thread.
+// shared_sql.h - the SQL that the Django client runs too. Its files are in client/python/syzygy_client/shared_sql,
+// because that package has to contain them. Any thread.
 #pragma once
 
 #include <string>
@@ -7,9 +7,7 @@
 
 namespace syzygy::db {
 
-extern const std::string_view kLedgerSql;   // ledger.sql, which also describes the format
-extern const std::string_view kLocksSql;    // locks.sql
-extern const std::string_view kDroppedSql;  // dropped.sql
+extern const std::string_view kSharedSql;  // all of them; ledger.sql describes the format
 
 // The statement of that name in one of the files, without comments. REQUIRES: it exists.
 const std::string& shared_sql(const std::string& name);

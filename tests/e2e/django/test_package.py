@@ -42,9 +42,9 @@ class PackageTest(unittest.TestCase):
         self.assertEqual(sorted(name for name in os.listdir(site) if not name.endswith(".dist-info")), ["syzygy_client"])
         for name in (
             "py.typed",
-            "dropped.sql",
-            "ledger.sql",
-            "locks.sql",
+            "shared_sql/copies.sql",
+            "shared_sql/ledger.sql",
+            "shared_sql/locks.sql",
             "mysql.sql",
             "steps.sql",
             "management/commands/migrate.py",

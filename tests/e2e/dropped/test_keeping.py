@@ -156,6 +156,17 @@ class WhenTheCopyFails(DroppedTest):
         self.migrate("ALTER TABLE users DROP name;", "--discard-dropped", "users.name")
         self.assertEqual(self.kept(), [("users.fax", 20003)])
 
+    def test_the_warning_counts_large_values(self):
+        self.migrate(
+            USERS
+            + "ALTER TABLE users ADD body text; UPDATE users SET body = (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 5000) n);"
+        )
+        self.sql("ANALYZE users")
+        self.configure('keep_dropped = "7d"', 'keep_dropped_limit = "100kB"')
+        self.write(DROP_FAX + "ALTER TABLE users DROP body;")
+        warned = self.ends(0, self.run_cli("migrate", "--local", "--pre-deploy"), "may be unable to keep a copy of users.body")
+        self.assertNotIn("copy of users.fax", warned.err)
+
     def test_a_discarded_column_stays_out_of_the_copy_of_whole_rows(self):
         self.migrate("CREATE TABLE log AS SELECT 1 AS a, 2 AS secret, 3 AS c;")
         self.migrate("ALTER TABLE log DROP a, DROP secret;", "--discard-dropped", "log.secret")

@@ -9,7 +9,9 @@ from django.db.migrations.state import ProjectState
 
 from ..forecast import is_built_in, scripts
 from ..lint.sql import collecting_editor, flat
+from ..online.step import Step
 from ..statements import with_blocks_opened
+from .moves import moves_in
 from .reader import Loss, Reader, destroys
 
 _MARKER = r"--\s*syzygy:no-copy\b"
@@ -28,10 +30,11 @@ def keeps_no_copy(migration: Any) -> bool:
     return bool(getattr(migration, "no_copy", False)) or any(re.search(_MARKER, sql) for sql in texts)
 
 
-def forecast_sql(sql: str) -> Forecast:
+def forecast_sql(sql: str, earlier: Sequence[Step] = ()) -> Forecast:
+    """`earlier`: the online steps that precede it."""
     reader = Reader()
     reader.read(sql)
-    return Forecast(reader.losses, bool(sql))
+    return Forecast(reader.losses + (moves_in(earlier) if destroys(reader.losses) else []), bool(sql))
 
 
 def forecast_operations(

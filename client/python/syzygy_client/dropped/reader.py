@@ -1,4 +1,4 @@
-"""What PostgreSQL statements say that they destroy, in the form that "plan copies" of dropped.sql takes. Pure: no database, no Django.
+"""What PostgreSQL statements say that they destroy, in the form that "plan copies" of plan_copies.sql takes. Pure: no database, no Django.
 
 It recognises statements by their first words. In a transaction, the server's check finds what it misses.
 """
@@ -11,15 +11,15 @@ from ..statements import with_blocks_opened
 
 Loss = Dict[str, Any]
 
-_WORD = r'(?:(?:"[^"]+")+|[^\W\d][\w$]*)'
-_NAME = rf"{_WORD}(?: ?\. ?{_WORD})*"
+WORD = r'(?:(?:"[^"]+")+|[^\W\d][\w$]*)'
+NAME = rf"{WORD}(?: ?\. ?{WORD})*"
 _CLASSES = {"TABLE": None, "TYPE": "type", "DOMAIN": "type", "SCHEMA": "schema", "EXTENSION": "extension"}
 _TYPE_ALIASES = {"int": "integer", "decimal": "numeric", "bool": "boolean", "float": "double precision"}
 _FOLDED = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 _SETS_PATH = r"(?i)\bSET\s+(?:LOCAL\s+|SESSION\s+)?search_path\s*(?:=|TO\b)\s*([^;]*)"
 _REWRITES = (
     r"(?i)ADD .*\b(?:DEFAULT\b.*\(|GENERATED\b|(?:SMALL|BIG)?SERIAL\d?\b)"
-    rf"|SET (?:(?:UN)?LOGGED|TABLESPACE|ACCESS METHOD)\b|ALTER (?:COLUMN )?{_WORD} SET EXPRESSION\b"
+    rf"|SET (?:(?:UN)?LOGGED|TABLESPACE|ACCESS METHOD)\b|ALTER (?:COLUMN )?{WORD} SET EXPRESSION\b"
 )
 
 
@@ -46,49 +46,49 @@ class Reader:
 
     def lose_key(self, table: str, column: str) -> None:
         """Notes that the column will no longer identify a row. Both are spelled as in SQL."""
-        self._lose("rekey", table, column)
+        self.lose("rekey", table, column)
 
     def _statement(self, text: str) -> None:
         if found := re.fullmatch(rf"(?i)DROP ({'|'.join(_CLASSES)}) (?:IF EXISTS )?(.*?)( CASCADE| RESTRICT)?", text):
-            for name in re.findall(_NAME, found[2]):
-                self._lose("drop", name, "", cascade=_cascades(text), **{"class": _CLASSES[found[1].upper()]})
+            for name in re.findall(NAME, found[2]):
+                self.lose("drop", name, "", cascade=_cascades(text), **{"class": _CLASSES[found[1].upper()]})
         elif found := re.fullmatch(r"(?i)TRUNCATE (?:TABLE )?(.*?)( (?:RESTART|CONTINUE) IDENTITY)?( CASCADE| RESTRICT)?", text):
-            for only, name in re.findall(rf"(?i)(ONLY )?({_NAME})", found[1]):
-                self._lose("truncate", name, cascade=_cascades(text), only=bool(only))
-        elif found := re.fullmatch(rf"(?i)ALTER TABLE (?:IF EXISTS )?(ONLY )?({_NAME})(?: ?\*)? (.*)", text):
-            for action in _items(found[3]):
+            for only, name in re.findall(rf"(?i)(ONLY )?({NAME})", found[1]):
+                self.lose("truncate", name, cascade=_cascades(text), only=bool(only))
+        elif found := re.fullmatch(rf"(?i)ALTER TABLE (?:IF EXISTS )?(ONLY )?({NAME})(?: ?\*)? (.*)", text):
+            for action in items(found[3]):
                 self._action(found[2], action, only=bool(found[1]))
-        elif found := re.match(rf"(?i)UPDATE (?:ONLY )?({_NAME})(?: AS)?(?: {_WORD})?? SET (.*)", text):
-            for assignment in _items(found[2]):
-                for column in re.findall(_WORD, assignment.partition("=")[0]):
+        elif found := re.match(rf"(?i)UPDATE (?:ONLY )?({NAME})(?: AS)?(?: {WORD})?? SET (.*)", text):
+            for assignment in items(found[2]):
+                for column in re.findall(WORD, assignment.partition("=")[0]):
                     self.lose_key(found[1], column)
-        elif found := re.match(rf"(?i)(?:CLUSTER|VACUUM FULL) (?:VERBOSE )?({_NAME})", text):
-            self._lose("rewrite", found[1])
+        elif found := re.match(rf"(?i)(?:CLUSTER|VACUUM FULL) (?:VERBOSE )?({NAME})", text):
+            self.lose("rewrite", found[1])
         elif found := re.fullmatch(_SETS_PATH, text):
-            self._path = None if found[1].upper() == "DEFAULT" else tuple(map(_identifier, re.findall(_WORD, found[1])))
+            self._path = None if found[1].upper() == "DEFAULT" else tuple(map(identifier, re.findall(WORD, found[1])))
         elif re.fullmatch(r"(?i)RESET (?:search_path|ALL)", text):
             self._path = None
 
     def _action(self, table: str, text: str, only: bool) -> None:
-        if found := re.match(rf"(?i)DROP CONSTRAINT (?:IF EXISTS )?({_WORD})", text):
-            self._lose("rekey", table, found[1])
-        elif found := re.match(rf"(?i)DROP (?:COLUMN )?(?:IF EXISTS )?({_WORD})", text):
-            self._lose("drop", table, found[1], cascade=_cascades(text), only=only)
+        if found := re.match(rf"(?i)DROP CONSTRAINT (?:IF EXISTS )?({WORD})", text):
+            self.lose("rekey", table, found[1])
+        elif found := re.match(rf"(?i)DROP (?:COLUMN )?(?:IF EXISTS )?({WORD})", text):
+            self.lose("drop", table, found[1], cascade=_cascades(text), only=only)
         elif found := re.fullmatch(
-            rf"(?i)ALTER (?:COLUMN )?({_WORD}) (?:SET DATA )?TYPE (.*?)(?: COLLATE {_NAME})?(?: USING\b ?(.*))?", text
+            rf"(?i)ALTER (?:COLUMN )?({WORD}) (?:SET DATA )?TYPE (.*?)(?: COLLATE {NAME})?(?: USING\b ?(.*))?", text
         ):
-            casts = [] if found[3] is None else _casts(found[3], _identifier(found[1]))
-            self._lose("convert", table, found[1], types=None if casts is None else [_type(one) for one in (*casts, found[2])])
-        elif found := re.fullmatch(rf"(?i)RENAME TO ({_WORD})", text):
-            self._rename(self._name(table), self._name(table)._replace(name=_identifier(found[1])))
-        elif found := re.fullmatch(rf"(?i)SET SCHEMA ({_WORD})", text):
-            self._rename(self._name(table), _Name(_identifier(found[1]), self._name(table).name, None))
-        elif found := re.fullmatch(rf"(?i)RENAME (?:COLUMN )?({_WORD}) TO ({_WORD})", text):
+            casts = [] if found[3] is None else casts_in(found[3], identifier(found[1]))
+            self.lose("convert", table, found[1], types=None if casts is None else [type_name(one) for one in (*casts, found[2])])
+        elif found := re.fullmatch(rf"(?i)RENAME TO ({WORD})", text):
+            self._rename(self._name(table), self._name(table)._replace(name=identifier(found[1])))
+        elif found := re.fullmatch(rf"(?i)SET SCHEMA ({WORD})", text):
+            self._rename(self._name(table), _Name(identifier(found[1]), self._name(table).name, None))
+        elif found := re.fullmatch(rf"(?i)RENAME (?:COLUMN )?({WORD}) TO ({WORD})", text):
             if owner := self._earlier(self._name(table)):
-                old, new = _identifier(found[1]), _identifier(found[2])
+                old, new = identifier(found[1]), identifier(found[2])
                 self._columns.update({(owner, new): self._columns.get((owner, old), old), (owner, old): None})
         elif re.match(_REWRITES, text):
-            self._lose("rewrite", table)
+            self.lose("rewrite", table)
 
     def _rename(self, old: _Name, new: _Name) -> None:
         self._tables.update({old: None, new: self._earlier(old)})
@@ -97,14 +97,14 @@ class Reader:
         return self._tables.get(table, table)
 
     def _name(self, spelled: str) -> _Name:
-        *qualifiers, name = map(_identifier, re.findall(_WORD, spelled))
+        *qualifiers, name = map(identifier, re.findall(WORD, spelled))
         return _Name(qualifiers[-1], name, None) if qualifiers else _Name(None, name, self._path)
 
-    def _lose(self, kind: str, name: str, part: str = "", **more: object) -> None:
+    def lose(self, kind: str, name: str, part: str = "", **more: object) -> None:
         owner = self._earlier(self._name(name))
         if owner is None:
             return
-        earlier = self._columns.get((owner, _identifier(part)), _identifier(part))
+        earlier = self._columns.get((owner, identifier(part)), identifier(part))
         if earlier is not None:
             loss = {"kind": kind, **owner._asdict(), "part": earlier, **more}
             self.losses.append({key: value for key, value in loss.items() if value})
@@ -119,14 +119,14 @@ def _cascades(text: str) -> bool:
     return text.upper().endswith(" CASCADE")
 
 
-def _identifier(word: str) -> str:
+def identifier(word: str) -> str:
     return word[1:-1].replace('""', '"') if word.startswith('"') else word.translate(_FOLDED)
 
 
-def _items(text: str) -> Iterator[str]:
+def items(text: str) -> Iterator[str]:
     """The parts between the commas that are outside parentheses, brackets and quotes."""
     depth = start = 0
-    for token in re.finditer(r'"[^"]*"|[][(),]', text):
+    for token in re.finditer(r"""[][(),]|"[^"]*"|'[^']*'""", text):
         depth += (token[0] in "([") - (token[0] in ")]")
         if token[0] == "," and not depth:
             yield text[start : token.start()].strip()
@@ -134,14 +134,14 @@ def _items(text: str) -> Iterator[str]:
     yield text[start:].strip()
 
 
-def _casts(expression: str, column: str) -> Optional[List[str]]:
+def casts_in(expression: str, column: str) -> Optional[List[str]]:
     """The types in `column::type::type`. None for any other expression, whose values count as computed."""
     first, *casts = (part.strip() for part in expression.split("::"))
-    a_type = rf"(?i){_NAME}(?: varying| precision)?(?: ?\([\d, -]+\))?(?: with(?:out)? time zone)?(?:\[\d*\])*"
-    is_plain = re.fullmatch(_WORD, first) and _identifier(first) == column and all(re.fullmatch(a_type, one) for one in casts)
+    a_type = rf"(?i){NAME}(?: varying| precision)?(?: ?\([\d, -]+\))?(?: with(?:out)? time zone)?(?:\[\d*\])*"
+    is_plain = re.fullmatch(WORD, first) and identifier(first) == column and all(re.fullmatch(a_type, one) for one in casts)
     return casts if is_plain else None
 
 
-def _type(spelled: str) -> str:
+def type_name(spelled: str) -> str:
     plain = spelled if '"' in spelled else re.sub(r" (?=\()|(?<=\[)\d+", "", spelled.translate(_FOLDED))
     return re.sub(r"^(?:int|decimal|bool|float(?!\())\b", lambda found: _TYPE_ALIASES[found[0]], plain)

@@ -1,4 +1,4 @@
-"""Runs the statements of dropped.sql on one Django connection. They bypass its execute wrappers, which are for a migration's statements."""
+"""Runs the shared statements about copies on one Django connection. They bypass its execute wrappers, which are for a migration's statements."""
 
 import json
 import re
@@ -18,7 +18,8 @@ Fence = Callable[[], ContextManager[object]]  # opens a transaction in which no 
 UNKEPT, TOO_LARGE = "SY002", "SY003"
 REMOVAL_SECONDS = 0.5  # how long the removal of an unused copy waits for its readers
 
-_SQL = read_statements("dropped.sql")
+_FILES = ("copies", "plan_copies", "take_copy", "description")
+_SQL = {name: sql for file in _FILES for name, sql in read_statements(f"shared_sql/{file}.sql").items()}
 # A step's transaction shares this lock, and a removal needs it exclusively. That protects the step's copies where there is no fence.
 _IN_USE = "pg_catalog.hashtextextended('syzygy copies in use ' || {application}, 0)"
 _SETTINGS = "select name, pg_catalog.current_setting(name) from pg_catalog.pg_settings where context in ('user', 'superuser')"
@@ -39,7 +40,7 @@ class Taken(NamedTuple):
 
 class Restorable(NamedTuple):
     name: str  # as ``syzygy dropped restore`` takes it
-    is_converted: bool
+    is_column: bool
 
 
 class Store:
@@ -76,6 +77,9 @@ class Store:
     def plan(self, losses: Sequence[Loss], found: Sequence[object] = (), runs_code: bool = False) -> CopyPlan:
         request = {"losses": losses, "found": found, "discard": self._config.discard, "is_readable": not runs_code}
         plan = json.loads(self._value(_statement("plan copies", request)))
+        for copy in plan["copies"]:
+            if copy["has_large_values"]:
+                copy["bytes"] = self._call("measure copy", copy)
         return CopyPlan(*(plan[field] for field in CopyPlan._fields))
 
     def take(self, copy: Copy, migration: str, direction: str) -> Optional[Taken]:
@@ -103,15 +107,16 @@ class Store:
         return [one for one in taken if self._value(f"select to_regclass({_literal(one.name)}) is not null")]
 
     def restorable(self, migration: str) -> List[Restorable]:
-        """What the migration has destroyed when it was applied."""
+        """What the migration has destroyed when it was applied, unless it has moved to another column. Tables come first."""
         about = json.dumps({**self._own, "migration": migration, "direction": "up"})
         rows = self.db.raw(f"select description::text from {_statement('copies')} kept where description @> {_literal(about)}", fetch=True)
         found: Set[Restorable] = set()
         for description in (json.loads(text) for (text,) in rows):
             table = description["table"] if description["schema"] == "public" else f"{description['schema']}.{description['table']}"
             names = [f"{table}.{column['name']}" for column in description["columns"] if column["is_lost"]]
-            found.update(Restorable(name, description["loss"] == "convert") for name in names or [table])
-        return sorted(found)
+            if not description.get("moves") and not description.get("restored"):
+                found.update(Restorable(name, bool(names)) for name in names or [table])
+        return sorted(found, key=lambda one: (one.is_column, one.name))
 
     def has_expired(self) -> bool:
         self.db.raw(_request(self._own))

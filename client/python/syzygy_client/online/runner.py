@@ -113,7 +113,7 @@ class Runner:
             with self._moving(Reached(self._migration.steps, self._done + 1, False)), guard:
                 self._execute(sql)
 
-        run_online_step(self._connection, self._migration, lambda: forecast_sql(sql), attempt)
+        run_online_step(self._connection, self._migration, lambda: forecast_sql(sql, self.file.steps[: self._done]), attempt)
 
     def _create_index(self, step: Step) -> None:
         """An interrupted build leaves an invalid index, or a valid one that was not recorded."""

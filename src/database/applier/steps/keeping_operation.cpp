@@ -26,6 +26,20 @@ bool is_only_inferred_pre_deploy(const migration::PlannedStep& step) {
          (source == migration::StageSource::kStatements || source == migration::StageSource::kContext);
 }
 
+std::vector<db::Loss> with_moves(std::vector<db::Loss> losses, const KeepOptions& keep) {
+  for (const migration::MovedColumn& moved : keep.moved) {
+    losses.push_back({.kind = db::Loss::Kind::kMove,
+                      .object = moved.table,
+                      .part = moved.from,
+                      .casts = moved.casts,
+                      .into = moved.into,
+                      .value = moved.value,
+                      .reverse = moved.reverse,
+                      .is_cast = moved.is_cast});
+  }
+  return losses;
+}
+
 const std::string& unkept_by(const ApplyResult& result) {
   static const std::string kNothing;
   const auto* const failure = std::get_if<StepFailed>(&result);
@@ -35,7 +49,7 @@ const std::string& unkept_by(const ApplyResult& result) {
 }  // namespace
 
 ApplyResult KeepingOperation::apply() {
-  const bool copies = context_.options.keep == KeepMode::kCopy;
+  const bool copies = context_.options.keep.mode == KeepMode::kCopy;
   if (db_.keeping() == nullptr) {
     if (copies && losses_.destroys) warn("keep_dropped needs PostgreSQL, so no copy of what this step drops is kept");
     return make_(runner_)->apply();
@@ -102,7 +116,8 @@ EarlyResult KeepingOperation::plan(const std::string& unkept) {
       if (mark && mark->direction == step_.step.direction) losses_ = losses_of(step_, first_left(step_, mark->reached));
     }
     SYZYGY_TRY(remove_unused());
-    plan_ = SYZYGY_TRY(db_.keeping()->plan_copies(losses_.listed, losses_.runs_code, unkept));
+    plan_ = SYZYGY_TRY(
+        db_.keeping()->plan_copies(with_moves(losses_.listed, context_.options.keep), losses_.runs_code, unkept));
     return {};
   });
 }
@@ -161,7 +176,8 @@ StepFailed KeepingOperation::failed(const std::string& what, const std::string& 
 
 void KeepingOperation::warn(const std::string& text) { report(context_.progress, Progress::Kind::kWarning, text); }
 
-Result<std::vector<CopyWarning>> foresee_copies(TargetSession& session, const migration::PlannedStep& step) {
+Result<std::vector<CopyWarning>> foresee_copies(TargetSession& session, const migration::PlannedStep& step,
+                                                const KeepOptions& keep) {
   db::Driver& db = session.db();
   const StepLosses losses = losses_of(step);
   std::vector<CopyWarning> warnings;
@@ -170,7 +186,7 @@ Result<std::vector<CopyWarning>> foresee_copies(TargetSession& session, const mi
     SYZYGY_TRY(db.begin_read());
     SYZYGY_TRY(db.table_locking()->limit_lock_wait(session.options().lock_timeout));
     SYZYGY_TRY(db.keeping()->prepare());
-    auto planned = SYZYGY_TRY(db.keeping()->plan_copies(losses.listed, losses.runs_code, ""));
+    auto planned = SYZYGY_TRY(db.keeping()->plan_copies(with_moves(losses.listed, keep), losses.runs_code, ""));
     db.rollback();
     return planned;
   };

@@ -43,6 +43,7 @@ class KeepingOperation final : public Operation {
 };
 
 // The problems that copying for the step would meet if it ran now. Only reads the catalog.
-Result<std::vector<CopyWarning>> foresee_copies(TargetSession& session, const migration::PlannedStep& step);
+Result<std::vector<CopyWarning>> foresee_copies(TargetSession& session, const migration::PlannedStep& step,
+                                                const KeepOptions& keep);
 
 }  // namespace syzygy::applier

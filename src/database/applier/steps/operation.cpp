@@ -55,7 +55,7 @@ std::unique_ptr<Operation> operation_by_kind(StepRunner& runner) {
 }  // namespace
 
 std::unique_ptr<Operation> make_operation(StepRunner& runner) {
-  if (runner.context().options.keep == KeepMode::kOff) return operation_by_kind(runner);
+  if (runner.context().options.keep.mode == KeepMode::kOff) return operation_by_kind(runner);
   return std::make_unique<KeepingOperation>(runner, operation_by_kind);
 }
 

@@ -30,6 +30,8 @@ const char* word_for(Loss::Kind kind) {
       return "convert";
     case Loss::Kind::kRewrite:
       return "rewrite";
+    case Loss::Kind::kMove:
+      return "move";
     case Loss::Kind::kRekey:
       break;
   }
@@ -47,6 +49,8 @@ json::object json_of(const Loss& loss) {
   if (loss.search_path) one["path"] = json::value_from(*loss.search_path);
   if (!loss.part.empty()) one["part"] = loss.part;
   if (!loss.casts.empty()) one["types"] = json::value_from(loss.casts);
+  if (loss.kind == Loss::Kind::kMove)
+    one["move"] = {{"into", loss.into}, {"value", loss.value}, {"reverse", loss.reverse}, {"is_cast", loss.is_cast}};
   one["only"] = loss.only;
   one["cascade"] = loss.cascade;
   return one;
@@ -100,8 +104,14 @@ Sql<CopyPlan> PostgresKeeping::plan_copies(const std::vector<Loss>& losses, bool
   CopyPlan plan{.copies = {},
                 .covered = json::serialize(answer.at("covered")),
                 .undeclared = json::value_to<std::vector<std::string>>(answer.at("undeclared"))};
-  for (const json::value& copy : answer.at("copies").as_array())
-    plan.copies.push_back(planned_copy_of(copy.as_object()));
+  for (const json::value& copy : answer.at("copies").as_array()) {
+    PlannedCopy& planned = plan.copies.emplace_back(planned_copy_of(copy.as_object()));
+    if (copy.at("has_large_values") != true) continue;
+    SYZYGY_TRY(set_request(db_, planned.request));
+    SYZYGY_TRY(db_.write({shared_block("measure copy")}));
+    const auto measured = SYZYGY_TRY(db_.query(kBlockResultQuery));
+    planned.bytes = json::value_to<std::uint64_t>(parsed(measured.front().front()));
+  }
   return plan;
 }
 

@@ -33,7 +33,7 @@ class PostgresKeeping final : public Keeping {
   bool had_copies_ = false;
 };
 
-// Deferred. Sets the request of the blocks of dropped.sql that follow in this transaction.
+// Deferred. Sets the request of the blocks of the shared SQL that follow in this transaction.
 Sql<void> set_request(Connection& db, const std::string& json);
 // The request that names an application.
 std::string request_of(const std::string& application);

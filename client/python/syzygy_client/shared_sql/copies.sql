@@ -1,0 +1,73 @@
+-- Lists and removes the copies of the data that steps have destroyed (docs/dropped.md). PostgreSQL only; the format is that of ledger.sql.
+-- Both appliers run these statements, so that `syzygy dropped` can restore the copies of either. {name} stands for the statement of that name.
+--
+-- A block is the body of a DO statement. It reads JSON from the setting syzygy.request, and leaves its answer in syzygy.result.
+-- The comment /* syzygy */ keeps a statement from counting as the application's use of a table.
+
+--- copy settings
+-- Begins every transaction here, except the step's own. The text of a value then reads back as the same value in any session.
+select /* syzygy */ pg_catalog.count(pg_catalog.set_config(name, value, true)) from pg_catalog.json_each_text(pg_catalog.json_build_object(
+  'syzygy.search_path', pg_catalog.current_setting('search_path'), 'syzygy.schemas', pg_catalog.current_schemas(false)::text,
+  'syzygy.reason', 'copies of dropped data', 'search_path', 'pg_catalog, pg_temp', 'row_security', 'off',
+  'DateStyle', 'ISO, YMD', 'TimeZone', 'UTC', 'IntervalStyle', 'postgres', 'extra_float_digits', '3', 'lc_monetary', 'C', 'bytea_output', 'hex',
+  'xmloption', 'content', 'array_nulls', 'on', 'quote_all_identifiers', 'off', 'client_min_messages', 'warning', 'jit', 'off',
+  'max_parallel_workers_per_gather', '0')) settings (name, value)
+
+--- copies
+-- A subquery: the copies of this format, with the descriptions that "take copy" has written. OFFSET keeps the cast away from other comments.
+(select c.oid, c.relname, c.relowner, substr(d.description, length('syzygy:copy 1 ') + 1)::jsonb as description
+ from pg_class c join pg_description d on d.objoid = c.oid and d.classoid = c.tableoid and d.objsubid = 0
+ where c.relnamespace = to_regnamespace('syzygy_dropped') and c.relkind = 'r' and starts_with(d.description, 'syzygy:copy 1 ') offset 0)
+
+--- original is intact
+-- A condition on a row `kept` of {copies}: no step has touched what it was copied from. A dump changes the OIDs, and so makes it false.
+((kept.description ->> 'oid')::oid = kept.oid
+ and not exists (select from jsonb_each_text(kept.description -> 'storage') was (relation, node)
+   where (select relfilenode from pg_class where oid = was.relation::oid) is distinct from was.node::oid)
+ and not exists (select from jsonb_to_recordset(kept.description -> 'columns') was (number int, type text)
+   where (select format_type(atttypid, atttypmod) from pg_attribute
+          where attrelid = (kept.description ->> 'relation')::oid and attnum = was.number and not attisdropped) is distinct from was.type))
+
+--- remove unused copies
+-- A block. The request is {"application"}. Run it only where no step of that application can be running: behind its fence, or in its only applier.
+declare
+  unused regclass;
+begin
+  for unused in select oid from {copies} kept
+    where description ->> 'application' = current_setting('syzygy.request')::jsonb ->> 'application' and pg_has_role(relowner, 'usage')
+      and not description ? 'restore' and {original is intact}
+  loop
+    execute format('drop table %s', unused);
+  end loop;
+end
+
+--- expired copies
+-- A subquery for the application in syzygy.request. It is empty while one of its copies is being restored.
+(select oid from {copies} kept
+ where description ->> 'application' = current_setting('syzygy.request')::jsonb ->> 'application' and pg_has_role(relowner, 'usage')
+   and to_timestamp((description ->> 'expires_at')::float8) <= now()
+   and not exists (select from {copies} other where other.description -> 'application' = kept.description -> 'application'
+     and other.description ? 'restore'))
+
+--- remove expired copies
+-- A block. The request is {"application"}, and the result lists the names of the removed copies. A copy that is in use is left for the next run.
+declare
+  expired regclass;
+  removed jsonb := '[]';
+  name text;
+begin
+  perform set_config('lock_timeout', '1', true);
+  for expired in select oid from {expired copies} due loop
+    begin
+      name := expired;
+      execute format('lock table %s nowait', expired);
+      continue when obj_description(expired, 'pg_class') is null
+        or substr(obj_description(expired, 'pg_class'), length('syzygy:copy 1 ') + 1)::jsonb ? 'restore';
+      execute format('drop table %s', expired);
+      removed := removed || to_jsonb(name);
+    exception when lock_not_available or dependent_objects_still_exist or undefined_table then
+      null;
+    end;
+  end loop;
+  perform set_config('syzygy.result', removed::text, true);
+end

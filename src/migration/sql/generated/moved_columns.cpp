@@ -1,0 +1,124 @@
+#include "migration/sql/generated/moved_columns.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+
+#include "migration/sql/analysis.h"
+#include "migration/sql/clause_text.h"
+#include "migration/sql/generated/backfill.h"
+#include "migration/sql/generated/validation.h"
+#include "migration/sql/row_expression.h"
+#include "migration/sql/split_output.h"
+#include "migration/sql/update_text.h"
+
+namespace syzygy::migration {
+namespace {
+
+ObjectName table_spelled(const std::string& sql) {
+  return analyze_statement(Dialect::kPostgres, "ALTER TABLE " + sql + " ADD c int").actions.front().object;
+}
+
+// Whether the action may make one of the two columns differ from the other, or gives its name to something else.
+bool invalidates_move(const Action& action, const MovedColumn& moved) {
+  if (action.object.name != moved.table.name) return false;
+  const auto is_moved = [&](const std::string& column) { return column == moved.from || column == moved.into; };
+  if (const auto* const update = action.as<op::Update>()) return std::ranges::any_of(update->assigned, is_moved);
+  return action.is<op::RenameObject, op::SetSchema, op::Drop>() ||
+         (action.is<op::DropColumn, op::RenameColumn, op::AlterColumnType>() && is_moved(action.part));
+}
+
+class MoveReader {
+ public:
+  void read(const Statement& statement) {
+    if (const auto backfill = read_backfill(statement.text)) {
+      const std::string update = "UPDATE " + backfill->table + " SET " + backfill->set;
+      invalidate(update);
+      fill(table_spelled(backfill->table), update);
+    } else if (const auto validation = read_validation(statement.text)) {
+      verify(*validation);
+    } else {
+      if (is_split_block(statement.text)) note_reverses(statement.text);
+      if (!verified_.empty()) invalidate(statement.text);
+    }
+  }
+
+  std::vector<MovedColumn> verified() && { return std::move(verified_); }
+
+ private:
+  void note_reverses(std::string_view block) {
+    const CatalogLookups lookups = lookups_of(block);
+    if (lookups.relations.empty()) return;
+    for (auto& [column, value] : reverses_in_block(block))
+      reverses_.push_back({lookups.relations.front(), column, "", "", std::move(value)});
+  }
+
+  void invalidate(std::string_view statement) {
+    const Analysis analysis = analyze_statement(Dialect::kPostgres, statement);
+    for (const Action& action : analysis.actions)
+      std::erase_if(verified_, [&](const MovedColumn& moved) { return invalidates_move(action, moved); });
+  }
+
+  void fill(const ObjectName& table, const std::string& statement) {
+    const auto update = read_update_text(statement);
+    if (!update) return;
+    for (const UpdateText::Assignment& assignment : update->assignments) {
+      const auto copied = copied_column(assignment.value);
+      for (const std::string& name : references_in(assignment.value).names) {
+        MovedColumn& moved = filled_.emplace_back(MovedColumn{table, name, assignment.column, assignment.value});
+        for (const MovedColumn& one : reverses_) {
+          if (one.table.name == table.name && one.from == name) moved.reverse = one.reverse;
+        }
+        moved.is_cast = copied && copied->name == name;
+        if (moved.is_cast) moved.casts = copied->casts;
+      }
+    }
+  }
+
+  void verify(const Validation& validation) {
+    if (!validation.name.contains("_verify")) return;
+    const ObjectName table = table_spelled(validation.table);
+    const std::set<std::string> names = references_in(validation.check).names;
+    std::erase_if(filled_, [&](MovedColumn moved) {
+      if (moved.table.name != table.name || moved.table.schema != table.schema) return false;
+      const bool has_state = names.contains(moved.into + "_syzygy_state");
+      if (!has_state && !names.contains(moved.into)) return false;
+      moved.is_cast = moved.is_cast && validation.check.contains("(" + moved.value + ")");
+      // A rename keeps both columns equal, and ends by dropping the new one.
+      if (moved.is_cast && moved.casts.empty() && validation.check.starts_with("(" + sql_name(moved.into) + "::"))
+        verified_.push_back({table, moved.into, moved.from, sql_name(moved.into), "", true});
+      verified_.push_back(std::move(moved));
+      return true;
+    });
+  }
+
+  std::vector<MovedColumn> reverses_;
+  std::vector<MovedColumn> filled_;
+  std::vector<MovedColumn> verified_;
+};
+
+}  // namespace
+
+std::vector<MovedColumn> moved_columns(std::span<const Statement> statements) {
+  MoveReader reader;
+  for (const Statement& statement : statements) reader.read(statement);
+  return std::move(reader).verified();
+}
+
+// The function has a line "syzygy_reverse.price := NEW.total / 100.0;" for each, several times.
+std::vector<std::pair<std::string, std::string>> reverses_in_block(std::string_view block) {
+  constexpr std::string_view kRow = "  syzygy_reverse.";
+  constexpr std::string_view kAssign = " := ";
+  std::vector<std::pair<std::string, std::string>> reverses;
+  for (std::size_t at = block.find(kRow); at != std::string_view::npos; at = block.find(kRow, at + 1)) {
+    const std::string_view line = block.substr(at + kRow.size(), block.find(";\n", at) - at - kRow.size());
+    const std::size_t assign = line.find(kAssign);
+    const auto column = assign == std::string_view::npos ? std::nullopt : copied_column(line.substr(0, assign));
+    if (!column || std::ranges::any_of(reverses, [&](const auto& one) { return one.first == column->name; })) continue;
+    reverses.emplace_back(column->name, with_columns_replaced(line.substr(assign + kAssign.size()),
+                                                              [](const std::string& name) { return sql_name(name); }));
+  }
+  return reverses;
+}
+
+}  // namespace syzygy::migration
