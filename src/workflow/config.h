@@ -166,6 +166,8 @@ struct DroppedOptions {
   bool allow_triggers = false;
   bool same_key = false;
   bool dry_run = false;
+  bool overwrite = false;
+  bool allow_outdated = false;
 };
 
 struct LintRequest {

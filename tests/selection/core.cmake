@@ -15,6 +15,8 @@ set(core_tests
   migration_test e2e_cli_check e2e_cli_steps e2e_cli_abandon e2e_cli_split_writes e2e_steps_oracle
   # the applier
   applier_test workflow_test e2e_cli_migrate e2e_cli_local e2e_backfill_batches
+  # kept copies, and the triggers that copy in both directions
+  e2e_dropped_drills e2e_cli_split_reverse
   # the release gate
   e2e_gate e2e_region_votes e2e_run
   # Django

@@ -12,6 +12,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
+#include "dropped/definitions.h"
 #include "workflow/repair/dropped.h"
 
 namespace syzygy::cli {
@@ -77,9 +78,13 @@ Exit restore_copy(const Context& context, const DroppedArgs& args) {
   const dropped::RestoreForecast& counts = restored.forecast;
   std::string text = args.dry_run ? "nothing was changed (--dry-run)" : "restored " + counts.destination;
   for (const std::string& note : restored.notes) text += "\n" + note;
-  if (!restored.not_recreated.empty()) text += "\nNot recreated; put what you need into a migration:";
-  for (const std::string& statement : restored.not_recreated) text += "\n  " + statement + ";";
   for (const std::string& advice : report.advice) text += "\n" + advice;
+  if (dropped::Statements script = restored.not_recreated; !script.empty()) {
+    script.insert(script.begin(), "BEGIN");
+    script.emplace_back("COMMIT");
+    text += "\nNot recreated, because it could disturb the newer release. Once that has stopped, run this script:" +
+            dropped::script_of(script);
+  }
   print_result(context.settings,
                {{"destination", sanitize_line(counts.destination)},
                 {"dry_run", args.dry_run},
@@ -87,6 +92,10 @@ Exit restore_copy(const Context& context, const DroppedArgs& args) {
                 {"occupied", counts.occupied},
                 {"deleted", counts.deleted},
                 {"added", counts.added},
+                {"orphans", counts.orphans},
+                {"detached", counts.detached},
+                {"equal", restored.equal},
+                {"different", restored.different},
                 {"not_recreated", json_lines(restored.not_recreated)},
                 {"notes", json_lines(restored.notes)},
                 {"advice", json_lines(report.advice)}},

@@ -32,6 +32,10 @@ It needs no daemon, and shows the copies of every application. Without --databas
   restore->add_option("--as", args.as, "Restore under this name instead of the original one");
   restore->add_flag("--into-existing", args.into_existing,
                     "Fill a column that exists where it is NULL or has its constant default, or add rows to a table");
+  restore->add_flag("--overwrite", args.overwrite,
+                    "With --into-existing, also replace a column's other values, such as those of DEFAULT now()");
+  restore->add_flag("--allow-outdated", args.allow_outdated,
+                    "Restore a column whose values have moved to another, without the later writes");
   restore->add_flag("--allow-triggers", args.allow_triggers, "Fire the table's triggers for every restored row");
   restore->add_flag("--same-key", args.same_key,
                     "Confirm that a key which was replaced or restarted still identifies the same rows");
@@ -42,7 +46,7 @@ It needs no daemon, and shows the copies of every application. Without --databas
   syzygy dropped restore users.fax --database postgresql://orders@db/orders
 
 After an interruption, the same command continues where it stopped.
-Exit codes: 0 restored; 2 usage; 65 refused, and nothing was changed; 66 database error; 128+n interrupted by signal n.)");
+Exit codes: 0 restored; 2 usage; 65 refused, or no value was restored; 66 database error; 128+n interrupted by signal n.)");
 
   CLI::App* purge = add(*dropped, "purge", "Remove a copy before it expires").first;
   purge->add_option("name", args.name, name_help)->required();

@@ -6,14 +6,17 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "db/quote.h"
 #include "dropped/copies.h"
 #include "dropped/definitions.h"
 #include "dropped/destination.h"
+#include "dropped/differences.h"
 #include "dropped/filler.h"
 #include "dropped/protection.h"
+#include "dropped/references.h"
 
 namespace syzygy::dropped {
 namespace {
@@ -43,9 +46,10 @@ constexpr std::string_view kHeirQuery = R"sql(with /* syzygy */ recursive heirs 
 select attrelid::regclass from pg_attribute join heirs on attrelid = id where attname = {} limit 1)sql";
 
 constexpr std::string_view kCountQuery = R"sql(select /* syzygy */ count(*) filter (where syzygy_live and {writes}),
-  count(*) filter (where syzygy_live and {differs} and not ({writes})), count(*) filter (where syzygy_live is null),
-  (select count(*) from {table}) - count(syzygy_live)
-from {copy} kept left join (select true as syzygy_live, {columns} from {table}) live on {key})sql";
+  count(*) filter (where syzygy_live and {differs} and {has_parents} and not ({writes})), count(*) filter (where syzygy_live is null),
+  (select count(*) from {table}) - count(syzygy_live), count(*) filter (where syzygy_live and {differs} and not ({has_parents})),
+  count(*) filter (where syzygy_live and {has_value} and not ({differs}))
+from {copy} kept left join (select true as syzygy_live, * from {table}) live on {key})sql";
 
 std::string is_identical(const std::string& left, const std::string& right) {
   return fmt::format("pg_catalog.record_image_eq(row({}), row({}))", left, right);
@@ -53,31 +57,39 @@ std::string is_identical(const std::string& left, const std::string& right) {
 
 class ColumnRestore {
  public:
-  ColumnRestore(CopySession& session, const Copy& copy, const KeptColumn& column, const RestoreOptions& options)
-      : session_(session), copy_(copy), column_(column), options_(options) {}
+  ColumnRestore(CopySession& session, const std::vector<Copy>& copies, const Copy& copy, const KeptColumn& column,
+                const RestoreOptions& options)
+      : session_(session), copies_(copies), copy_(copy), column_(column), options_(options) {}
 
   Result<Restored> run(const RestoreObserver& observer) {
     SYZYGY_TRY(find_table());
+    if (!filler_.is_filled()) SYZYGY_TRY(check_moves());
     SYZYGY_TRY(find_key());
-    SYZYGY_TRY(options_.into_existing ? choose_existing() : choose_new());
+    SYZYGY_TRY(fills_existing_ ? choose_existing() : choose_new());
     SYZYGY_TRY(require_protection(copy_, table_, &column_, name_));
-    SYZYGY_TRY(require_fit(session_, copy_, column_, target_.type));
+    SYZYGY_TRY(check_values());
+    SYZYGY_TRY(find_references());
     const bool skips_triggers = SYZYGY_TRY(must_skip_triggers(session_, table_, target_.name, options_));
-    restored_.forecast = SYZYGY_TRY(forecast());
+    restored_.forecast = SYZYGY_TRY(count()).forecast;
+    if (unrestored_parent_ != nullptr && restored_.forecast.orphans > 0)
+      return needs_parent(session_, copies_, *unrestored_parent_);
     if (observer.on_forecast) observer.on_forecast(restored_.forecast);
     if (options_.dry_run) return std::move(restored_);
 
-    if (!restored_.forecast.resumes) SYZYGY_TRY(filler_.start([&] { return add_column(); }));
-    const std::string update =
-        fmt::format("update /* syzygy */ {} live set {} = {} from {} kept where {} and {}", table_.rows_sql,
-                    db::quoted_identifier(target_.name), value(), copy_.sql(), key_, writes());
-    SYZYGY_TRY(filler_.fill({.statement = update, .skips_triggers = skips_triggers}, observer));
-    SYZYGY_TRY(filler_.finish([&] { return options_.into_existing ? db::Sql<void>{} : publish(); }));
-    list_the_rest();
+    if (!filler_.is_filled()) SYZYGY_TRY(fill(skips_triggers, observer));
+    SYZYGY_TRY(recreate_dependents(session_, copies_, copy_, {table_.oid, &column_, name_, !options_.into_existing},
+                                   restored_));
+    SYZYGY_TRY(compare(skips_triggers));
+    SYZYGY_TRY(filler_.conclude(restored_));
     return std::move(restored_);
   }
 
  private:
+  struct Counts {
+    RestoreForecast forecast;
+    std::uint64_t equal = 0;
+  };
+
   [[nodiscard]] std::string object() const { return escape_controls(copy_.name_of(column_.name)); }
   [[nodiscard]] std::string alter_table() const { return "ALTER TABLE " + table_.sql; }
   [[nodiscard]] std::string alter_column() const {
@@ -92,17 +104,24 @@ class ColumnRestore {
 
   // A NULL is not converted, because a domain may reject it.
   [[nodiscard]] std::string differs() const {
-    if (!options_.into_existing) return has_kept_value();
+    if (!fills_existing_) return has_kept_value();
     return fmt::format("case when {} then not {} else pg_catalog.num_nonnulls({}) = 1 end", has_kept_value(),
                        is_identical(current(), value()), current());
   }
 
+  // A condition: the application has not written the value since the loss, or the operator does not mind.
+  [[nodiscard]] std::string is_free() const {
+    if (!fills_existing_ || (options_.overwrites && target_.first_value.empty())) return "true";
+    std::string condition = "pg_catalog.num_nulls(" + current() + ") = 1";
+    for (const std::string& value : {target_.constant, converted_, options_.overwrites ? target_.first_value : ""}) {
+      if (!value.empty()) condition += " or " + is_identical(current(), "(" + value + ")::" + target_.type);
+    }
+    return condition;
+  }
+
   [[nodiscard]] std::string writes() const {
-    if (!options_.into_existing) return has_kept_value();
-    std::string is_free = "pg_catalog.num_nulls(" + current() + ") = 1";
-    if (!target_.constant.empty())
-      is_free += " or " + is_identical(current(), "(" + target_.constant + ")::" + target_.type);
-    return fmt::format("({}) and {}{}", is_free, differs(), target_.not_null ? " and " + has_kept_value() : "");
+    return fmt::format("({}) and {} and {}{}", is_free(), differs(), has_parents_,
+                       target_.not_null ? " and " + has_kept_value() : "");
   }
 
   // The table may have been renamed since.
@@ -214,26 +233,143 @@ class ColumnRestore {
     return {};
   }
 
-  Result<RestoreForecast> forecast() {
-    std::string columns = options_.into_existing ? db::quoted_identifier(target_.name) + ", " : "";
-    for (const LiveColumn* one : live_key_) columns += db::quoted_identifier(one->name) + ", ";
-    const auto counted = SYZYGY_TRY(
-        session_.read("count the values",
-                      fmt::format(kCountQuery, fmt::arg("writes", writes()), fmt::arg("differs", differs()),
-                                  fmt::arg("table", table_.rows_sql), fmt::arg("copy", copy_.sql()),
-                                  fmt::arg("key", key_), fmt::arg("columns", columns.substr(0, columns.size() - 2)))));
-    const auto count = [&](std::size_t index) { return std::strtoull(counted.front()[index].c_str(), nullptr, 10); };
-    return RestoreForecast{.destination = table_.name + "." + name_,
-                           .changed = count(0),
-                           .occupied = count(1),
-                           .deleted = count(2),
-                           .added = count(3),
-                           .resumes = filler_.can_resume() && table_.column(target_.name) != nullptr};
+  Result<void> check_moves() {
+    std::vector<KeptMove> moves = copy_.moves;
+    std::erase_if(moves, [&](const KeptMove& move) { return move.from != column_.name; });
+    if (moves.empty()) return {};
+    const std::string successors = join_text(moves, ", ", &KeptMove::into);
+    restored_.notes.push_back("These values are older than those of " + successors +
+                              ", and nothing keeps them in step.");
+    if (options_.allows_outdated || name_ != column_.name) return {};
+    const std::string text = escape_controls(fmt::format(
+        "the values of {} have moved to {}, so the copy lacks every write since the drop. To restore its outdated "
+        "values anyway, pass --allow-outdated.",
+        copy_.name_of(column_.name), successors));
+    const bool can_move_back = table_.column(name_) == nullptr && table_.column(moves.front().into) != nullptr;
+    return refusal("RESTORE_MOVED", text + (can_move_back ? advice_to_move_back(moves) : ""));
+  }
+
+  [[nodiscard]] std::string advice_to_move_back(const std::vector<KeptMove>& moves) const {
+    const std::string table = migration::sql_name({migration::ObjectKind::kTable,
+                                                   table_.described.schema == "public" ? "" : table_.described.schema,
+                                                   table_.described.table});
+    const std::string name = migration::sql_name(name_);
+    const std::string& reverse = moves.front().reverse;
+    Statements migration{fmt::format("ALTER TABLE {} ADD COLUMN {} {}", table, name, column_.type),
+                         fmt::format("UPDATE {} SET {} = {}", table, name, reverse.empty() ? "EXPRESSION" : reverse)};
+    std::string flags;
+    // A successor that has the values of another dropped column must stay.
+    if (std::ranges::all_of(moves, &KeptMove::is_only_source)) {
+      for (const KeptMove& move : moves) {
+        migration.push_back(fmt::format("ALTER TABLE {} DROP COLUMN {}", table, migration::sql_name(move.into)));
+        flags += " --reverse " + for_shell(migration::sql_name(move.into) + " = " + move.value);
+      }
+    }
+    return "\nOtherwise fix forward. To move the current values back, split a new migration (syzygy split FILE" +
+           escape_controls(flags) + ") with these statements:" + script_of(migration);
+  }
+
+  // A value that a conversion has rounded is free as long as it still has the rounded form.
+  Result<void> check_values() {
+    const bool was_converted =
+        fills_existing_ && name_ == column_.name && (copy_.loss == "convert" || !copy_.casts.empty());
+    const std::string retype =
+        fmt::format("{} TYPE {} USING {}::{}", alter_column(), column_.type, migration::sql_name(name_), column_.type);
+    SYZYGY_TRY(require_fit(session_, copy_, column_, target_.type, was_converted ? Statements{retype} : Statements{}));
+    if (!was_converted || copy_.casts.empty()) return {};
+    const std::string converted = kept_value(column_, column_.type) + "::" + join_text(copy_.casts, "::");
+    const bool converts = SYZYGY_TRY(session_.accepts(
+        fmt::format("select /* syzygy */ count({}::{}) from {} kept", converted, target_.type, copy_.sql())));
+    if (converts) converted_ = converted;
+    return {};
+  }
+
+  // Whatever the key's action, a value whose parent is gone is left out. Its row is live, and must not be deleted.
+  Result<void> find_references() {
+    const auto references = SYZYGY_TRY(references_of(session_, copies_, copy_, &table_, name_ == column_.name));
+    for (const Reference& reference : references) {
+      const auto is_there = [&](const std::string& name) { return name == name_ || table_.column(name) != nullptr; };
+      if (std::ranges::count(reference.columns, name_) == 0 || !std::ranges::all_of(reference.columns, is_there))
+        continue;
+      std::vector<std::string> values;
+      for (const std::string& name : reference.columns)
+        values.push_back(name == name_ ? value() : "live." + db::quoted_identifier(name));
+      has_parents_ +=
+          fmt::format(" and case when {} then pg_catalog.num_nulls({}) > 0 or {} else true end", has_kept_value(),
+                      join_text(values, ", "), reference.found_in(db::quoted_name(reference.parent), values));
+      if (unrestored_parent_ == nullptr) unrestored_parent_ = unrestored_parent(copies_, copy_, reference);
+    }
+    return {};
+  }
+
+  Result<Counts> count() {
+    const auto counted = SYZYGY_TRY(session_.read_as_application(
+        "count the values",
+        fmt::format(kCountQuery, fmt::arg("writes", writes()), fmt::arg("differs", differs()),
+                    fmt::arg("has_parents", has_parents_), fmt::arg("has_value", has_kept_value()),
+                    fmt::arg("table", table_.rows_sql), fmt::arg("copy", copy_.sql()), fmt::arg("key", key_))));
+    const auto at = [&](std::size_t index) { return std::strtoull(counted.front()[index].c_str(), nullptr, 10); };
+    const bool resumes = filler_.is_filled() || (filler_.can_resume() && table_.column(target_.name) != nullptr);
+    return Counts{{.destination = table_.name + "." + name_,
+                   .changed = at(0),
+                   .occupied = at(1),
+                   .deleted = at(2),
+                   .added = at(3),
+                   .orphans = at(4),
+                   .resumes = resumes},
+                  at(5)};
+  }
+
+  Result<void> fill(bool skips_triggers, const RestoreObserver& observer) {
+    if (!restored_.forecast.resumes) SYZYGY_TRY(filler_.start([&] { return add_column(); }));
+    const auto update = [&](Pages pages) {
+      return fmt::format("update /* syzygy */ {} live set {} = {} from {} kept where {} and {} and {}", table_.rows_sql,
+                         db::quoted_identifier(target_.name), value(), copy_.sql(), key_, writes(),
+                         pages.has_row("kept"));
+    };
+    SYZYGY_TRY(filler_.fill({.statement = update, .skips_triggers = skips_triggers}, observer));
+    return filler_.finish([&] { return fills_existing_ ? db::Sql<void>{} : publish(); });
+  }
+
+  // The old release expects a value in every row of a required column, so the newer rows get the default.
+  Result<void> compare(bool skips_triggers) {
+    fills_existing_ = true;
+    target_.name = name_;
+    const LiveTable now = SYZYGY_TRY(require_table(session_, table_.oid));
+    const KeptColumn* const live = now.described.column(name_);
+    if (live != nullptr) target_.type = live->type;
+    const auto [counts, equal] = SYZYGY_TRY(count());
+    restored_.equal = equal;
+    restored_.different = counts.changed + counts.occupied + counts.orphans;
+    if (counts.occupied > 0 && !options_.overwrites) {
+      restored_.notes.push_back(fmt::format(
+          "Values that differ from the copy's, and stay: {}. To replace {}, rerun this command with --overwrite.",
+          counts.occupied,
+          target_.first_value.empty() ? "them, including any that the application has written since"
+                                      : "those that the column's default gave to the existing rows"));
+    } else if (counts.occupied > 0) {
+      restored_.notes.push_back(fmt::format("Values that differ from the copy's, and stay: {}.", counts.occupied));
+    }
+    if (counts.orphans > 0)
+      restored_.notes.push_back(
+          fmt::format("Values that are only in the copy, because they refer to a deleted row: {}.", counts.orphans));
+    if (counts.added == 0 || !column_.not_null || live == nullptr || live->not_null || name_ != column_.name) return {};
+    if (live->default_value.empty()) {
+      restored_.notes.push_back(
+          fmt::format("It was NOT NULL and has no default. Rows that are newer than the copy, and need a value: {}.",
+                      counts.added));
+      return {};
+    }
+    const auto update = [&](Pages pages) {
+      return fmt::format("update /* syzygy */ {} live set {} = default where pg_catalog.num_nulls({}) = 1 and {}",
+                         table_.rows_sql, db::quoted_identifier(name_), current(), pages.has_row("live"));
+    };
+    return filler_.sweep({.statement = update, .skips_triggers = skips_triggers}, table_.sql);
   }
 
   // DEFAULT NULL overrides that of a domain.
   db::Sql<void> add_column() {
-    if (options_.into_existing) return {};
+    if (fills_existing_) return {};
     SYZYGY_TRY(session_.prepare_to_alter(table_.sql));
     return session_.execute(fmt::format("{} ADD COLUMN {} {}{} DEFAULT NULL", alter_table(),
                                         db::quoted_identifier(target_.name), target_.type,
@@ -244,48 +380,40 @@ class ColumnRestore {
     ColumnPlace place{table_.sql, table_.owner, name_};
     place.has_sequence = SYZYGY_TRY(has_sequence(session_, column_));
     StatementGroups groups = column_attributes(column_, place);
-    restored_.not_recreated.clear();
-    if (target_.type != column_.type) {
-      const std::string retype = alter_column() + " TYPE " + column_.type;
-      if (table_.bytes <= kRewrittenBytesMax) groups.insert(groups.begin(), {retype});
-      if (table_.bytes > kRewrittenBytesMax) restored_.not_recreated.push_back(retype);
-    }
-    if (column_.not_null) restored_.not_recreated.push_back(alter_column() + " SET NOT NULL");
+    if (target_.type != column_.type && table_.bytes <= kRewrittenBytesMax)
+      groups.insert(groups.begin(), {alter_column() + " TYPE " + column_.type});
 
     SYZYGY_TRY(session_.prepare_to_alter(table_.sql));
     SYZYGY_TRY(session_.execute(fmt::format("{} RENAME COLUMN {} TO {}", alter_table(),
                                             db::quoted_identifier(target_.name), db::quoted_identifier(name_))));
     SYZYGY_TRY(session_.execute(alter_column() + " DROP DEFAULT"));
-    return apply_groups(session_, groups, restored_.not_recreated);
-  }
-
-  void list_the_rest() {
-    if (!column_.generated.empty())
-      restored_.notes.push_back("It was generated as " + column_.generated + ", and is now an ordinary column.");
-    // They are written for the original name, and a copy of whole rows does not say which are this column's.
-    if (name_ != column_.name || !column_.is_lost) return;
-    std::ranges::move(missing_policies(copy_, copy_.policies, table_), std::back_inserter(restored_.not_recreated));
-    std::ranges::move(remaining_definitions(copy_, table_.parts), std::back_inserter(restored_.not_recreated));
+    return apply_groups(session_, groups);
   }
 
   CopySession& session_;
+  const std::vector<Copy>& copies_;
   const Copy& copy_;
   const KeptColumn& column_;
   const RestoreOptions& options_;
   const std::string name_ = options_.as.empty() ? column_.name : options_.as;
   Filler filler_{session_, copy_, {column_.name, name_, options_.into_existing, "", 0}};
+  bool fills_existing_ = options_.into_existing || filler_.is_filled();
   LiveTable table_;
   std::vector<const LiveColumn*> live_key_;
-  std::string key_;    // the condition
-  LiveColumn target_;  // the column that the batches write
+  std::string key_;                   // the condition
+  LiveColumn target_;                 // the column that the batches write
+  std::string converted_;             // the kept value after the casts of its migration; empty if there were none
+  std::string has_parents_ = "true";  // a condition
+  const Copy* unrestored_parent_ = nullptr;
   Restored restored_;
 };
 
 }  // namespace
 
-Result<Restored> restore_column(CopySession& session, const Copy& copy, const KeptColumn& column,
-                                const RestoreOptions& options, const RestoreObserver& observer) {
-  return ColumnRestore(session, copy, column, options).run(observer);
+Result<Restored> restore_column(CopySession& session, const std::vector<Copy>& copies, const Copy& copy,
+                                const KeptColumn& column, const RestoreOptions& options,
+                                const RestoreObserver& observer) {
+  return ColumnRestore(session, copies, copy, column, options).run(observer);
 }
 
 }  // namespace syzygy::dropped

@@ -6,7 +6,8 @@
 namespace syzygy::dropped {
 
 // REQUIRES: copy.key.
-Result<Restored> restore_column(CopySession& session, const Copy& copy, const KeptColumn& column,
-                                const RestoreOptions& options, const RestoreObserver& observer);
+Result<Restored> restore_column(CopySession& session, const std::vector<Copy>& copies, const Copy& copy,
+                                const KeptColumn& column, const RestoreOptions& options,
+                                const RestoreObserver& observer);
 
 }  // namespace syzygy::dropped

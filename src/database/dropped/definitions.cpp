@@ -64,42 +64,14 @@ StatementGroups column_attributes(const KeptColumn& column, const ColumnPlace& p
   return groups;
 }
 
-StatementGroups table_attributes(const Copy& copy, const std::string& table) {
+StatementGroups grant_statements(const std::vector<KeptGrant>& grants, const std::string& object) {
   StatementGroups groups;
-  add_grants(copy.grants, "ON " + table, groups);
-  if (!copy.comment.empty())
-    groups.push_back({"COMMENT ON TABLE " + table + " IS " + db::quoted_literal(copy.comment)});
+  add_grants(grants, object, groups);
   return groups;
 }
 
-Statements policies_of(const Copy& copy, const std::string& table, const std::set<std::string>& existing) {
-  Statements statements;
-  for (const KeptDefinition& policy : copy.policies) {
-    if (!existing.contains(policy.name))
-      statements.push_back(fmt::format("CREATE POLICY {} ON {} {}", sql_name(policy.name), table, policy.text));
-  }
-  return statements;
-}
-
-Statements remaining_definitions(const Copy& copy, const std::set<std::string>& existing) {
-  const std::string table = copy.original_sql();
-  Statements statements;
-  // A foreign key may need a unique index.
-  for (const KeptDefinition& index : copy.indexes) {
-    if (existing.contains(index.name)) continue;
-    statements.push_back(fmt::format("CREATE {}INDEX {} ON {} {}", index.is_unique ? "UNIQUE " : "",
-                                     sql_name(index.name), table, index.text));
-  }
-  for (const KeptDefinition& constraint : copy.constraints) {
-    if (existing.contains(constraint.name)) continue;
-    statements.push_back(fmt::format("ALTER TABLE {} ADD CONSTRAINT {} {}",
-                                     constraint.table.empty() ? table : constraint.table, sql_name(constraint.name),
-                                     constraint.text));
-  }
-  for (const std::string& trigger : copy.triggers) {
-    if (!existing.contains(trigger)) statements.push_back(trigger);
-  }
-  return statements;
+std::string table_comment(const Copy& copy, const std::string& table) {
+  return "COMMENT ON TABLE " + table + " IS " + db::quoted_literal(copy.comment);
 }
 
 }  // namespace syzygy::dropped

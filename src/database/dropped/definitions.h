@@ -1,7 +1,6 @@
 // definitions.h - the statements that give a restored table or column what the original had. Pure.
 #pragma once
 
-#include <set>
 #include <string>
 #include <vector>
 
@@ -26,11 +25,9 @@ struct ColumnPlace {
 
 // The default, sequence, identity, grants and comment.
 StatementGroups column_attributes(const KeptColumn& column, const ColumnPlace& place);
-// The grants and the comment.
-StatementGroups table_attributes(const Copy& copy, const std::string& table);
-// One group, because a missing restrictive policy would let the others show too much. `existing` names those to omit.
-Statements policies_of(const Copy& copy, const std::string& table, const std::set<std::string>& existing);
-// The constraints, indexes and triggers that are not in `existing`, under the original's names.
-Statements remaining_definitions(const Copy& copy, const std::set<std::string>& existing);
+// `object` is what follows the privilege: "ON users", "(fax) ON users".
+StatementGroups grant_statements(const std::vector<KeptGrant>& grants, const std::string& object);
+// REQUIRES: it had one.
+std::string table_comment(const Copy& copy, const std::string& table);
 
 }  // namespace syzygy::dropped

@@ -58,6 +58,17 @@ KeptDefinition read_definition(const boost::json::value* value) {
   return {one.text("name"), one.text("definition"), one.text("table"), one.flag("is_unique"), one.text("tree")};
 }
 
+KeptView read_view(const boost::json::value* value) {
+  const DescriptionFields view(value);
+  return {view.text("name"),       view.text("bare_name"), view.text("kind"),
+          view.text("definition"), view.text("owner"),     view.list("grants", read_grant)};
+}
+
+KeptMove read_move(const boost::json::value* value) {
+  const DescriptionFields move(value);
+  return {move.text("from"), move.text("into"), move.text("value"), move.text("reverse"), move.flag("is_only_source")};
+}
+
 int read_column_number(const boost::json::value* value) {
   return static_cast<int>(std::min<std::int64_t>(DescriptionFields::number_of(value), INT16_MAX));
 }
@@ -114,6 +125,12 @@ void read_original(const DescriptionFields& fields, Copy& copy) {
   copy.triggers = fields.list("triggers", DescriptionFields::text_of);
   copy.is_fully_described = fields.has("other_policies");
   copy.other_policies = fields.list("other_policies", read_definition);
+  copy.replica_identity = fields.text("replica_identity");
+  copy.functions = fields.list("functions", read_definition);
+  copy.views = fields.list("views", read_view);
+  copy.publications = fields.list("publications", read_definition);
+  copy.moves = fields.list("moves", read_move);
+  copy.casts = fields.list("casts", DescriptionFields::text_of);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // description.h - a copy of dropped data, as its table's comment describes it. Plain values.
 //
-// "description" in client/python/syzygy_client/dropped.sql writes the comment, and this is a stored format. Types,
-// roles, expressions and definitions are SQL with qualified names. OIDs are text, and are only compared.
+// "description" in client/python/syzygy_client/shared_sql/description.sql writes the comment, and this is a stored
+// format. Types, roles, expressions and definitions are SQL with qualified names. OIDs are text, and are only compared.
 #pragma once
 
 #include <cstdint>
@@ -58,7 +58,7 @@ struct KeptKey {
   std::string primary;  // the constraint's name, if it is the primary key
 };
 
-// A policy, constraint or index.
+// A policy, constraint, index, function or place in a publication.
 struct KeptDefinition {
   std::string name;
   std::string text;   // what follows the name and the table in the statement that creates it
@@ -67,12 +67,30 @@ struct KeptDefinition {
   std::string tree = {};  // a digest of a policy that does not depend on the names of columns
 };
 
+struct KeptView {
+  std::string name;
+  std::string bare_name;  // without schema and quotes
+  std::string kind;       // VIEW or MATERIALIZED VIEW
+  std::string text;       // what follows the name in the statement that creates it
+  std::string owner;
+  std::vector<KeptGrant> grants;
+};
+
+// The column `into` has taken over the values of the dropped column `from`.
+struct KeptMove {
+  std::string from;
+  std::string into;
+  std::string value;            // of `into`
+  std::string reverse;          // the value of `from`; empty if it is not known
+  bool is_only_source = false;  // no other dropped column went into it
+};
+
 // How far a restore has come.
 struct RestoreMark {
   std::string column;  // of the copy; empty for all rows
   std::string name;    // of the destination
   bool into_existing = false;
-  std::string storage;  // the copy's file node, in which `next_page` counts
+  std::string storage;  // the copy's file node, in which `next_page` counts; see also Filler::is_filled()
   std::uint64_t next_page = 0;
 
   friend bool operator==(const RestoreMark&, const RestoreMark&) = default;
@@ -123,6 +141,12 @@ struct Copy {
   std::vector<std::string> triggers;
   bool is_fully_described = false;  // earlier versions did not record the fields below
   std::vector<KeptDefinition> other_policies;
+  std::string replica_identity;           // empty: the default
+  std::vector<KeptDefinition> functions;  // of the triggers, each with its whole statement
+  std::vector<KeptView> views;            // each after those that it reads
+  std::vector<KeptDefinition> publications;
+  std::vector<KeptMove> moves;
+  std::vector<std::string> casts;  // the types that the lost column was converted through, if that was all
 
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
   [[nodiscard]] std::vector<const KeptColumn*> key_columns() const;

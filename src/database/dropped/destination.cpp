@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
+#include <utility>
 
 #include "base/join.h"
 #include "base/name.h"
@@ -35,16 +37,11 @@ constexpr std::string_view kColumnsQuery = R"sql(select /* syzygy */ attname, at
     when expression::text !~ '[{{](SQLVALUEFUNCTION|NEXTVALUEEXPR) ' and not exists (
       select from regexp_matches(expression::text, 'funcid (\d+)', 'g') called join pg_proc on pg_proc.oid = called[1]::oid
       where provolatile <> 'i') then pg_get_expr(expression, attrelid) end,
-  pg_get_serial_sequence(attrelid::regclass::text, attname), attnotnull or typnotnull, attgenerated <> ''
+  pg_get_serial_sequence(attrelid::regclass::text, attname), attnotnull or typnotnull, attgenerated <> '',
+  quote_literal(case when atthasmissing then array_to_string(attmissingval, '') end)
 from pg_attribute join pg_type t on t.oid = atttypid left join pg_attrdef on adrelid = attrelid and adnum = attnum
   cross join lateral (select coalesce(adbin, typdefaultbin)) given (expression)
 where attrelid = {} and attnum > 0 and not attisdropped order by attnum)sql";
-
-constexpr std::string_view kPartsQuery =
-    R"sql(select /* syzygy */ conname::text from pg_constraint where {0} in (conrelid, confrelid)
-union select relname from pg_index join pg_class on oid = indexrelid where indrelid = {0}
-union select polname from pg_policy where polrelid = {0}
-union select pg_get_triggerdef(oid) from pg_trigger where tgrelid = {0} and not tgisinternal)sql";
 
 // The equality of each column's operator class, which the fixed search path may not find.
 constexpr std::string_view kOperatorsQuery = R"sql(with /* syzygy */ chosen as (
@@ -101,7 +98,8 @@ LiveColumn live_column_of(const db::Row& row) {
           .constant = row[4],
           .sequence = row[5],
           .not_null = row[6] == "t",
-          .is_generated = row[7] == "t"};
+          .is_generated = row[7] == "t",
+          .first_value = row[4].empty() ? row[8] : ""};
 }
 
 bool needs_cast(const KeptColumn& column, const std::string& type) { return column.is_text || column.type != type; }
@@ -134,15 +132,18 @@ Result<std::optional<LiveTable>> read_table(CopySession& session, const std::str
                  .is_published = row[5] == "t",
                  .root = row[7],
                  .columns = {},
-                 .parts = {},
                  .described = {}};
   const auto described = SYZYGY_TRY(session.read(kDoing, db::expanded_sql("describe table"), {live.oid}));
   if (!described.empty()) live.described = read_description(described.front().front(), "").value_or(Copy{});
   const auto columns = SYZYGY_TRY(session.read(kDoing, fmt::format(kColumnsQuery, live.oid)));
   for (const db::Row& column : columns) live.columns.push_back(live_column_of(column));
-  const auto parts = SYZYGY_TRY(session.read(kDoing, fmt::format(kPartsQuery, live.oid)));
-  for (const db::Row& part : parts) live.parts.insert(part[0]);
   return live;
+}
+
+Result<LiveTable> require_table(CopySession& session, const std::string& table) {
+  auto found = SYZYGY_TRY(read_table(session, table));
+  if (!found) return refusal("COPY_BUSY", "another command has removed the table meanwhile; rerun this one");
+  return std::move(*found);
 }
 
 Result<std::string> key_condition(CopySession& session, const Copy& copy, const LiveTable& table,
@@ -188,7 +189,8 @@ Result<void> require_types(CopySession& session, const std::vector<const KeptCol
                                              (statements.empty() ? "" : ":" + join_text(statements, "")));
 }
 
-Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type) {
+Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type,
+                         const Statements& remedy) {
   if (!needs_cast(column, type)) return {};
   const std::string name = db::quoted_identifier(column.name);
   std::string misfits;
@@ -209,7 +211,10 @@ Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColum
           "{} of {} would not fit the type {}, so nothing was restored. Widen that type, or add a column of type text "
           "and pass --as COLUMN --into-existing. To see the first: SELECT * FROM {} WHERE ctid = '{}';",
           quantity(count, "value"), copy.name_of(column.name), type, copy.sql(),
-          misfits.substr(misfits.find(' ') + 1))));
+          misfits.substr(misfits.find(' ') + 1))) +
+          (remedy.empty()
+               ? ""
+               : "\nTo give the column its type back, run this, then rerun this command:" + script_of(remedy)));
 }
 
 Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::string& column,
@@ -225,15 +230,10 @@ Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, co
   const db::Row& found = rows.front();
   if (found[0].empty()) return false;
   const bool can_be_skipped = found[1] != "t";
-  bool may_skip = false;
   if (can_be_skipped) {
-    const auto try_skipping = [&]() -> db::Sql<void> {
-      may_skip = SYZYGY_TRY(session.attempt({"set local session_replication_role = replica"}));
-      return {};
-    };
-    SYZYGY_TRY(session.write("turn triggers off", try_skipping));
+    const bool may_skip = SYZYGY_TRY(session.accepts("set local session_replication_role = replica"));
+    if (may_skip) return true;
   }
-  if (may_skip) return true;
   const std::string or_grant =
       ". To restore without them, have a superuser run: GRANT SET ON PARAMETER "
       "session_replication_role TO " +
@@ -250,11 +250,9 @@ db::Sql<bool> has_sequence(CopySession& session, const KeptColumn& column) {
   return !found.front().front().empty();
 }
 
-db::Sql<void> apply_groups(CopySession& session, const StatementGroups& groups, Statements& refused) {
+db::Sql<void> apply_groups(CopySession& session, const StatementGroups& groups) {
   for (const Statements& group : groups) {
-    if (group.empty()) continue;
-    const bool applied = SYZYGY_TRY(session.attempt(group));
-    if (!applied) refused.insert(refused.end(), group.begin(), group.end());
+    if (!group.empty()) SYZYGY_TRY(session.attempt(group));
   }
   return {};
 }

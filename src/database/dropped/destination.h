@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +20,7 @@ struct LiveColumn {
   std::string sequence;   // of a serial or identity column
   bool not_null = false;
   bool is_generated = false;
+  std::string first_value = {};  // SQL for what a default such as now() gave the existing rows; empty if not known
 };
 
 struct LiveTable {
@@ -33,8 +33,7 @@ struct LiveTable {
   bool is_published = false;
   std::string root;  // of a partition: the table at the top, as SQL
   std::vector<LiveColumn> columns;
-  std::set<std::string> parts;  // the names of its constraints, indexes and policies, and its triggers' definitions
-  Copy described;               // as a copy of it would describe it
+  Copy described;  // as a copy of it would describe it
 
   [[nodiscard]] bool is_original(const Copy& copy) const { return copy.has_original_oids && oid == copy.relation; }
   [[nodiscard]] const LiveColumn* column(std::string_view column_name) const;
@@ -44,6 +43,8 @@ struct LiveTable {
 
 // `table` is an SQL expression for its OID. nullopt if there is no such table.
 Result<std::optional<LiveTable>> read_table(CopySession& session, const std::string& table);
+// The same for one that the restore has seen before. Errors: COPY_BUSY.
+Result<LiveTable> require_table(CopySession& session, const std::string& table);
 // An expression for read_table().
 std::string table_named(const std::string& sql_name);
 
@@ -58,7 +59,8 @@ std::string kept_value(const KeptColumn& column, const std::string& type);
 // Errors: RESTORE_TYPE_MISSING if a type no longer exists.
 Result<void> require_types(CopySession& session, const std::vector<const KeptColumn*>& columns);
 // Errors: RESTORE_DOES_NOT_FIT if kept_value() would fail for a value, or would change it.
-Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type);
+Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type,
+                         const Statements& remedy = {});
 
 // Whether the batches must turn triggers off. `column` is the one that they update, or empty if they insert. Errors:
 // RESTORE_FIRES_TRIGGERS if that is not possible, and the operator has not allowed them.
@@ -69,7 +71,7 @@ Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, co
 
 // For ColumnPlace.
 db::Sql<bool> has_sequence(CopySession& session, const KeptColumn& column);
-// Adds the statements of each group that the server refuses to `refused`.
-db::Sql<void> apply_groups(CopySession& session, const StatementGroups& groups, Statements& refused);
+// Leaves out each group of which the server refuses a statement.
+db::Sql<void> apply_groups(CopySession& session, const StatementGroups& groups);
 
 }  // namespace syzygy::dropped

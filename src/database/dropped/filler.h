@@ -1,18 +1,29 @@
 // filler.h - runs a restore's statement over the pages of its copy, in batches, and keeps its position in the copy.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "dropped/description.h"
 #include "dropped/restore.h"
 
 namespace syzygy::dropped {
 
+struct Pages {
+  std::uint64_t first = 0;
+  std::uint64_t end = UINT32_MAX;
+
+  // A condition on the table of that alias.
+  [[nodiscard]] std::string has_row(std::string_view alias) const;
+};
+
 struct FillWork {
-  std::string statement;  // ends in a WHERE clause, to which a range of `kept` is added
+  std::function<std::string(Pages)> statement;
   bool is_in_use = true;  // the application uses the table, so a batch must be short
   bool skips_triggers = false;
+  bool is_one_batch = false;  // foreign keys are checked at the end of a statement, so the order of its rows is free
 };
 
 class Filler {
@@ -24,18 +35,29 @@ class Filler {
 
   // Whether an earlier run has begun the same restore.
   [[nodiscard]] bool can_resume() const;
+  // The same, also if a dump has moved the rows since, so that it must start at the first page.
+  [[nodiscard]] bool has_begun() const;
+  // Whether it has come as far as finish(), with or without --into-existing.
+  [[nodiscard]] bool is_filled() const;
   // A condition on `kept`: the rows that no batch has covered.
   [[nodiscard]] std::string remaining() const;
 
   // In one transaction: gives up any unfinished restore, calls `create`, and starts at the first page.
   Result<void> start(const Work& create);
   // REQUIRES: start(), or can_resume().
-  Result<void> fill(const FillWork& work, const RestoreObserver& observer);
-  // In one transaction: calls `publish`, and records that the restore is complete.
+  Result<void> fill(const FillWork& work, const RestoreObserver& observer, const Work& with_each = {});
+  // The same over the pages of a live table, without a position.
+  Result<void> sweep(const FillWork& work, const std::string& table);
+  // In one transaction: calls `publish`, and records that the values are back.
   Result<void> finish(const Work& publish);
+  // Ends the restore. Errors: RESTORE_INEFFECTIVE if values differ from the copy's and none is equal.
+  Result<void> conclude(const Restored& restored);
 
  private:
-  Result<void> advance(std::string_view doing, const std::optional<RestoreMark>& mark, const Work& work);
+  Result<void> advance(std::string_view doing, const std::optional<RestoreMark>& mark, const Work& work,
+                       bool is_complete = false);
+  db::Sql<void> run_batch(const FillWork& work, Pages pages);
+  Result<std::uint64_t> count_pages(const std::string& table);
 
   CopySession& session_;
   Copy copy_;  // with the mark that the database has

@@ -57,6 +57,11 @@ Result<Chosen> choose_copy(const std::vector<Copy>& copies, const std::string& n
     if (!best.empty() && candidate->match < best.front().match) best.clear();
     best.push_back(*candidate);
   }
+  // The object was restored, and then dropped again.
+  const auto is_restored = [](const Candidate& one) { return one.chosen.copy->state == Copy::State::kRestored; };
+  if (purpose == Purpose::kRestore && best.size() > 1 && std::all_of(best.begin(), best.end() - 1, is_restored) &&
+      best.front().chosen.copy->original_sql() == best.back().chosen.copy->original_sql())
+    return best.back().chosen;
   if (best.size() == 1) return best.front().chosen;
   if (best.empty())
     return refusal("COPY_UNKNOWN",

@@ -9,8 +9,8 @@
 
 namespace syzygy::dropped {
 
-Result<Restored> restore(CopySession& session, const Chosen& chosen, const RestoreOptions& options,
-                         const RestoreObserver& observer) {
+Result<Restored> restore(CopySession& session, const std::vector<Copy>& copies, const Chosen& chosen,
+                         const RestoreOptions& options, const RestoreObserver& observer) {
   constexpr std::size_t kIdentifierBytesMax = 63;
   const Copy& copy = *chosen.copy;
   const std::string object = escape_controls(copy.name_of(chosen.column == nullptr ? "" : chosen.column->name));
@@ -27,8 +27,8 @@ Result<Restored> restore(CopySession& session, const Chosen& chosen, const Resto
     return refusal("RESTORE_NO_DESTINATION",
                    "--as takes the name of a table or column alone, without a dot and with at most 63 bytes");
   }
-  if (chosen.column == nullptr) return restore_table(session, copy, options, observer);
-  if (copy.key) return restore_column(session, copy, *chosen.column, options, observer);
+  if (chosen.column == nullptr) return restore_table(session, copies, copy, options, observer);
+  if (copy.key) return restore_column(session, copies, copy, *chosen.column, options, observer);
   return refusal(
       "RESTORE_NEEDS_TABLE",
       fmt::format("{} cannot be filled by key, because its table had none or the migration changed it. The "

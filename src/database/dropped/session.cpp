@@ -1,6 +1,7 @@
 #include "dropped/session.h"
 
 #include <chrono>
+#include <cstdlib>
 
 #include "address/address.h"
 #include "db/keeping.h"
@@ -84,6 +85,47 @@ Result<db::Rows> CopySession::read(std::string_view doing, const std::string& qu
   };
   SYZYGY_TRY(run(doing, read_rows));
   return rows;
+}
+
+Result<std::uint64_t> CopySession::count(std::string_view doing, const std::string& query) {
+  const auto rows = SYZYGY_TRY(read(doing, query));
+  return std::strtoull(rows.front().front().c_str(), nullptr, 10);
+}
+
+Result<db::Rows> CopySession::read_as_application(std::string_view doing, const std::string& query) {
+  db::Rows rows;
+  SYZYGY_TRY(write(doing, [&]() -> db::Sql<void> {
+    SYZYGY_TRY(use_application_path());
+    rows = SYZYGY_TRY(db_->query(query));
+    return {};
+  }));
+  return rows;
+}
+
+Result<bool> CopySession::accepts(const std::string& statement) {
+  bool is_accepted = false;
+  SYZYGY_TRY(write("try a statement", [&]() -> db::Sql<void> {
+    is_accepted = SYZYGY_TRY(attempt({statement}));
+    return {};
+  }));
+  return is_accepted;
+}
+
+// The reason satisfies the guard. Through a pooler it would reach another client, so the guard may refuse there.
+Result<void> CopySession::attempt_alone(std::string_view doing, const std::string& statement) {
+  return run(doing, [&]() -> db::Sql<void> {
+    SYZYGY_TRY(db_->prepare_outside(options_.lock_patience));
+    if (db_->why_no_step_lock().empty()) SYZYGY_TRY(db_->query("set syzygy.reason = 'copies of dropped data'"));
+    db::RunOptions waits;
+    waits.stop = options_.quit;
+    const db::Sql<void> done = db_->run(statement, waits);
+    using enum db::SqlError::Kind;
+    return done || done.error().kind == kLost || done.error().kind == kCancelled ? done : db::Sql<void>{};
+  });
+}
+
+db::Sql<void> CopySession::use_application_path() {
+  return execute("select set_config('search_path', current_setting('syzygy.search_path'), true)");
 }
 
 db::Sql<void> CopySession::execute(const std::string& statement) { return db_->write({statement}); }

@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/join.h"
@@ -14,7 +15,9 @@
 #include "dropped/copies.h"
 #include "dropped/definitions.h"
 #include "dropped/destination.h"
+#include "dropped/differences.h"
 #include "dropped/filler.h"
+#include "dropped/kept_rows.h"
 #include "dropped/protection.h"
 
 namespace syzygy::dropped {
@@ -39,31 +42,110 @@ where seqrelid = {sequence}::regclass and case when seqincrement > 0 then high >
 
 class TableRestore {
  public:
-  TableRestore(CopySession& session, const Copy& copy, const RestoreOptions& options)
-      : session_(session), copy_(copy), options_(options) {}
+  TableRestore(CopySession& session, const std::vector<Copy>& copies, const Copy& copy, RestoreOptions options)
+      : session_(session), copies_(copies), copy_(copy), options_(std::move(options)) {}
 
   Result<Restored> run(const RestoreObserver& observer) {
-    const auto rows = SYZYGY_TRY(session_.read("count the rows", "select /* syzygy */ count(*) from " + copy_.sql()));
-    restored_.forecast.changed = std::strtoull(rows.front().front().c_str(), nullptr, 10);
+    SYZYGY_TRY(check());
+    SYZYGY_TRY(find_parents());
+    std::vector<KeptRows*> group{&*rows_};
+    for (const auto& parent : parents_) group.push_back(&*parent->rows_);
+    SYZYGY_TRY(KeptRows::find_orphans(session_, group));
+    if (fills_existing_ && !filler_.is_filled()) SYZYGY_TRY(require_free_keys());
+    for (const auto& parent : parents_) {
+      SYZYGY_TRY(parent->require_free_keys());
+      restored_.forecast.together.push_back(parent->copy_.name_of(""));
+    }
+    const std::uint64_t total =
+        SYZYGY_TRY(session_.count("count the rows", "select /* syzygy */ count(*) from " + copy_.sql()));
     restored_.forecast.destination = (copy_.schema == "public" ? "" : copy_.schema + ".") + name_;
-    SYZYGY_TRY(options_.into_existing ? check_existing() : check_new());
+    restored_.forecast.changed = total - rows_->skipped();
+    restored_.forecast.orphans = rows_->orphans();
+    restored_.forecast.detached = rows_->detached();
     if (observer.on_forecast) observer.on_forecast(restored_.forecast);
     if (options_.dry_run) return std::move(restored_);
 
-    if (!restored_.forecast.resumes)
-      SYZYGY_TRY(filler_.start([&] { return options_.into_existing ? advance_sequences() : create_staging(); }));
-    if (!options_.into_existing) {
-      auto staging = SYZYGY_TRY(read_table(session_, table_named(staging_table(copy_))));
-      if (!staging) return refusal("COPY_BUSY", "another command has removed the unfinished table; rerun this one");
-      table_ = std::move(*staging);
-    }
-    SYZYGY_TRY(filler_.fill({insert_statement(), options_.into_existing, skips_triggers_}, observer));
-    SYZYGY_TRY(filler_.finish([&] { return options_.into_existing ? db::Sql<void>{} : publish(); }));
-    list_the_rest();
+    if (!filler_.is_filled()) SYZYGY_TRY(fill(observer));
+    SYZYGY_TRY(compare(total));
+    SYZYGY_TRY(filler_.conclude(restored_));
     return std::move(restored_);
   }
 
  private:
+  Result<void> check() {
+    SYZYGY_TRY(fills_existing_ ? check_existing() : check_new());
+    const LiveTable* const table = fills_existing_ ? &table_ : nullptr;
+    rows_.emplace(copy_, table, SYZYGY_TRY(references_of(session_, copies_, copy_, table, name_ == copy_.table)));
+    return {};
+  }
+
+  // Tables that one migration has emptied may refer to each other, so that neither can return first.
+  Result<void> find_parents() {
+    for (std::size_t next = 0; next <= parents_.size() && !filler_.is_filled(); ++next) {
+      const TableRestore& child = next == 0 ? *this : *parents_[next - 1];
+      for (const Reference& reference : child.rows_->references()) {
+        const Copy* const parent = unrestored_parent(copies_, child.copy_, reference);
+        const auto is_parent = [&](const auto& one) { return &one->copy_ == parent; };
+        if (!reference.is_enforced || parent == nullptr || is_parent(this) || std::ranges::any_of(parents_, is_parent))
+          continue;
+        if (const bool is_needed = SYZYGY_TRY(child.rows_->lacks_parent(session_, reference)); !is_needed) continue;
+        if (parent->migration != copy_.migration || parent->restore) return needs_parent(session_, copies_, *parent);
+        RestoreOptions options = options_;
+        options.as.clear();
+        SYZYGY_TRY(parents_.emplace_back(std::make_unique<TableRestore>(session_, copies_, *parent, options))->check());
+      }
+    }
+    return {};
+  }
+
+  Result<void> fill(const RestoreObserver& observer) {
+    if (!restored_.forecast.resumes)
+      SYZYGY_TRY(filler_.start([&] { return fills_existing_ ? advance_sequences() : create_staging(); }));
+    if (!fills_existing_) table_ = SYZYGY_TRY(require_table(session_, table_named(staging_table(copy_))));
+    const auto insert = [&](Pages pages) {
+      std::string with;
+      for (std::size_t i = 0; i < parents_.size(); ++i)
+        append_item(with, ", ",
+                    fmt::format("syzygy_{} as ({})", i, parents_[i]->rows_->insert_into(parents_[i]->table_, {})));
+      return (with.empty() ? "" : "with " + with + " ") + rows_->insert_into(table_, pages);
+    };
+    const auto complete_parents = [&]() -> db::Sql<void> {
+      for (const auto& parent : parents_) {
+        SYZYGY_TRY(hold_copy(session_, parent->copy_));
+        SYZYGY_TRY(write_mark(session_, parent->copy_, std::nullopt, true));
+        SYZYGY_TRY(parent->advance_sequences());
+      }
+      return {};
+    };
+    const bool refers_to_itself = std::ranges::any_of(rows_->references(), [&](const Reference& reference) {
+      return reference.is_enforced && reference.parent.schema == copy_.schema && reference.parent.name == name_;
+    });
+    const bool skips_triggers =
+        skips_triggers_ || std::ranges::any_of(parents_, [](const auto& one) { return one->skips_triggers_; });
+    SYZYGY_TRY(filler_.fill({insert, fills_existing_, skips_triggers, refers_to_itself || !parents_.empty()}, observer,
+                            complete_parents));
+    return filler_.finish([&] { return fills_existing_ ? db::Sql<void>{} : publish(); });
+  }
+
+  Result<void> compare(std::uint64_t total) {
+    SYZYGY_TRY(recreate_dependents(session_, copies_, copy_, {table_.oid, nullptr, name_, !options_.into_existing},
+                                   restored_));
+    table_ = SYZYGY_TRY(require_table(session_, table_.oid));
+    restored_.different = SYZYGY_TRY(rows_->count_different(session_, table_));
+    restored_.equal = total - restored_.different;
+    std::vector<std::string>& notes = restored_.notes;
+    const std::uint64_t orphans = std::min<std::uint64_t>(rows_->orphans(), restored_.different);
+    if (orphans > 0)
+      notes.push_back(fmt::format("Rows that are only in the copy, because they refer to a deleted row: {}.", orphans));
+    if (restored_.different > orphans)
+      notes.push_back(fmt::format("Rows that differ from the copy's, as after a trigger or a later write: {}.",
+                                  restored_.different - orphans));
+    if (creates_schema_) notes.push_back("The schema " + copy_.schema + " was created, without its privileges.");
+    if (is_published_)
+      notes.emplace_back("Its rows were not published. A subscriber stops at the next write unless it has the table.");
+    return {};
+  }
+
   [[nodiscard]] std::string or_beside() const {
     return "To restore the rows beside it, pass --as " + for_shell(name_ + "_before");
   }
@@ -108,31 +190,43 @@ class TableRestore {
       }
       if (!live->is_generated) SYZYGY_TRY(require_fit(session_, copy_, column, live->type));
     }
+    restored_.forecast.resumes = filler_.can_resume() || filler_.is_filled();
+    if (filler_.is_filled()) return {};
     SYZYGY_TRY(require_protection(copy_, table_, nullptr, name_));
-    restored_.forecast.resumes = filler_.can_resume();
-    SYZYGY_TRY(require_free_keys());
     skips_triggers_ = SYZYGY_TRY(must_skip_triggers(session_, table_, "", options_));
     return {};
   }
 
-  // Skipping a row whose key is taken would attach its children to a stranger.
+  // Skipping a row whose key is taken would attach its children to a stranger. After a dump, the position of an
+  // interrupted restore is lost, but it had found all keys free.
   Result<void> require_free_keys() {
     std::vector<const LiveColumn*> live_key;
     for (const KeptColumn* kept : copy_.key_columns()) live_key.push_back(table_.successor_of(copy_, *kept));
     const std::string key = SYZYGY_TRY(key_condition(session_, copy_, table_, live_key));
-    if (key.empty() && restored_.forecast.resumes) return {};
-    const std::string matches =
-        key.empty() ? "" : fmt::format(" join {} kept on {} and {}", copy_.sql(), key, filler_.remaining());
-    const auto rows = SYZYGY_TRY(
-        session_.read("compare the keys", "select /* syzygy */ count(*) from " + table_.rows_sql + " live" + matches));
-    const std::size_t count = std::strtoull(rows.front().front().c_str(), nullptr, 10);
-    if (count == 0) return {};
+    const std::uint64_t count = SYZYGY_TRY(
+        rows_->find_present(session_, table_, key, filler_.remaining(), filler_.has_begun() && !filler_.can_resume()));
+    if (count == 0 || (key.empty() && filler_.has_begun())) return {};
     return refusal("RESTORE_KEY_CHANGED",
                    escape_controls(fmt::format("{} has {} {}, so nothing was restored. {} instead of --into-existing",
                                                sql_, quantity(count, "row"),
                                                key.empty() ? "and no key by which to tell them from those of the copy"
                                                            : "with a key that the copy has too",
-                                               or_beside())));
+                                               or_beside())) +
+                       (key.empty() ? "" : advice_to_renumber(live_key)));
+  }
+
+  // Only if the sequence has issued the keys again, as after RESTART IDENTITY, and they cannot be the same rows.
+  [[nodiscard]] std::string advice_to_renumber(const std::vector<const LiveColumn*>& key) const {
+    const KeptColumn& kept = *copy_.key_columns().front();
+    if (key.size() != 1 || key.front()->sequence.empty() || !kept.sequence || !kept.sequence->ascends ||
+        copy_.state != Copy::State::kKept)
+      return "";
+    const std::string name = migration::sql_name(key.front()->name);
+    const std::string taken = fmt::format("SELECT {} FROM {}", migration::sql_name(kept.name), copy_.sql());
+    return ". If these rows are new and may get other keys, run this, then rerun this command:" +
+           script_of({fmt::format("SELECT setval({}, max({})) FROM (SELECT {} FROM {} UNION ALL {}) used",
+                                  db::quoted_literal(key.front()->sequence), name, name, sql_, taken),
+                      fmt::format("UPDATE {} SET {} = DEFAULT WHERE {} IN ({})", sql_, name, name, taken)});
   }
 
   db::Sql<void> advance_sequences() {
@@ -166,19 +260,6 @@ class TableRestore {
     return session_.execute(db::as_do_block(fmt::format(kRevokeBlock, db::quoted_literal(staging))));
   }
 
-  [[nodiscard]] std::string insert_statement() const {
-    std::string names;
-    std::string values;
-    for (const KeptColumn& column : copy_.columns) {
-      const LiveColumn* const live = table_.successor_of(copy_, column);
-      if (live == nullptr || live->is_generated) continue;
-      append_item(names, ", ", db::quoted_identifier(live->name));
-      append_item(values, ", ", kept_value(column, live->type));
-    }
-    return fmt::format("insert /* syzygy */ into {} ({}) overriding system value select {} from {} kept where true",
-                       table_.sql, names, values, copy_.sql());
-  }
-
   [[nodiscard]] Statements move_statements() const {
     const std::string staging = staging_table(copy_);
     const std::string schema = db::quoted_identifier(copy_.schema);
@@ -210,61 +291,40 @@ class TableRestore {
 
   // No other session knows the table yet, so its locks block nobody.
   db::Sql<void> publish() {
-    restored_.not_recreated.clear();
     const auto schema = SYZYGY_TRY(session_.db().query("select from pg_namespace where nspname = $1", {copy_.schema}));
     creates_schema_ = schema.empty();
     if (creates_schema_) SYZYGY_TRY(session_.execute("create schema " + db::quoted_identifier(copy_.schema)));
     for (const std::string& statement : move_statements()) SYZYGY_TRY(session_.execute(statement));
     StatementGroups groups = key_statements();
     groups.push_back({"ALTER TABLE " + sql_ + " OWNER TO " + copy_.owner});
-    SYZYGY_TRY(apply_groups(session_, groups, restored_.not_recreated));
+    SYZYGY_TRY(apply_groups(session_, groups));
 
     const auto owner =
         SYZYGY_TRY(session_.db().query("select relowner::regrole from pg_class where oid = " + table_.oid));
-    groups = table_attributes(copy_, sql_);
+    groups = grant_statements(copy_.grants, "ON " + sql_);
     for (const KeptColumn& column : copy_.columns) {
       ColumnPlace place{sql_, owner.front().front(), column.name};
       place.has_sequence = SYZYGY_TRY(has_sequence(session_, column));
       std::ranges::move(column_attributes(column, place), std::back_inserter(groups));
     }
-    groups.push_back(policies_of(copy_, sql_, {}));
-    return apply_groups(session_, groups, restored_.not_recreated);
-  }
-
-  void list_the_rest() {
-    if (!options_.into_existing) note_differences();
-    if (name_ != copy_.table) return;  // the definitions are written for the original name
-    if (copy_.key && !options_.into_existing) table_.parts.insert(copy_.key->primary);
-    Statements& rest = restored_.not_recreated;
-    if (options_.into_existing) rest = policies_of(copy_, sql_, table_.parts);
-    std::ranges::move(remaining_definitions(copy_, table_.parts), std::back_inserter(rest));
-    if (copy_.parent.empty() || options_.into_existing) return;
-    rest.push_back(copy_.partition_bound.empty() ? "ALTER TABLE " + sql_ + " INHERIT " + copy_.parent
-                                                 : fmt::format("ALTER TABLE {} ATTACH PARTITION {} {}", copy_.parent,
-                                                               sql_, copy_.partition_bound));
-  }
-
-  void note_differences() {
-    std::vector<std::string>& notes = restored_.notes;
-    if (creates_schema_) notes.push_back("The schema " + copy_.schema + " was created, without its privileges.");
-    if (!copy_.partition_key.empty())
-      notes.push_back("It was partitioned by " + copy_.partition_key + ", and is now one table.");
-    if (is_published_)
-      notes.emplace_back("Its rows were not published. A subscriber stops at the next write unless it has the table.");
-    for (const KeptColumn& column : copy_.columns) {
-      const LiveColumn* const live = table_.successor_of(copy_, column);
-      if (!column.generated.empty() && live != nullptr && !live->is_generated)
-        notes.push_back(column.name + " was generated as " + column.generated + ", and is now an ordinary column.");
-    }
+    // One group, because a missing restrictive policy would let the others show too much.
+    LiveTable published;
+    published.sql = sql_;
+    groups.push_back(missing_policies(copy_, copy_.policies, published));
+    return apply_groups(session_, groups);
   }
 
   CopySession& session_;
+  const std::vector<Copy>& copies_;
   const Copy& copy_;
-  const RestoreOptions& options_;
+  const RestoreOptions options_;
   const std::string name_ = options_.as.empty() ? copy_.table : options_.as;
   const std::string sql_ = migration::sql_name({migration::ObjectKind::kTable, copy_.schema, name_});
   Filler filler_{session_, copy_, {"", name_, options_.into_existing, "", 0}};
+  const bool fills_existing_ = options_.into_existing || filler_.is_filled();
   LiveTable table_;  // that the batches write
+  std::optional<KeptRows> rows_;
+  std::vector<std::unique_ptr<TableRestore>> parents_;  // whose rows return in the same statement
   bool skips_triggers_ = false;
   bool is_published_ = false;  // a publication would send a new table
   bool creates_schema_ = false;
@@ -273,9 +333,9 @@ class TableRestore {
 
 }  // namespace
 
-Result<Restored> restore_table(CopySession& session, const Copy& copy, const RestoreOptions& options,
-                               const RestoreObserver& observer) {
-  return TableRestore(session, copy, options).run(observer);
+Result<Restored> restore_table(CopySession& session, const std::vector<Copy>& copies, const Copy& copy,
+                               const RestoreOptions& options, const RestoreObserver& observer) {
+  return TableRestore(session, copies, copy, options).run(observer);
 }
 
 }  // namespace syzygy::dropped

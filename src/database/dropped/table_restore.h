@@ -5,7 +5,7 @@
 
 namespace syzygy::dropped {
 
-Result<Restored> restore_table(CopySession& session, const Copy& copy, const RestoreOptions& options,
-                               const RestoreObserver& observer);
+Result<Restored> restore_table(CopySession& session, const std::vector<Copy>& copies, const Copy& copy,
+                               const RestoreOptions& options, const RestoreObserver& observer);
 
 }  // namespace syzygy::dropped

@@ -37,7 +37,11 @@ std::string forecast_text(const dropped::RestoreForecast& forecast, bool is_colu
   };
   add(forecast.occupied, "rows that keep a different value, which is neither NULL nor the default");
   add(forecast.deleted, "rows that have been deleted since the copy");
-  add(forecast.added, "rows that are newer than the copy, and get no value");
+  add(forecast.added, "rows that are newer than the copy");
+  add(forecast.orphans, "left out, because they refer to a row that has been deleted");
+  add(forecast.detached, "rows that lose their reference to a deleted row, by its ON DELETE action");
+  if (!forecast.together.empty())
+    text += "\n  restored with them, because they refer to it: " + escape_controls(join_text(forecast.together, ", "));
   return text;
 }
 
@@ -57,10 +61,13 @@ std::vector<std::string> advice_after(const Context& context, const dropped::Cop
   if (copy.by_revert || !options.as.empty()) return {};
   const std::string id = escape_controls(migration::migration_id(StepId{copy.migration}).value);
   const std::optional<bool> applied = is_still_applied(context, copy);
+  const migration::CommandFlags flags = command_flags(context.config);
   if (applied == false || (!applied && options.into_existing)) {
     return {"Migration " + id +
-            " is pending again if it was reverted, and would destroy these values once more. Withdraw "
-            "or correct it before the next deployment."};
+                " is pending again if it was reverted, and would destroy these values once more. Keep the gate paused, "
+                "and run the previous release's pipeline in every region.",
+            "Then withdraw or correct the migration. Once that is deployed, run: " +
+                migration::suggest(migration::suggested::kPresence, flags, {"gate", "--resume", "--reason", "..."})};
   }
   if (copy.loss != "drop") return {};
   return {"The history still lists migration " + id +
@@ -68,7 +75,7 @@ std::vector<std::string> advice_after(const Context& context, const dropped::Cop
               "keep it, add a migration that creates it with IF NOT EXISTS.",
           "syzygy run and can-deploy refuse a release from before " + id +
               ". Once it can use this schema, declare that: " +
-              migration::suggest(migration::suggested::kPresence, command_flags(context.config),
+              migration::suggest(migration::suggested::kPresence, flags,
                                  {"compatible", "RELEASE", "--applied", "--reason", "..."})};
 }
 
@@ -111,12 +118,14 @@ Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOpti
             context.reporter.info(forecast_text(forecast, chosen.column != nullptr, options.dry_run));
           },
       .on_batch = [&](double done) { context.reporter.show(fmt::format("restoring: {:.0f} %", done * 100)); }};
-  auto restored = dropped::restore(session, chosen,
+  auto restored = dropped::restore(session, copies, chosen,
                                    {.as = options.as,
                                     .into_existing = options.into_existing,
                                     .allows_triggers = options.allow_triggers,
                                     .has_same_key = options.same_key,
-                                    .dry_run = options.dry_run},
+                                    .dry_run = options.dry_run,
+                                    .overwrites = options.overwrite,
+                                    .allows_outdated = options.allow_outdated},
                                    observer);
   context.reporter.show("");
   RestoreReport report{SYZYGY_TRY(from_copies(context, std::move(restored))), {}};

@@ -36,9 +36,9 @@ class Columns(DroppedTest):
         self.assertEqual(
             self.sql(f"SELECT has_column_privilege('{reader}', 'users', 'fax', 'select'), count(*) FROM pg_policy"), [(True, 0)]
         )
-        statements = [line for line in said.out.splitlines() if line.startswith("  ")]
-        self.assertEqual(len(statements), 3)
-        self.sql("".join(statements))
+        self.assertEqual(self.sql("SELECT to_regclass('users_fax')::text"), [("users_fax",)])
+        self.run_script(said)
+        self.assertEqual(self.sql("SELECT polname, conname FROM pg_policy, pg_constraint WHERE conname = 'short'"), [("has_fax", "short")])
         self.assertEqual(self.states(), ["restored"])
 
     def test_an_interrupted_restore_shows_nothing_and_resumes(self):
@@ -74,10 +74,38 @@ class Columns(DroppedTest):
         self.sql(
             "ALTER TABLE users ADD a text NOT NULL DEFAULT '', ADD b text DEFAULT current_user; ALTER TABLE users ALTER a DROP DEFAULT"
         )
-        for name in "ab":
-            self.restore("users.fax", "--into-existing", "--as", name)
+        self.restore("users.fax", "--into-existing", "--as", "b", code=REFUSED, said=["was not restored"])
+        self.assertEqual(self.states(), ["kept"])
+        self.restore("users.fax", "--into-existing", "--as", "a")
         self.assertEqual(self.faxes("a"), [(1, "111"), (2, ""), (3, "333")])
         self.assertEqual(self.sql("SELECT DISTINCT b FROM users"), [(self.owner,)])
+
+    def test_what_a_default_has_filled_is_overwritten_with_consent(self):
+        self.migrate(USERS)
+        self.migrate(DROP_FAX)
+        self.sql(
+            "ALTER TABLE users ADD fax text DEFAULT now()::text, ADD b text DEFAULT random()::text; UPDATE users SET fax = 'new' WHERE id = 3"
+        )
+        self.restore("users.fax", "--into-existing", code=REFUSED, said=["that the column's default gave", "--overwrite"])
+        self.restore("users.fax", "--into-existing", "--overwrite", said=["and stay: 1"])
+        self.restore("users.fax", "--into-existing", "--as", "b", code=REFUSED, said=["including any that the application"])
+        self.restore("users.fax", "--into-existing", "--as", "b", "--overwrite")
+        self.assertEqual((self.faxes(), self.faxes("b")), ([(1, "111"), (2, None), (3, "new")], FAXES))
+
+    def test_a_value_whose_parent_is_gone_is_left_out(self):
+        self.migrate(USERS + "ALTER TABLE users ADD boss int REFERENCES users ON DELETE CASCADE; UPDATE users SET boss = id % 2 + 2;")
+        self.migrate("ALTER TABLE users DROP boss;")
+        self.sql("DELETE FROM users WHERE id = 3")
+        self.run_script(self.restore("users.boss", said=["refer to a deleted row: 1"]))
+        self.assertEqual(self.faxes("boss"), [(1, None), (2, 2)])
+
+    def test_a_restore_that_is_killed_before_its_indexes_continues(self):
+        self.migrate(USERS + "CREATE INDEX by_fax ON users (fax);")
+        self.migrate(DROP_FAX)
+        self.restore("users.fax", **KILLED)
+        self.assertEqual((self.faxes(), self.states()), (FAXES, ["restoring"]))
+        self.restore("users.fax", said=["continuing an earlier run"])
+        self.assertEqual((self.sql("SELECT to_regclass('by_fax')::text"), self.states()), ([("by_fax",)], ["restored"]))
 
     def test_a_value_that_no_longer_fits_is_reported_without_being_shown(self):
         self.migrate(USERS + "ALTER TABLE users ADD price numeric(6, 2) DEFAULT 1.5; UPDATE users SET price = 9.87 WHERE id = 1;")
@@ -182,7 +210,7 @@ class Tables(DroppedTest):
         )
         self.assertEqual((self.sql("SELECT to_regclass('users')"), self.sql(granted)), ([(None,)], [(0,)]))
         ended = self.restore("users", said=["continuing", "ALTER TABLE public.orders ADD CONSTRAINT orders_buyer_fkey"])
-        self.sql("".join(line for line in ended.out.splitlines() if line.startswith("  ")))
+        self.run_script(ended)
         self.assertEqual(self.faxes(), before)
         self.assertEqual(self.sql(f"SELECT has_table_privilege('{stranger}', 'users', 'select')"), [(False,)])
         with psycopg.connect(self.url_of(reader)) as old_release:
@@ -211,6 +239,31 @@ class Tables(DroppedTest):
         self.sql("INSERT INTO users (name) VALUES ('di')")
         self.assertEqual(self.faxes("telefax"), [*FAXES, (4, "none")])
 
+    def test_an_interrupted_restore_continues_after_its_copy_has_moved(self):
+        for table, key in (("keyed", "PRIMARY KEY"), ("keyless", "")):
+            self.migrate(
+                f"CREATE TABLE {table} (id int {key}, image int); INSERT INTO {table} SELECT n, 0 FROM generate_series(1, 3000) n;"
+            )
+            if not key:
+                self.sql("UPDATE keyless SET id = id % 7")
+            before = self.sql(f"SELECT * FROM {table} ORDER BY 1")
+            self.migrate(POST + f"TRUNCATE {table};")
+            self.restore(table, "--into-existing", **KILLED)
+            self.sql(f"VACUUM FULL syzygy_dropped.{self.copies()[-1]['copy']}")  # as a dump does
+            self.restore(table, "--into-existing", **KILLED)
+            self.restore(table, "--into-existing")
+            self.assertEqual(self.sql(f"SELECT * FROM {table} ORDER BY 1"), before)
+
+    def test_the_descendants_of_an_orphan_are_left_out_too(self):
+        self.migrate(
+            USERS + "CREATE TABLE posts (id int PRIMARY KEY, reply_to int REFERENCES posts, author int REFERENCES users);"
+            "INSERT INTO posts SELECT n, nullif(n + 1, 1001), CASE n WHEN 3 THEN 3 ELSE 1 END FROM generate_series(1, 1000) n;"
+        )
+        self.migrate(POST + "TRUNCATE posts;")
+        self.sql("DELETE FROM users WHERE id = 3")
+        self.restore("posts", "--into-existing", said=["997 rows will be restored", "refer to a deleted row: 3"])
+        self.assertEqual(self.sql("SELECT min(id), count(*) FROM posts"), [(4, 997)])
+
     def test_a_partition_and_a_schema_return(self):
         self.migrate(
             "CREATE SCHEMA log; CREATE TABLE log.events (id int PRIMARY KEY) PARTITION BY RANGE (id);"
@@ -219,7 +272,7 @@ class Tables(DroppedTest):
         )
         self.migrate("DROP TABLE log.early;")
         ended = self.restore("early")
-        self.sql("".join(line for line in ended.out.splitlines() if line.startswith("  ")))
+        self.run_script(ended)
         self.migrate(POST + "DROP SCHEMA log CASCADE;")
         self.restore("log.events", said=["is now one table", "The schema log was created"])
         self.assertEqual(self.sql("SELECT id FROM log.events"), [(1,)])

@@ -1,7 +1,7 @@
 """Random test of `keep_dropped` and `syzygy dropped restore`.
 
 The rule under test: whatever a release drops, truncates or converts, in whichever stage, and however often its applier is killed, every value
-that was committed before its copy began can be restored to its row by following the printed advice. No role gains access to a value, no trigger
+that was committed before its copy began can be restored to its row by following the printed advice. No role gains or loses access to a value, no trigger
 fires, and a subscriber of all tables keeps replicating.
 
     datatypes, tables, changes   generate a case from a seed (cases)

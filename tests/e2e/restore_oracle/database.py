@@ -16,7 +16,8 @@ Values = Counter[tuple[int, str | None]]  # of one column, with the tag of their
 
 STRANGER = "stranger"  # gets every new table by default privileges, but none of the application's
 AUDITOR = "auditor"  # reads everything that row security does not hide
-ROLES = f"CREATE ROLE {STRANGER}; CREATE ROLE {AUDITOR} IN ROLE pg_read_all_data"
+READER = "reader"  # may select from the tables of the application, but not directly from their partitions and children
+ROLES = f"CREATE ROLE {READER}; CREATE ROLE {STRANGER}; CREATE ROLE {AUDITOR} IN ROLE pg_read_all_data"
 
 
 class Wrong(Exception):
@@ -114,6 +115,14 @@ class Database:
         except psycopg.errors.InsufficientPrivilege:
             return 0
 
+    def tags_seen_by(self, role: str, table: str) -> set[int]:
+        try:
+            with self._connection.transaction(force_rollback=True):
+                self.execute(f"SET LOCAL ROLE {role}")
+                return {tag for (tag,) in self.query(f"SELECT tag FROM {table}")}
+        except psycopg.errors.InsufficientPrivilege:
+            return set()
+
     def close(self) -> None:
         self._cleanup.close()
 
@@ -131,6 +140,7 @@ class Writer:
         self._tags = 0
         self.last_tag = 0  # later rows were committed after a copy may have begun
         self.expected: dict[str, Values] = {}
+        database.execute(f"GRANT USAGE ON SCHEMA {table.schema} TO {READER}; GRANT SELECT ON {table.sql()} TO {READER}")
         self.insert(table.rows)
 
     def _storage(self) -> list[Any]:

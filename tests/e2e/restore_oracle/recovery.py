@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .cases import Case
-from .database import AUDITOR, STRANGER, Database, Values, Writer, Wrong
+from .database import AUDITOR, READER, STRANGER, Database, Values, Writer, Wrong
 from .release import Project
 from .tables import Security, quoted
 
@@ -82,6 +82,7 @@ class Recovery:
                 self._require_private(restored, False)
                 relation = self.database.value("SELECT %s::regclass::oid", restored)
                 places = {one: one for one in self.database.column_names(relation)}
+            self._require_same_access(relation, writer, member)
             # Two copies may have the same row, but a table without a key may also have it twice.
             for lost, place in places.items():
                 original = earlier.get(lost, lost)
@@ -93,6 +94,15 @@ class Recovery:
             raise Wrong(f"default privileges have made {table} readable")
         if has_row_security and self.database.rows_seen_by(AUDITOR, table):
             raise Wrong(f"{table} shows rows that row security had hidden")
+
+    def _require_same_access(self, relation: int, writer: Writer, member: str) -> None:
+        """An unprivileged role reads exactly the rows that its grant and the policy showed it before."""
+        database, table, name = self.database, writer.table, self.database.name_of(relation)
+        has_schema = database.value("SELECT has_schema_privilege(%s, %s, 'usage')", READER, table.schema)  # a restore does not grant it
+        tags = database.query(f"SELECT tag FROM {name}") if member == table.name and has_schema else []
+        expected = {tag for (tag,) in tags if table.security is Security.NONE or tag % 2 == 0}
+        if (seen := database.tags_seen_by(READER, name)) != expected:
+            raise Wrong(f"{READER} sees {len(seen - expected)} rows too many and {len(expected - seen)} too few in {name}")
 
     def _restore(self, request: Request, writer: Writer) -> Request:
         """Returns the request that succeeded."""
