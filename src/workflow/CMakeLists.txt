@@ -27,6 +27,6 @@ syzygy_library(syzygy_workflow
   run/backfill_wait.cpp run/backfill_worker.cpp run/child.cpp run/direct.cpp run/driver.cpp run/exec.cpp run/filtered_rows.cpp run/migrate.cpp
   run/dropped_data.cpp run/native_runner.cpp run/region_vote.cpp run/regional.cpp run/run_end.cpp run/step_gate.cpp run/take_back.cpp run/tool_history.cpp run/usage_veto.cpp
   text/backfill_report.cpp text/daemon_text.cpp text/messages.cpp text/next_command.cpp text/progress.cpp text/region_terms.cpp
-  text/reconnect_text.cpp text/usage_report.cpp)
+  text/reconnect_text.cpp text/usage_report.cpp run/rollback_advice.cpp)
 target_link_libraries(syzygy_workflow PUBLIC syzygy_workflow_portable syzygy_client syzygy_applier
   syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)

@@ -6,6 +6,7 @@
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/forward_plan.h"
 #include "migration/plan/revert_plan.h"
+#include "migration/plan/step_revert.h"
 #include "migration/source/released_steps.h"
 #include "migration/source/steps.h"
 
@@ -28,7 +29,8 @@ MigrationPlan without_steps(const std::vector<Migration>& migrations, const plan
   return result;
 }
 
-// A migration that ran in steps is reverted as a whole, by its own down migration.
+// A migration that ran in steps is reverted as a whole, by its own down migration. With --pre-deploy, only its
+// post-deploy steps are.
 Result<void> plan_revert_as_written(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                     const PlanRequest& request, MigrationPlan& result) {
   const WholeMigrations whole = whole_migrations(migrations, applied);
@@ -37,10 +39,21 @@ Result<void> plan_revert_as_written(const std::vector<Migration>& migrations, co
   const planning::AppliedHistory history(written, whole.applied, request);
   const StepId last = request.revert_to.value_or(StepId{});
   const bool reverts_all = last.value == "zero";
-  for (const StepId& id : whole.half_finished) {
-    if (reverts_all || history.order().precedes(last, id)) return cannot_revert_half_finished(id);
+  planning::PartialReverts partial;
+  for (const AppliedStep& row : whole.applied) {
+    if (!reverts_all && !history.order().precedes(last, row.id)) continue;
+    const bool is_half_finished = whole.half_finished.contains(row.id);
+    const Migration* const file = row.content.empty() ? history.order().find(row.id) : nullptr;
+    const bool has_own_stage =
+        !is_half_finished && file != nullptr && file->down && file->down->stage == Stage::kPreDeploy;
+    if (request.stage == PlanStage::kPreDeploy && file != nullptr && !has_own_stage) {
+      StepRevert revert = SYZYGY_TRY(plan_step_revert(migrations, applied, row.id, request));
+      const bool is_reverted_already = is_half_finished && revert.obstacle.empty() && row.stage == Stage::kPreDeploy;
+      if (!revert.steps.empty() || is_reverted_already) partial.emplace(row.id, std::move(revert.steps));
+    }
+    if (is_half_finished && !partial.contains(row.id)) return cannot_revert_half_finished(row.id);
   }
-  return planning::plan_revert(written, history, request, result);
+  return planning::plan_revert(written, history, request, std::move(partial), result);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <iterator>
 #include <ranges>
 #include <utility>
 
@@ -15,8 +16,12 @@ namespace {
 class RevertPlanner {
  public:
   RevertPlanner(const std::vector<Migration>& migrations, const AppliedHistory& history, const PlanRequest& request,
-                MigrationPlan& result)
-      : history_(history), request_(request), stages_(migrations, request, std::nullopt, false), result_(result) {}
+                PartialReverts partial, MigrationPlan& result)
+      : history_(history),
+        request_(request),
+        stages_(migrations, request, std::nullopt, false),
+        partial_(std::move(partial)),
+        result_(result) {}
 
   // Reverts what follows `last`, or everything.
   Result<void> plan(const StepId* last) {
@@ -98,6 +103,12 @@ class RevertPlanner {
                                     decision, request_.stage));
   }
 
+  void hold_back(const Migration& migration, const Footprint& footprint, HeldBack held, Left& left) {
+    if (!migration.depends) left.touched.add(left.migrations.size(), footprint);
+    left.migrations.push_back(&migration);
+    result_.held_back.push_back(std::move(held));
+  }
+
   Result<void> revert(const AppliedStep& applied, Left& left) {
     const Migration* found = history_.order().find(applied.id);
     if (const auto backfill = history_.incomplete_backfills().find(applied.id);
@@ -113,6 +124,13 @@ class RevertPlanner {
           {{"id", applied.id.value}});
     }
     const Migration& migration = *found;
+    if (const auto steps = partial_.find(applied.id); steps != partial_.end()) {
+      std::ranges::move(steps->second, std::back_inserter(result_.steps));
+      const StageDecision decision{Stage::kPostDeploy, StageSource::kInverse, "reverts pre-deploy steps"};
+      hold_back(migration, SYZYGY_TRY(touched_by(migration)),
+                {migration.id, migration.up.path, decision, "its pre-deploy steps stay applied"}, left);
+      return {};
+    }
     Script down;
     if (migration.down) {
       down = *migration.down;
@@ -135,9 +153,7 @@ class RevertPlanner {
     const auto footprint = SYZYGY_TRY(touched_by(migration));
     const Migration* child = child_in(left, migration, footprint);
     const auto leave = [&](std::string why) {
-      if (!migration.depends) left.touched.add(left.migrations.size(), footprint);
-      left.migrations.push_back(&migration);
-      result_.held_back.push_back({migration.id, down.path, decision, std::move(why)});
+      hold_back(migration, footprint, {migration.id, down.path, decision, std::move(why)}, left);
     };
     if (decision.source == StageSource::kNoStatements) {
       if (child != nullptr) {
@@ -168,18 +184,19 @@ class RevertPlanner {
   const AppliedHistory& history_;
   const PlanRequest& request_;
   StageDecider stages_;
+  PartialReverts partial_;
   MigrationPlan& result_;
 };
 
 }  // namespace
 
 Result<void> plan_revert(const std::vector<Migration>& migrations, const AppliedHistory& history,
-                         const PlanRequest& request, MigrationPlan& result) {
+                         const PlanRequest& request, PartialReverts partial, MigrationPlan& result) {
   const StepId last = request.revert_to.value_or(StepId{});
   const bool is_known = history.order().find(last) != nullptr;
   if (!is_known && last.value != "zero" && !same_id(last, StepId{"0"}))
     return unknown_step(migrations, "--revert-to", last);
-  return RevertPlanner(migrations, history, request, result).plan(is_known ? &last : nullptr);
+  return RevertPlanner(migrations, history, request, std::move(partial), result).plan(is_known ? &last : nullptr);
 }
 
 }  // namespace syzygy::migration::planning

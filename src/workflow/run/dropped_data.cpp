@@ -11,6 +11,7 @@
 #include "migration/source/order.h"
 #include "migration/source/step_identity.h"
 #include "workflow/daemon/calls.h"
+#include "workflow/run/rollback_advice.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
@@ -41,25 +42,53 @@ void remove_expired(const Context& context, dropped::CopySession& session, Clien
                         escape_controls(join_text(*removed, ", ")));
 }
 
-// A down migration brings back a table or column, but not its values.
-void offer_restores(const Context& context, dropped::CopySession& session) {
+// "change" for the numbered files "change", "change_pre_deploy_2" and "change_post_deploy" of one split.
+std::string name_before_split(const migration::Migration& file) {
+  return file.name.substr(0, std::min(file.name.rfind("_pre_deploy"), file.name.rfind("_post_deploy")));
+}
+
+// By the steps that precede this one in its steps file, or in the numbered files of the same split.
+std::vector<migration::MovedColumn> moved_before(const std::vector<migration::Migration>& directory,
+                                                 const migration::Migration& step) {
+  const auto is_earlier_step = [&](const migration::Migration& other) {
+    if (step.step > 0) return other.steps_file == step.steps_file;
+    return name_before_split(step) != step.name && name_before_split(other) == name_before_split(step);
+  };
+  std::vector<migration::Statement> statements;
+  for (const migration::Migration* later = &step; later != directory.data() && is_earlier_step(*(later - 1)); --later) {
+    const auto read = migration::statements_of(migration::Dialect::kPostgres, (later - 1)->up);
+    if (!read) return {};
+    statements.insert(statements.begin(), read->begin(), read->end());
+    if (step.step == 0 && (later - 1)->name == name_before_split(step)) break;
+  }
+  return migration::moved_columns(statements);
+}
+
+// A down migration brings back a table or column, but not its values. Those of a moved column it has to move back.
+void offer_restores(const Context& context, Migrations& migrations, dropped::CopySession& session) {
   const Config& config = context.config;
   const auto copies = dropped::list_copies(session);
-  if (!copies) return;
+  const auto snapshot = migrations.target().snapshot();
+  if (!copies || !snapshot) return;
+  // A column may refer to the rows of a table.
+  std::vector<const dropped::Copy*> offered;
   for (const dropped::Copy& copy : *copies) {
-    const bool is_reverted = config.revert_to == "zero" ||
-                             compare_ids(migration::migration_id(StepId{copy.migration}).value, config.revert_to) > 0;
-    if (copy.application != config.application || copy.by_revert || copy.state != dropped::Copy::State::kKept ||
-        !is_reverted)
-      continue;
+    const auto is_its_step = [&](const history::AppliedRow& row) {
+      return same_id(row.step.id, StepId{copy.migration});
+    };
+    if (copy.application == config.application && !copy.by_revert && copy.state == dropped::Copy::State::kKept &&
+        copy.moves.empty() && is_in_revert_range(config, StepId{copy.migration}) &&
+        std::ranges::none_of(snapshot->applied, is_its_step))
+      offered.push_back(&copy);
+  }
+  std::ranges::stable_sort(offered, {}, &dropped::Copy::has_lost_columns);
+  for (const dropped::Copy* const one : offered) {
+    const dropped::Copy& copy = *one;
     std::vector<std::string> arguments{escape_controls(dropped::shortest_name(*copies, copy))};
-    const bool is_whole_table = std::ranges::none_of(copy.columns, &dropped::KeptColumn::is_lost);
-    if (copy.loss != "convert" && copy.loss != "replace" && (is_whole_table || copy.key)) {
+    if (copy.loss != "replace" && (!copy.has_lost_columns() || copy.key)) {
       arguments.emplace_back("--into-existing");
     } else {
-      const dropped::KeptColumn* const column = copy.only_column();
-      arguments.insert(arguments.end(),
-                       {"--as", escape_controls(column == nullptr ? copy.table : column->name) + "_before"});
+      arguments.insert(arguments.end(), {"--as", escape_controls(copy.table) + "_before"});
     }
     context.reporter.info(
         "to restore the values that " + escape_controls(join_text(copy.objects(), ", ")) + " had before migration " +
@@ -70,18 +99,20 @@ void offer_restores(const Context& context, dropped::CopySession& session) {
 
 }  // namespace
 
-std::map<StepId, applier::KeepMode> keep_modes(const Config& config, const std::vector<migration::Migration>& directory,
-                                               const migration::MigrationPlan& plan,
-                                               const history::Snapshot& snapshot) {
-  std::map<StepId, applier::KeepMode> modes;
+std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
+                                                  const std::vector<migration::Migration>& directory,
+                                                  const migration::MigrationPlan& plan,
+                                                  const history::Snapshot& snapshot) {
+  std::map<StepId, applier::KeepOptions> modes;
   if (config.keep_dropped.count() == 0 || !plan.first_deployment_reason.empty() || snapshot.is_of_empty_database())
     return modes;
   const migration::DirectoryOrder order(directory);
   for (const Step& step : plan.plan.steps) {
     const migration::Migration* file = order.find(step.id);
-    const bool erases =
-        file != nullptr && dialect_of(config) == migration::Dialect::kPostgres && wants_no_copy(*file, step.direction);
-    modes[step.id] = erases ? applier::KeepMode::kErase : applier::KeepMode::kCopy;
+    applier::KeepOptions& keep = modes[step.id] = {applier::KeepMode::kCopy};
+    if (file == nullptr || dialect_of(config) != migration::Dialect::kPostgres) continue;
+    if (wants_no_copy(*file, step.direction)) keep.mode = applier::KeepMode::kErase;
+    if (step.direction == Direction::kUp && step.atomic) keep.moved = moved_before(directory, *file);
   }
   return modes;
 }
@@ -94,8 +125,9 @@ std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migration
   const auto modes = keep_modes(config, migrations.directory(), rest->plan, rest->snapshot);
   for (const migration::PlannedStep& step : rest->plan.steps) {
     const auto mode = modes.find(step.step.id);
-    if (mode == modes.end() || mode->second != applier::KeepMode::kCopy) continue;
-    if (auto found = migrations.target().foresee_copies(step)) std::ranges::move(*found, std::back_inserter(warnings));
+    if (mode == modes.end() || mode->second.mode != applier::KeepMode::kCopy) continue;
+    if (auto found = migrations.target().foresee_copies(step, mode->second))
+      std::ranges::move(*found, std::back_inserter(warnings));
   }
   return warnings;
 }
@@ -113,7 +145,7 @@ void attend_to_copies(const Context& context, Migrations& migrations, const Ende
   auto session = dropped::CopySession::open(config.database, std::move(options));
   if (!session) return;
   if (config.revert_to.empty()) return remove_expired(context, *session, client);
-  if (ended.exit_code == kExitOk) offer_restores(context, *session);
+  if (ended.exit_code == kExitOk) offer_restores(context, migrations, *session);
 }
 
 }  // namespace syzygy::workflow

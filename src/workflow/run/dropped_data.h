@@ -11,8 +11,10 @@
 namespace syzygy::workflow {
 
 // For RunRequest::keep. A first deployment has no data to keep. Pure.
-std::map<StepId, applier::KeepMode> keep_modes(const Config& config, const std::vector<migration::Migration>& directory,
-                                               const migration::MigrationPlan& plan, const history::Snapshot& snapshot);
+std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
+                                                  const std::vector<migration::Migration>& directory,
+                                                  const migration::MigrationPlan& plan,
+                                                  const history::Snapshot& snapshot);
 
 // Why pending steps of either stage could not keep their copies. Empty if that cannot be found out.
 std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migrations& migrations);

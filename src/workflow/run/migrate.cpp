@@ -9,6 +9,7 @@
 #include "workflow/run/native_runner.h"
 #include "workflow/run/region_vote.h"
 #include "workflow/run/regional.h"
+#include "workflow/run/rollback_advice.h"
 #include "workflow/run/tool_history.h"
 #include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
@@ -151,6 +152,7 @@ Ended coordinate_rollout(const Context& context, const MigrateOptions& args, con
 
 Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
                       Migrations migrations) {
+  advise_before_revert(context, migrations, *client);
   Ended ended = args.checks_rollout ? coordinate_rollout(context, args, client, migrations)
                                     : coordinate(context, args, client, migrations);
   attend_to_copies(context, migrations, ended, client.get());

@@ -102,7 +102,7 @@ class NativeRunner : public Runner {
   std::vector<migration::PlannedStep> steps_;
   std::set<std::string> new_relations_;
   std::set<StepId> allow_filtered_rows_;
-  std::map<StepId, applier::KeepMode> keep_;
+  std::map<StepId, applier::KeepOptions> keep_;
   std::optional<Error> disqualification_;
 
   // From the runs.

@@ -1,6 +1,8 @@
 """SYZYGY_KEEP_DROPPED keeps a copy of what a migration destroys. $SYZYGYD and $SYZYGY name the binaries."""
 
 import os
+import re
+import shlex
 import subprocess
 import unittest
 from pathlib import Path
@@ -100,6 +102,46 @@ class DroppedTest(OnlineTest):
         self.assertIn("0003_wider.steps.sql", self.files())
         self.manage("migrate")
         self.assertEqual(self.copies(), [NOTES])
+
+    def test_a_moved_field_needs_no_copy_or_names_its_successor(self):
+        add = 'migrations.AddField("Order", "{}", models.{}(null=True))'.format
+        fill = 'migrations.RunSQL("UPDATE shop_order SET {}", "")'.format
+        self.converted(f"{add('size', 'IntegerField')}, {fill('size = note::int * 2')}, {REMOVE}", "--reverse", "note = size / 2")
+        self.manage("migrate")
+        operations = f'{add("wide", "BigIntegerField")}, {fill("wide = size")}, migrations.RemoveField("Order", "size")'
+        self.shop.step("0004_wider", operations, self.shop.recorded()[-1])
+        self.manage("syzygysplit", "shop.0004_wider")
+        self.manage("migrate")
+        self.shop.step("0006_rename", 'migrations.RenameField("Order", "wide", "broad")', self.shop.recorded()[-1])
+        self.manage("syzygysplit", "shop.0006_rename")
+        self.manage("migrate")
+        self.assertEqual(self.copies(), [NOTES])
+        ((description,),) = self.shop.query(f"SELECT obj_description(({COPIES})::regclass)")
+        self.assertIn('"from": "note", "into": "size", "value": "note::int * 2", "reverse": "size / 2"', description)
+
+    def test_a_release_is_rolled_back_with_regions_by_the_printed_commands(self):
+        self.shop.write("settings.py", STAGES + KEEP + 'SYZYGY = {"regions": ["eu", "us"], "hold": "0"}\n')
+        self.change(SIZE)
+        self.shop.step("0003_remove", REMOVE, "0002_change")
+        self.manage("migrate", "--pre-deploy", "--release", "v2")
+
+        def schedule(*flags):
+            for region in ("eu", "us"):
+                self.manage("migrate", "--release", "v2", *flags, SYZYGY_PARTY=region)
+
+        def run_program(said, command):
+            url = f"postgresql://postgres@127.0.0.1:{self.postgres.port}/{self.shop.database}"
+            words = shlex.split(re.search(f"run: syzygy ({command}.*)", said)[1].replace("URL", url))
+            subprocess.run([os.environ["SYZYGY"], *words], check=True, env={**os.environ, "SYZYGY_DAEMON": self.daemon.grpc})
+
+        schedule("--deployed")
+        self.assertEqual(self.columns(), ["size"])
+        waited = self.manage("migrate", "shop", "0001", "--quorum-timeout", "1", code=81)
+        run_program(waited, "presence gate")
+        reverted = self.manage(*shlex.split(re.search("run: python manage.py (.*)", waited)[1]))
+        run_program(reverted, "dropped restore")
+        schedule("--deployed")
+        self.assertEqual(self.shop.query("SELECT id, note FROM shop_order WHERE size IS NULL ORDER BY id"), NOTES)
 
     def test_the_limit_is_foreseen_and_stops_the_migration(self):
         self.change(REMOVE)

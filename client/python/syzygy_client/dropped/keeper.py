@@ -19,6 +19,7 @@ from ..lint.sql import flat
 from ..online.migration import Online
 from ..online.step import Kind
 from ..online.steps_file import load
+from ..recovery import command as manage_command
 from ..settings import RoundSettings
 from ..stages.inference import Inference, Origin
 from . import config, problems
@@ -41,6 +42,7 @@ class Keeper:
         self._keeps = self._is_used and self._config.seconds > 0 and not options.get("fake")
         self._is_supported = self._connection.vendor == "postgresql"
         self._is_first_deployment: Optional[bool] = None
+        self._has_advised = False
         defaults = rounds or RoundSettings
         self._store = Store(self._connection, defaults.application, self._config, defaults.lock_patience)
 
@@ -124,11 +126,30 @@ class Keeper:
             if self._has_store() and not self._options.get("fake"):
                 with self._store.transaction():
                     found = self._store.restorable(str(reverted))
-        for name, is_converted in found:
-            how = "--as NEW_NAME" if is_converted else "--into-existing"
+        for name, _ in found:
             self._say(
                 f"reverting {reverted} has not brought back the values of {printable(name)}. To restore them from their copy, run: "
-                f"syzygy dropped restore {shlex.quote(printable(name))} {how} --database URL"
+                f"syzygy dropped restore {shlex.quote(printable(name))} --into-existing --database URL"
+            )
+
+    def advise_on_revert(self, is_pre_deploy: bool) -> None:
+        """Before a revert with regions, once. It never fails."""
+        rounds, options = self._rounds, self._options
+        if self._has_advised or not rounds or not rounds.regions or options.get("fake") or not options.get("migration_name"):
+            return
+        self._has_advised = True
+        with suppress(Trouble, SyzygyError):
+            if not self._is_gate_paused():
+                target = shlex.quote(rounds.target(self._connection.alias))
+                self._warn(
+                    "a scheduled run of the newer release would apply the reverted migrations again. To prevent that, run: "
+                    f'syzygy presence gate --pause --reason "..." --target {target}'
+                )
+        if not is_pre_deploy and not options.get("ignore_gate"):
+            self._say(
+                "this revert may wait for other regions, and for the newer release to stop. To take back only the post-deploy "
+                "migrations, while that release serves, run: "
+                + manage_command(options, "migrate", options["app_label"], options["migration_name"], "--pre-deploy")
             )
 
     def warn_about_pending(self) -> None:

@@ -190,6 +190,8 @@ class Migrate:
             self.loader, self.disk, self.planned = planned.loader, planned.loader.disk_migrations, planned.plan
             if planned.plan:
                 self.forward = not any(backward for _, backward in planned.plan)
+                if not self.forward:
+                    self.keeper.advise_on_revert(self.pre_deploy)
             unstaged = PRE_DEPLOY if self.pre_deploy and not STAGED else self.unknown
             plan = plan_of(planned.plan, self.pre_deploy, STAGED, bool(self.options.get("fake")), unstaged)
             if plan and not self.pre_deploy and stage_config.enabled():

@@ -1,0 +1,16 @@
+// rollback_advice.h - what --revert-to says about the next command of a rollback (docs/dropped.md). It never fails a
+// run.
+#pragma once
+
+#include "client/cpp/client.h"
+#include "workflow/pending/migrations.h"
+
+namespace syzygy::workflow {
+
+// Before a coordinated revert, which might wait for a release to stop that only this revert allows to stop.
+void advise_before_revert(const Context& context, Migrations& migrations, Client& client);
+
+// Whether the migration of that step follows the one that --revert-to names.
+bool is_in_revert_range(const Config& config, const StepId& step);
+
+}  // namespace syzygy::workflow
