@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "migration/rules/lossy_reverse.h"
 #include "workflow/check/inspected_target.h"
 #include "workflow/check/live_schema.h"
 #include "workflow/check/schema_file.h"
@@ -73,8 +74,9 @@ Attempt<void> NativeDatabase::check_rows(const Context& context, Duration time_l
   }
   for (const rows::RowCheck& check : *checks) {
     if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
-    report.problems.push_back(
-        {"ROWS_VIOLATE", sanitize_line(check.file), std::to_string(check.line), row_check_text(check)});
+    report.problems.push_back({"ROWS_VIOLATE", sanitize_line(check.file), std::to_string(check.line),
+                               row_check_text(check),
+                               std::string(check.reversed.empty() ? "" : migration::kLossyReverse)});
   }
   report.rows = std::move(*checks);
   return {};

@@ -19,6 +19,7 @@ struct RowCheck {
   Outcome outcome = Outcome::kUnknown;
   std::optional<std::uint64_t> rows = std::nullopt;  // absent if the query did not finish
   std::string why = {};                              // it did not
+  std::string reversed = {};                         // the column, if it asks whether a reverse gives its values back
 };
 
 }  // namespace syzygy::rows

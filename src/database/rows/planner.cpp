@@ -4,16 +4,21 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <utility>
 
 #include "base/join.h"
 #include "db/quote.h"
 #include "migration/rewrite/preconditions.h"
+#include "migration/rules/ignore.h"
+#include "migration/rules/lossy_reverse.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/clause_text.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/edits.h"
 #include "migration/sql/generated/backfill.h"
+#include "migration/sql/generated/moved_columns.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/row_expression.h"
@@ -88,6 +93,7 @@ class RowPlanner {
       follow_backfill(*backfill);
     } else if (migration::is_split_block(statement.text) &&
                std::ranges::none_of(analysis.actions, &Action::is<op::Write>)) {
+      std::ranges::move(migration::reverses_in_block(statement.text), std::back_inserter(reverses_));
       for (const std::string& text : bridges_.open_block(statement.text, analysis)) follow_in_split_block(text);
     } else {
       follow_actions(statement.text, analysis);
@@ -113,6 +119,7 @@ class RowPlanner {
     const PendingBridge* bridge = assignment ? bridges_.named_in(name, assignment->at("column")) : nullptr;
     Table* table = tables_.find(name);
     if (table != nullptr) require_unvalidated_checks(analysis.actions.front(), *table);
+    if (table != nullptr) require_round_trips(*table, name.name, plain);
     if (bridge == nullptr || bridge->kind == PendingBridge::Kind::kFill || table == nullptr)
       return follow_actions(plain, analysis);
     // The copy gets what the original statement would leave in the column.
@@ -132,6 +139,43 @@ class RowPlanner {
       tables_.apply(std::move(required));
     }
     if (backfill.triggers == migration::Triggers::kSkipIfAllowed) changes_.lose_track(here());
+  }
+
+  // The value that the backfill gives a new column. An enum that does not exist yet is compared by its labels.
+  std::string filled_value(const Table& table, const migration::UpdateText::Assignment& assignment) {
+    const std::string type = column_in(table, assignment.column).type;
+    const std::string name = type.substr(type.rfind('.') + 1);
+    if (!changes_.new_enum_values(name).empty())
+      return "(" + migration::with_type_name(assignment.value, name, "text") + ")::text";
+    return "(" + assignment.value + ")::" + migration::type_sql(type);
+  }
+
+  // A reverse that loses detail changes the value as soon as old code rewrites a row of new code.
+  void require_round_trips(const Table& table, const std::string& table_name, const std::string& statement) {
+    const auto update = migration::read_update_text(statement);
+    if (!update) return;
+    std::erase_if(reverses_, [&](const auto& reverse) {
+      const auto& [column, value] = reverse;
+      bool reads_filled = false;
+      const std::string back = migration::with_columns_replaced(value, [&](const std::string& name) {
+        const auto filled = std::ranges::find(update->assignments, name, &migration::UpdateText::Assignment::column);
+        if (filled == update->assignments.end()) return migration::sql_name(name);
+        reads_filled = true;
+        return "(" + filled_value(table, *filled) + ")";
+      });
+      const std::string type = column_in(table, column).type;
+      if (!reads_filled || type.empty()) return false;
+      const std::string cast = type == "json" ? "jsonb" : migration::type_sql(type);  // json has no equality
+      const std::string differs =
+          fmt::format("({0})::{1} IS DISTINCT FROM {2}::{1}", back, cast, migration::sql_name(column));
+      const std::size_t before = checks_.size();
+      require(table, fmt::format("the reverse {} = {} on {}", column, value, table_name), differs,
+              count_where({table, table_name}, differs));
+      if (checks_.size() == before) return true;
+      checks_.back().reversed = column;
+      of_backfills_.push_back(checks_.back());
+      return true;
+    });
   }
 
   void require_unvalidated_checks(const Action& update, const Table& table) {
@@ -490,12 +534,26 @@ class RowPlanner {
   PendingBridges bridges_{tables_};
   std::vector<RowCheck> checks_;
   std::vector<RowCheck> of_backfills_;  // those of checks_ that no statement of the author implies
+  std::vector<std::pair<std::string, std::string>> reverses_;  // whose backfill has yet to follow
   // The current statement and action.
   std::string file_;
   std::size_t line_ = 0;
   std::string_view clause_;  // to the end of the statement; empty in a block
   bool in_block_ = false;
 };
+
+// An ignore comment above a statement that names the column says that its reverse loses detail on purpose.
+bool is_accepted(const RowCheck& check, std::span<const migration::PlannedStep> pending) {
+  const auto accepts = [&](const migration::Statement& statement) {
+    return std::ranges::any_of(statement.comments, [&](const migration::Comment& comment) {
+      const auto ignore = migration::read_ignore(comment);
+      return ignore && !ignore->because.empty() && std::ranges::count(ignore->unknown, migration::kLossyReverse) > 0 &&
+             migration::references_in(statement.text).names.contains(check.reversed);
+    });
+  };
+  return !check.reversed.empty() &&
+         std::ranges::any_of(pending, [&](const auto& step) { return std::ranges::any_of(step.statements, accepts); });
+}
 
 // Gives each check without a query that of the steps, and adds what only the steps demand of the columns in `filled`.
 void complete_with(std::vector<RowCheck>& checks, std::vector<RowCheck> of_steps, const FilledColumns& filled) {
@@ -529,6 +587,7 @@ std::vector<RowCheck> plan_row_checks(std::span<const migration::PlannedStep> pe
     if (std::ranges::count(checks, check.subject, &RowCheck::subject) == 0) checks.push_back(check);
   }
   complete_with(checks, std::move(of_steps).checks(), filled);
+  std::erase_if(checks, [&](const RowCheck& check) { return is_accepted(check, pending); });
   return checks;
 }
 

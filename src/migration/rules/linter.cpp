@@ -13,6 +13,7 @@
 #include "migration/rules/fingerprint.h"
 #include "migration/rules/ignore.h"
 #include "migration/rules/later_drops.h"
+#include "migration/rules/lossy_reverse.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/sqlite_remarks.h"
@@ -294,6 +295,7 @@ class File {
     auto ignore = read_ignore(comment);
     if (!ignore) return;
     for (const std::string& name : ignore->unknown) {
+      if (name == kLossyReverse) continue;
       tell(kBadIgnore, *ignore, "ignores \"" + ascii_excerpt(name) + "\", which is not a known rule");
     }
     if (ignore->because.empty()) {
